@@ -3,6 +3,7 @@
 # behind their tables, methods in theirs, and one truth about packages. Prints what is wrong.
 set -uo pipefail
 cd "$(dirname "$(readlink -f "$0")")/../.." || exit
+shopt -s lastpipe # or what complain() finds would stay in a subshell
 wrong=0
 complain() { # TITLE; the places on standard input
     local places
