@@ -18,6 +18,7 @@
 #include "config.h"
 
 #include <locale.h>
+#include <openssl/crypto.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -141,6 +142,8 @@ int main(int argc, char **argv)
         {"let-start", ha_gate_open_main},
     };
     setlocale(LC_ALL, "");
+    /* Workers may still be at work, or ending, when the program ends. */
+    (void)OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
     signal(SIGPIPE, SIG_IGN);
     for (size_t i = 0; argc > 1 && i < G_N_ELEMENTS(commands); i++)
         if (strcmp(argv[1], commands[i].name) == 0) {
