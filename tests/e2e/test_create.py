@@ -61,7 +61,7 @@ def look(lab, rpc):
             screen.type("C-b")
             return "iPXE>" in screen.screen()
         check("and takes keys", eventually(prompted, 240), screen.screen())
-        screen.type("Hallo_1", "Enter")
+        screen.type("Enter", "Hallo_1", "Enter")  # firmware that is slow may have taken a Ctrl-B for a b
         check("large and small ones", eventually(lambda: "Hallo_1: command not found" in screen.screen(), 60),
               screen.screen())
         screen.type("C-]")

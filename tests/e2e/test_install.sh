@@ -64,6 +64,7 @@ same "both together are all that Gantry has" "644 etc/gantry/gantryd.yaml
 644 usr/share/doc/gantry/examples/clusters.yaml
 644 usr/share/doc/gantry/examples/config.yaml
 644 usr/share/gantry/images.yaml
+644 usr/share/lxc/config/common.conf.d/gantry.conf
 644 usr/share/man/man1/gantry.1
 644 usr/share/man/man1/pvesh.1
 644 usr/share/man/man5/gantry-config.5
@@ -73,11 +74,13 @@ same "both together are all that Gantry has" "644 etc/gantry/gantryd.yaml
 644 usr/share/man/man8/gantry-api.8
 644 usr/share/man/man8/gantryd.8
 644 usr/share/zsh/vendor-completions/_gantry
+755 etc/libvirt/hooks/qemu.d/gantry
 755 usr/bin/gantry
 755 usr/bin/gantry-api
 755 usr/bin/gantry-keeper
 755 usr/bin/gantryd
 755 usr/bin/pvesh
+755 usr/lib/gantry/before-start
 755 usr/lib/gantry/own-screen
 777 usr/bin/pct
 777 usr/bin/pvesm
