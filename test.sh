@@ -87,7 +87,7 @@ e2e() { # TEST...
     local result=$PWD/build-test-sanitize/e2e.result
     [ $# -gt 0 ] || return
     rm -f "$result"
-    tests/e2e/run --build "$PWD/build-test-sanitize" --plain "$PWD/build-test" --result "$result" --jobs 4 "$@" </dev/null | tee >(grep '^FAILED ' >>"$failures")
+    tests/e2e/run --build "$PWD/build-test-sanitize" --plain "$PWD/build-test" --result "$result" --jobs 4 --limit "$limit" "$@" </dev/null | tee >(grep '^FAILED ' >>"$failures")
     read -r good bad <"$result" || bad=1 good=0
     passed=$((passed + good))
     failed=$((failed + bad))
@@ -139,6 +139,7 @@ if wanted sanitize; then suite "Unit tests with sanitizers" build-test-sanitize 
 for part in e2e long; do
     wanted $part || continue
     mapfile -t tests < <(tests_of $part)
+    if [ $part = long ]; then limit=7200; else limit=1500; fi
     e2e "${tests[@]}"
 done
 if wanted long; then check "Whole machines" tests/vmlab/vmlab test; fi

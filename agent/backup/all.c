@@ -86,7 +86,7 @@ static void fail(const All *all, Save *save, const char *why)
 
 static void begin(const All *all, Save *save)
 {
-    static const char *const passed[] = {"storage", "notes"};
+    static const char *const passed[] = {"storage", "namespace", "notes"};
     g_autoptr(GError) refusal = NULL;
     json_t *params = json_pack("{s:s}", "guest", save->id);
     for (size_t i = 0; i < G_N_ELEMENTS(passed); i++) {
@@ -117,8 +117,8 @@ static void prune(All *all, const Save *save)
     if (prune_keeps_all(&keep))
         return;
     g_autoptr(Datastore) store = backup_task_open(all->request, FALSE, NULL, &failure);
-    g_autoptr(json_t) rows =
-        store ? backup_prune(store, &keep, save->id, FALSE, &failure) : NULL;
+    g_autofree char *group = backup_task_group(all->request, save->id);
+    g_autoptr(json_t) rows = store ? backup_prune(store, &keep, group, FALSE, &failure) : NULL;
     size_t index;
     const json_t *row;
     json_array_foreach(rows, index, row)

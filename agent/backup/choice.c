@@ -20,18 +20,19 @@ static gboolean names_guest(const json_t *list, const json_t *guest)
     return FALSE;
 }
 
+static gboolean has_word(const json_t *list, const json_t *word)
+{
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (json_equal(json_array_get(list, i), word))
+            return TRUE;
+    return FALSE;
+}
+
 static gboolean has_tag_of(const json_t *list, const json_t *guest)
 {
-    size_t i, k;
-    const json_t *wanted, *tag;
-    json_array_foreach(list, i, wanted)
-    {
-        json_array_foreach(json_object_get(guest, "tags"), k, tag)
-        {
-            if (json_equal((json_t *)(gintptr)wanted, (json_t *)(gintptr)tag))
-                return TRUE;
-        }
-    }
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (has_word(json_object_get(guest, "tags"), json_array_get(list, i)))
+            return TRUE;
     return FALSE;
 }
 
@@ -39,7 +40,9 @@ gboolean backup_choice_takes(const json_t *params, const json_t *guest)
 {
     const json_t *only = json_object_get(params, "guests");
     const json_t *tags = json_object_get(params, "tags");
-    return (!json_array_size(only) || names_guest(only, guest)) &&
+    const json_t *pools = json_object_get(params, "pools");
+    return (!json_array_size(pools) || has_word(pools, json_object_get(guest, "pool"))) &&
+           (!json_array_size(only) || names_guest(only, guest)) &&
            (!json_array_size(tags) || has_tag_of(tags, guest)) &&
            !names_guest(json_object_get(params, "except"), guest);
 }
@@ -60,6 +63,7 @@ char *backup_choice_words(const json_t *params)
     add_words(text, "", json_object_get(params, "guests"));
     if (!text->len)
         g_string_append(text, "all");
+    add_words(text, " in the pool ", json_object_get(params, "pools"));
     add_words(text, " with the tag ", json_object_get(params, "tags"));
     add_words(text, " but ", json_object_get(params, "except"));
     return g_string_free(text, FALSE);

@@ -6,6 +6,7 @@ agent_sources += files(
   'methods.c',
   'old.c',
   'place.c',
+  'restore.c',
   'run.c',
   'tasks.c',
 )

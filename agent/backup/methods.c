@@ -3,8 +3,10 @@
 #include "agent/agent.h"
 #include "agent/backup/old.h"
 #include "agent/backup/place.h"
+#include "agent/backup/restore.h"
 #include "agent/rpc/handlers.h"
 #include "agent/storage/catalog.h"
+#include "agent/task/start.h"
 #include "backend/backup/backup.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
@@ -36,7 +38,7 @@ static void on_worked(gpointer result, const GError *error, gpointer user)
     request_finish(((const Work *)user)->request, result, error ? g_error_copy(error) : NULL);
 }
 
-static void submit(Request *request, WorkerFunction run, Change change)
+static void submit(Request *request, WorkerFunction run, Change change, WorkerDone done)
 {
     Work *work = g_new0(Work, 1);
     work->request = request;
@@ -52,7 +54,7 @@ static void submit(Request *request, WorkerFunction run, Change change)
                                                         .data = work,
                                                         .free_data = work_free,
                                                         .free_result = wire_json_free,
-                                                        .done = on_worked,
+                                                        .done = done,
                                                         .user = work});
 }
 
@@ -105,7 +107,10 @@ static gboolean list_storage(const Work *work, const char *storage, json_t *back
     if (failure)
         g_propagate_error(error, g_steal_pointer(&failure));
     for (guint i = 0; all && i < all->len; i++) {
-        if (!backup_is_of(all->pdata[i], wire_get_string(work->params, "of", NULL)))
+        const Backup *backup = all->pdata[i];
+        const char *of = wire_get_string(work->params, "of", NULL);
+        if (!backup_is_of(backup, of) &&
+            !(strchr(of, '/') && g_str_has_suffix(backup->group, of)))
             continue;
         json_t *row = entry_json(all->pdata[i], storage);
         json_object_set_new(row, "node", json_string(work->node));
@@ -114,7 +119,7 @@ static gboolean list_storage(const Work *work, const char *storage, json_t *back
     return all != NULL;
 }
 
-/* Of one storage, or of all that are directories. */
+/* Of one storage, or of all that are directories and online. */
 static gpointer run_list(gpointer data, GError **error)
 {
     const Work *work = data;
@@ -125,8 +130,8 @@ static gpointer run_list(gpointer data, GError **error)
         return NULL;
     json_object_foreach(work->storages, name, storage)
     {
-        if (!wanted && backup_storage_path(work->storages, name) &&
-            !list_storage(work, name, backups, error))
+        g_autofree char *path = wanted ? NULL : backup_place(work->storages, name, NULL, NULL);
+        if (path && !list_storage(work, name, backups, error))
             return NULL;
     }
     return json_pack("{s:O}", "backups", backups);
@@ -134,7 +139,7 @@ static gpointer run_list(gpointer data, GError **error)
 
 static void serve_list(Request *request)
 {
-    submit(request, run_list, NULL);
+    submit(request, run_list, NULL, on_worked);
 }
 
 /* ---- one ---- */
@@ -147,7 +152,7 @@ static json_t *delete_one(Datastore *store, const json_t *params, GError **error
 
 static void serve_delete(Request *request)
 {
-    submit(request, run_change, delete_one);
+    submit(request, run_change, delete_one, on_worked);
 }
 
 static json_t *set_one(Datastore *store, const json_t *params, GError **error)
@@ -163,7 +168,25 @@ static json_t *set_one(Datastore *store, const json_t *params, GError **error)
 
 static void serve_set(Request *request)
 {
-    submit(request, run_change, set_one);
+    submit(request, run_change, set_one, on_worked);
+}
+
+static void on_looked(gpointer result, const GError *error, gpointer user)
+{
+    g_autoptr(json_t) saved = result;
+    if (error)
+        on_worked(NULL, error, user);
+    else
+        backup_restore_begin(((const Work *)user)->request, saved);
+}
+
+/* A new guest needs a name before its task begins, and the backup knows it. */
+static void serve_restore(Request *request)
+{
+    if (json_object_get(request->params, "over"))
+        task_start_serve(request);
+    else
+        submit(request, run_change, backup_restore_look, on_looked);
 }
 
 /* ---- pruning ---- */
@@ -183,13 +206,11 @@ static json_t *prune(Datastore *store, const json_t *params, GError **error)
 
 static void serve_prune(Request *request)
 {
-    submit(request, run_change, prune);
+    submit(request, run_change, prune, on_worked);
 }
 
 const HandlerRow handlers_backup[] = {
-    {"backup.list", serve_list},
-    {"backup.delete", serve_delete},
-    {"backup.set", serve_set},
-    {"backup.prune", serve_prune},
-    {NULL, NULL},
+    {"backup.list", serve_list},     {"backup.restore", serve_restore},
+    {"backup.delete", serve_delete}, {"backup.set", serve_set},
+    {"backup.prune", serve_prune},   {NULL, NULL},
 };

@@ -6,8 +6,7 @@
 
 gboolean backup_is_of(const Backup *backup, const char *guest)
 {
-    const json_t *words =
-        json_object_get(json_object_get(backup->manifest, "unprotected"), "gantry");
+    const json_t *words = backup_words(backup->manifest);
     const char *number = strrchr(backup->group, '/');
     return !guest || g_str_equal(backup->group, guest) || g_str_equal(number + 1, guest) ||
            g_strcmp0(wire_get_string(words, "name", NULL), guest) == 0;
@@ -33,8 +32,7 @@ static gboolean prune_group(const Datastore *store, const PruneKeep *keep, GPtrA
     prune_choose(keep, group, why);
     for (guint i = 0; i < group->len; i++) {
         const Backup *backup = group->pdata[i];
-        const json_t *words =
-            json_object_get(json_object_get(backup->manifest, "unprotected"), "gantry");
+        const json_t *words = backup_words(backup->manifest);
         if (!why[i] && !preview && !backup_delete(store, backup->name, error))
             return FALSE;
         json_array_append_new(rows,
@@ -43,6 +41,16 @@ static gboolean prune_group(const Datastore *store, const PruneKeep *keep, GPtrA
                                         "kept", why[i] != NULL, "why", wire_string(why[i])));
     }
     return TRUE;
+}
+
+/* The number of a guest that was deleted goes to the next one that is made, whose backups must
+ * not push out the last ones of the first. */
+static gboolean are_of_one_guest(const Backup *one, const Backup *other)
+{
+    const json_t *first = json_object_get(backup_words(one->manifest), "native");
+    const json_t *second = json_object_get(backup_words(other->manifest), "native");
+    return g_str_equal(one->group, other->group) &&
+           (!one->manifest || !other->manifest || first == second || json_equal(first, second));
 }
 
 json_t *backup_prune(const Datastore *store, const PruneKeep *keep, const char *of,
@@ -56,8 +64,10 @@ json_t *backup_prune(const Datastore *store, const PruneKeep *keep, const char *
         const Backup *first = all->pdata[from];
         g_autoptr(GPtrArray) group = g_ptr_array_new();
         for (to = from; to < all->len; to++) {
-            if (!g_str_equal(((const Backup *)all->pdata[to])->group, first->group))
+            if (!are_of_one_guest(first, all->pdata[to]))
                 break;
+            if (!first->manifest)
+                first = all->pdata[to];
             g_ptr_array_add(group, all->pdata[to]);
         }
         if (backup_is_of(first, of) && !prune_group(store, keep, group, preview, rows, error))

@@ -1,12 +1,14 @@
 #include "agent/backup/place.h"
 
+#include "backend/storage/files.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
-const char *backup_storage_path(const json_t *storages, const char *name)
+static gboolean is_directory(const json_t *storages, const char *name)
 {
-    const json_t *storage = json_object_get(storages, name);
-    return wire_get_string(json_object_get(storage, "parameters"), "path", NULL);
+    StoragePlace place;
+    const StorageDriver *driver = storage_place_name(storages, name, &place, NULL);
+    return driver && driver->contents & STORAGE_BACKUP;
 }
 
 static gboolean is_for_backups(const json_t *storage)
@@ -30,18 +32,17 @@ static const char *choose(const json_t *storages, GError **error)
     json_object_foreach((json_t *)(gintptr)storages, name, storage)
     {
         gboolean made = is_for_backups(storage);
-        if (!backup_storage_path(storages, name))
+        if (!is_directory(storages, name))
             continue;
         found[made] = name;
         counts[made]++;
     }
-    for (int made = 1; made >= 0; made--)
-        if (counts[made] == 1)
-            return found[made];
+    gboolean made = counts[TRUE] > 0;
+    if (counts[made] == 1)
+        return found[made];
     wire_error_set_field(
         error, WIRE_ERROR_AMBIGUOUS, "storage",
-        "say on which storage the backups are: %u of this node could hold them",
-        counts[0] + counts[1]);
+        "say on which storage the backups are: %u of this node could hold them", counts[made]);
     return NULL;
 }
 
@@ -49,13 +50,17 @@ char *backup_place(const json_t *storages, const char *name, const char **chosen
                    GError **error)
 {
     const char *storage = name ? name : choose(storages, error);
-    const char *path = storage ? backup_storage_path(storages, storage) : NULL;
-    if (!path) {
+    if (!storage || !is_directory(storages, storage)) {
         if (storage)
             wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "storage",
                                  "this node has no storage %s that is a directory", storage);
         return NULL;
     }
+    StoragePlace place;
+    const StorageDriver *driver = storage_place_find(storages, storage, &place, error);
+    if (!driver || !driver->activate(&place, error))
+        return NULL;
+    g_autofree char *path = storage_files_path(&place);
     if (chosen)
         *chosen = storage;
     g_autofree char *chunks = g_build_filename(path, ".chunks", NULL);

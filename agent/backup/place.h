@@ -11,8 +11,7 @@
 
 /* storages: the catalog, as agent/storage/catalog.h has it and the settings of tasks. name:
  * NULL for the one that was made for backups, or the only one. *chosen (may be NULL) is the
- * storage's name, borrowed. The caller frees. WIRE_ERROR_NOT_FOUND, WIRE_ERROR_AMBIGUOUS. */
+ * storage's name, borrowed. The caller frees. WIRE_ERROR_NOT_FOUND, WIRE_ERROR_AMBIGUOUS, and
+ * why the storage is offline: no backup goes into an empty mount point. Blocks. */
 char *backup_place(const json_t *storages, const char *name, const char **chosen,
                    GError **error);
-/* The directory of a storage, borrowed; NULL: it has none. */
-const char *backup_storage_path(const json_t *storages, const char *name);

@@ -1,4 +1,4 @@
-/* The tasks backup.run and backup.restore. */
+/* The task backup.run. */
 #include "agent/backup/place.h"
 #include "agent/backup/tasks_private.h"
 #include "agent/guest/drivers.h"
@@ -21,23 +21,6 @@ static const GuestSaver *saver_of(const char *object)
     return guest_id_parse(object, &kind, &number) ? guest_driver_of(kind)->saver : NULL;
 }
 
-/* Of the parameter "backup", such as ct/101/2026-12-01T10:00:00Z, or the same in a namespace.
- */
-static const GuestSaver *saver_of_backup(const char *name, GError **error)
-{
-    gint64 time;
-    GuestKind kind;
-    g_autofree char *group = NULL;
-    if (!backup_name_split(name, &group, &time, error))
-        return NULL;
-    g_autofree char *above = g_path_get_dirname(group);
-    g_autofree char *type = g_path_get_basename(above);
-    if (guest_kind_from_name(type, &kind))
-        return guest_driver_of(kind)->saver;
-    wire_error_set(error, WIRE_ERROR_STATE, "%s is no backup of a VM or a container", name);
-    return NULL;
-}
-
 Datastore *backup_task_open(const TaskRequest *request, gboolean create, const char **storage,
                             GError **error)
 {
@@ -49,7 +32,15 @@ Datastore *backup_task_open(const TaskRequest *request, gboolean create, const c
     return datastore_open(path, error);
 }
 
-/* ---- saving ---- */
+char *backup_task_group(const TaskRequest *request, const char *guest)
+{
+    g_auto(GStrv) levels =
+        g_strsplit(wire_get_string(request->params, "namespace", ""), "/", -1);
+    GString *group = g_string_new(NULL);
+    for (char **level = levels; *level; level++)
+        g_string_append_printf(group, "ns/%s/", *level);
+    return g_string_free(g_string_append(group, guest), FALSE);
+}
 
 static gboolean save(const TaskRequest *request, const GuestSaver *saver, GuestBackup *backup,
                      GError **error)
@@ -73,9 +64,15 @@ static gboolean save(const TaskRequest *request, const GuestSaver *saver, GuestB
 static gboolean save_to(const TaskRequest *request, const GuestSaver *saver, Datastore *store,
                         const Job *job, json_t **result, GError **error)
 {
-    g_autoptr(Backup) before = backup_find_last(store, request->object);
-    g_autoptr(BackupWriter) writer =
-        backup_writer_new(store, request->object, "root@pam", error);
+    g_autofree char *group = backup_task_group(request, request->object);
+    if (!backup_group_is_good(group)) {
+        wire_error_set_field(
+            error, WIRE_ERROR_PARAMS, "namespace",
+            "a namespace is as berlin or berlin/test: letters, digits, '_', '.' and '-'");
+        return FALSE;
+    }
+    g_autoptr(Backup) before = backup_find_last(store, group);
+    g_autoptr(BackupWriter) writer = backup_writer_new(store, group, "root@pam", error);
     if (!writer)
         return FALSE;
     g_autoptr(Packer) packer = packer_new(store, 0);
@@ -129,78 +126,5 @@ gboolean backup_run_recover(const TaskRequest *request, const json_t *note, cons
     *outcome = g_strdup(finished ? "the backup is good, and the guest goes on"
                                  : "the guest goes on as before; nothing of the backup is left "
                                    "but chunks, which the next clean-up removes");
-    return TRUE;
-}
-
-/* ---- bringing back ---- */
-
-static const char *new_name(const TaskRequest *request, const json_t *manifest, char **made)
-{
-    if (json_object_get(request->params, "over"))
-        return request->name;
-    const char *wanted = wire_get_string(request->params, "name", NULL);
-    const json_t *words = json_object_get(json_object_get(manifest, "unprotected"), "gantry");
-    *made = g_strdup_printf("%s-restored", wire_get_string(words, "name", "guest"));
-    return wanted ? wanted : *made;
-}
-
-gboolean backup_restore_run(const TaskRequest *request, const Job *job, json_t **result,
-                            GError **error)
-{
-    GuestSettings settings;
-    g_autofree char *made = NULL, *native = NULL;
-    const char *name = wire_get_string(request->params, "backup", "");
-    const char *to = wire_get_string(request->params, "to", NULL);
-    const json_t *storages = json_object_get(request->settings, "storages");
-    const char *directory = to ? backup_storage_path(storages, to) : NULL;
-    if (to && !directory) {
-        wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "to",
-                             "this node has no storage %s that is a directory", to);
-        return FALSE;
-    }
-    const char *over = json_object_get(request->params, "over") ? request->native : NULL;
-    const GuestSaver *saver = saver_of_backup(name, error);
-    if (!saver)
-        return FALSE;
-    if (over && saver != saver_of(request->object)) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "over",
-                             "%s can't take the place of %s %s, which is of another kind", name,
-                             request->object, request->name);
-        return FALSE;
-    }
-    g_autoptr(GPtrArray) paths = guest_task_settings_read(request->settings, &settings);
-    g_autoptr(Datastore) store = backup_task_open(request, FALSE, NULL, error);
-    if (!store || !datastore_lock(store, DATASTORE_SHARED, TRUE, job, error))
-        return FALSE;
-    g_autoptr(json_t) manifest = backup_manifest_read(store, name, error);
-    if (!manifest)
-        return FALSE;
-    const GuestRestore restore = {.store = store,
-                                  .backup = name,
-                                  .manifest = manifest,
-                                  .name = new_name(request, manifest, &made),
-                                  .directory = directory,
-                                  .disks = json_object_get(request->params, "disks"),
-                                  .same_macs =
-                                      wire_get_boolean(request->params, "same_macs", FALSE),
-                                  .over = over,
-                                  .job = job};
-    if (!saver->restore(&settings, &restore, &native, error))
-        return FALSE;
-    job_log(job, "%s is restored as %s; it is not started", name, restore.name);
-    *result = json_pack("{s:s,s:s}", "name", restore.name, "native", native);
-    return TRUE;
-}
-
-gboolean backup_restore_recover(const TaskRequest *request, const json_t *note, const Job *job,
-                                char **outcome, GError **error)
-{
-    GuestSettings settings;
-    g_autoptr(GPtrArray) paths = guest_task_settings_read(request->settings, &settings);
-    const GuestSaver *saver =
-        saver_of_backup(wire_get_string(request->params, "backup", ""), error);
-    if (!saver || !saver->restore_recover(&settings, note, job, error))
-        return FALSE;
-    *outcome = g_strdup("what it had begun is finished or removed");
     return TRUE;
 }

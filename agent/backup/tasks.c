@@ -1,5 +1,6 @@
 #include "agent/backup/tasks.h"
 
+#include "agent/backup/restore.h"
 #include "agent/backup/tasks_private.h"
 #include "agent/task/start.h"
 #include "backend/wire/error.h"
@@ -15,42 +16,10 @@ static gboolean check_run(TaskStart *start, GError **error)
     return TRUE;
 }
 
-static void set_object(TaskStart *start, const char *object, const char *name,
-                       const char *native)
-{
-    g_free(start->object);
-    g_free(start->name);
-    g_free(start->native);
-    start->object = g_strdup(object);
-    start->name = g_strdup(name);
-    start->native = g_strdup(native);
-}
-
-/* About the guest whose place it takes. Else any number at once: each makes a guest of its own.
- */
-static gboolean check_restore(TaskStart *start, GError **error)
-{
-    const char *over = wire_get_string(start->params, "over", NULL);
-    if (!over) {
-        set_object(start, "", wire_get_string(start->params, "backup", ""), "");
-        return TRUE;
-    }
-    if (json_object_get(start->params, "name")) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "name",
-                             "a guest that takes the place of another has its name");
-        return FALSE;
-    }
-    const Guest *guest = guest_table_resolve(start->agent->guests, over, error);
-    if (!guest || !guest_answers(guest, error))
-        return FALSE;
-    set_object(start, guest->id, guest->summary->name, guest->summary->native);
-    return TRUE;
-}
-
 /* About a whole storage: its lock sees to it that they wait for each other. */
 static gboolean check_storage(TaskStart *start, GError **error)
 {
-    set_object(start, "", wire_get_string(start->params, "storage", "backups"), "");
+    task_start_set_object(start, "", wire_get_string(start->params, "storage", "backups"), "");
     return TRUE;
 }
 
@@ -67,9 +36,10 @@ const TaskKind backup_task_kinds[] = {
      .run = backup_all_run},
     {.method = "backup.restore",
      .lane = TASK_LANE_BULK,
-     .check = check_restore,
+     .check = backup_restore_check,
      .run = backup_restore_run,
-     .recover = backup_restore_recover},
+     .recover = backup_restore_recover,
+     .ended = backup_restore_ended},
     {.method = "backup.clean",
      .lane = TASK_LANE_BULK,
      .helps = TRUE,

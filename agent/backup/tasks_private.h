@@ -14,11 +14,9 @@ gboolean backup_run_recover(const TaskRequest *request, const json_t *note, cons
                             char **outcome, GError **error);
 gboolean backup_all_run(const TaskRequest *request, const Job *job, json_t **result,
                         GError **error);
-gboolean backup_restore_run(const TaskRequest *request, const Job *job, json_t **result,
-                            GError **error);
-gboolean backup_restore_recover(const TaskRequest *request, const json_t *note, const Job *job,
-                                char **outcome, GError **error);
 gboolean backup_clean_run(const TaskRequest *request, const Job *job, json_t **result,
                           GError **error);
 gboolean backup_verify_run(const TaskRequest *request, const Job *job, json_t **result,
                            GError **error);
+/* "ns/berlin/vm/100" of vm/100, by the task's namespace. The caller frees it. */
+char *backup_task_group(const TaskRequest *request, const char *guest);

@@ -8,6 +8,7 @@
  * What the store holds, and where that is described:
  *
  *   guest/NUMBER, .../gantry, .../definition   guest/documents.h
+ *   pool/NAME                                  guest/pools.h
  *   nodes/NAME                                 nodes.h
  *   cluster/settings                           settings.h
  *   console/settings                           console_settings.h

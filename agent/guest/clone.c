@@ -1,15 +1,12 @@
 /* guest.clone: volumes are copied, then the driver copies the definition. See create.h. */
 #include "agent/guest/create_private.h"
 
-#include "backend/guest/cloud_init.h"
-#include "backend/proc/program.h"
+#include "backend/guest/fields.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
 #include <sys/stat.h>
-
-enum { SEED_SECONDS = 60 };
 
 typedef struct {
     int role;
@@ -34,37 +31,25 @@ void guest_clone_locks(const TaskInfo *info, GPtrArray *objects)
     g_ptr_array_add(objects, g_strdup(wire_get_string(info->params, "guest", "")));
 }
 
-static json_t *read_files(const char *directory)
+/* The fields in which the copy differs: its addresses. A new object. */
+static json_t *choose_addresses(const GuestCreation *creation, const json_t *original)
 {
-    static const char *const names[] = {"meta-data", "user-data", "network-config"};
-    json_t *files = json_object();
-    for (size_t i = 0; i < G_N_ELEMENTS(names); i++) {
-        g_autofree char *path = g_build_filename(directory, names[i], NULL), *text = NULL;
-        if (g_file_get_contents(path, &text, NULL, NULL))
-            json_object_set_new(files, names[i], wire_string(text));
+    json_t *own = json_object(),
+           *address = json_object_get(creation->request->params, "address");
+    if (address)
+        json_object_set(own, "address", address);
+    for (int card = 0; card < GUEST_CARDS_MAX; card++) {
+        const char *name = guest_field_of_card(card, "address");
+        const char *fixed = wire_get_string(original, name, "dhcp");
+        g_autofree char *mac = guest_mac_new();
+        if (json_object_get(original, guest_field_of_card(card, "mac")))
+            json_object_set_new(own, guest_field_of_card(card, "mac"), json_string(mac));
+        if (strcmp(fixed, "dhcp") != 0 && !json_object_get(own, name))
+            job_log(creation->job,
+                    "the copy has the address %s, as the original: change it before both run",
+                    fixed);
     }
-    return files;
-}
-
-/* The seed of another guest says its name and addresses: the same with those of the new one.
- * One that is not Gantry's own is copied as it is. */
-static gboolean clone_seed(GuestCreation *creation, const Source *source, GError **error)
-{
-    const TaskRequest *request = creation->request;
-    g_autofree char *directory = g_dir_make_tmp("gantry-seed-XXXXXX", error);
-    if (!directory)
-        return FALSE;
-    const char *words[] = {"xorriso",  "-osirrox", "on",      "-indev", source->address.path,
-                           "-extract", "/",        directory, NULL};
-    json_object_set_new(creation->volumes.note, "temporary", wire_string(directory));
-    gboolean made = job_note(creation->job, creation->volumes.note, error) &&
-                    program_run(words, SEED_SECONDS, NULL, error);
-    g_autoptr(json_t) old = read_files(directory);
-    g_autoptr(json_t) files = cloud_init_renew(old, request->name, request->native,
-                                               wire_get_string(request->params, "mac", ""));
-    made = made && guest_creation_seed(creation, directory, files, error);
-    guest_creation_remove_seed(directory);
-    return made;
+    return own;
 }
 
 /* An empty disk that stands on the template's, in the same storage. */
@@ -99,22 +84,26 @@ static gboolean link_volume(GuestCreation *creation, const Source *source, const
                               guest_creation_add(creation, source->role), error);
 }
 
-static gboolean clone_volume(GuestCreation *creation, const Source *source, GError **error)
+static gboolean clone_volume(GuestCreation *creation, const Source *source,
+                             const json_t *fields, GError **error)
 {
     const char *storage = wire_get_string(creation->request->params, "storage", NULL);
+    if (!storage)
+        storage = guest_volumes_home(creation->volumes.catalog, &source->address);
     if (source->role == GUEST_VOLUME_SEED)
-        return clone_seed(creation, source, error);
+        return guest_creation_seed(creation, storage, fields, error);
     if (wire_get_boolean(creation->request->params, "linked", FALSE))
         return link_volume(creation, source, storage, error);
     struct stat status = {0};
+    StorageFormat format = source->address.format;
     if (source->role == GUEST_VOLUME_ROOT)
         (void)stat(source->address.path, &status);
-    if (!storage)
-        storage = guest_volumes_home(creation->volumes.catalog, &source->address);
+    else
+        (void)storage_format_from_name(wire_get_string(creation->request->params, "format", ""),
+                                       &format);
     return guest_volumes_make(
         &creation->volumes, storage, "disk",
-        (StorageWish){
-            .format = source->address.format, .uid = status.st_uid, .gid = status.st_gid},
+        (StorageWish){.format = format, .uid = status.st_uid, .gid = status.st_gid},
         &source->address, guest_creation_add(creation, source->role), error);
 }
 
@@ -133,12 +122,18 @@ gboolean guest_clone_run(const TaskRequest *request, const Job *job, json_t **re
                        CREATION_VOLUMES_MAX);
         return FALSE;
     }
+    g_autoptr(json_t) fields = creation.driver->fields(&creation.settings, source, TRUE, error);
+    if (!fields)
+        return FALSE;
+    g_autoptr(json_t) own = choose_addresses(&creation, fields);
+    guest_fields_merge(fields, own);
     for (guint i = 0; i < sources->len; i++)
-        if (!clone_volume(&creation, &g_array_index(sources, Source, i), error) ||
+        if (!clone_volume(&creation, &g_array_index(sources, Source, i), fields, error) ||
             !job_continue(job, error))
             return FALSE;
     job_progress(job, -1, "writing its definition");
-    const GuestWish wish = guest_creation_wish(&creation);
+    GuestWish wish = guest_creation_wish(&creation);
+    wish.fields = own;
     return creation.driver->clone(&creation.settings, source, &wish, job, error) &&
            guest_creation_end(&creation, result, error);
 }

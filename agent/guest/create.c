@@ -4,6 +4,7 @@
 #include "agent/guest/tasks.h"
 #include "agent/storage/images.h"
 #include "backend/guest/cloud_init.h"
+#include "backend/guest/fields.h"
 #include "backend/proc/program.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
@@ -11,7 +12,7 @@
 #include <glib/gstdio.h>
 #include <string.h>
 
-enum { SEED_SECONDS = 60 };
+enum { SEED_SECONDS = 60, DISK_MIN = 1 << 20 };
 #define DISK_SIZE (G_GUINT64_CONSTANT(32) << 30)
 
 void guest_creation_clear(GuestCreation *creation)
@@ -88,6 +89,14 @@ static gboolean make_disk(GuestCreation *creation, GError **error)
     if (copied && !find_source(creation, "image", STORAGE_IMPORT, &image, error))
         return FALSE;
     gint64 size = wire_get_integer(creation->request->params, "disk", 0);
+    if (!size && !copied && json_object_get(creation->request->params, "disk"))
+        return TRUE;
+    if (size && size < DISK_MIN) {
+        wire_error_set_field(error, WIRE_ERROR_PARAMS, "disk",
+                             "a disk of %d bytes is too small: say its unit, as 32G",
+                             (int)size);
+        return FALSE;
+    }
     StorageWish wish = {.format = STORAGE_QCOW2,
                         .size = size || copied ? (guint64)size : DISK_SIZE};
     return guest_volumes_make(&creation->volumes, field(creation, "storage"), "disk", wish,
@@ -108,9 +117,12 @@ static gboolean write_files(const char *directory, const json_t *files, GError *
     return TRUE;
 }
 
-void guest_creation_remove_seed(const char *directory)
+void guest_creation_tidy(const json_t *note)
 {
     static const char *const names[] = {"meta-data", "user-data", "network-config", "seed.iso"};
+    const char *directory = wire_get_string(note, "temporary", "");
+    if (!strstr(directory, "/gantry-seed-"))
+        return;
     for (size_t i = 0; i < G_N_ELEMENTS(names); i++) {
         g_autofree char *path = g_build_filename(directory, names[i], NULL);
         (void)g_unlink(path);
@@ -118,44 +130,41 @@ void guest_creation_remove_seed(const char *directory)
     (void)g_rmdir(directory);
 }
 
-gboolean guest_creation_seed(GuestCreation *creation, const char *directory,
-                             const json_t *files, GError **error)
+/* The directory has a password's hash, so it is on the note too. */
+gboolean guest_creation_seed(GuestCreation *creation, const char *storage, const json_t *fields,
+                             GError **error)
 {
+    const TaskRequest *request = creation->request;
+    g_autoptr(json_t) files = cloud_init_files(request->name, request->native, fields);
+    g_autofree char *directory = g_dir_make_tmp("gantry-seed-XXXXXX", error);
+    if (!directory)
+        return FALSE;
     g_autofree char *image = g_build_filename(directory, "seed.iso", NULL);
     const char *words[] = {"xorriso", "-as", "mkisofs", "-quiet", "-V",      CLOUD_INIT_VOLUME,
                            "-J",      "-r",  "-o",      image,    directory, NULL};
     const StorageAddress from = {STORAGE_AT_FILE, image, NULL, STORAGE_RAW};
-    return write_files(directory, files, error) &&
-           program_run(words, SEED_SECONDS, NULL, error) &&
-           guest_volumes_make(&creation->volumes, field(creation, "storage"), "cloudinit",
-                              (StorageWish){.format = STORAGE_RAW}, &from,
-                              guest_creation_add(creation, GUEST_VOLUME_SEED), error);
-}
-
-/* The directory has a password's hash, so it is on the note too. */
-static gboolean make_seed(GuestCreation *creation, GError **error)
-{
-    const TaskRequest *request = creation->request;
-    g_autoptr(json_t) files =
-        cloud_init_files(request->name, request->native, request->params, error);
-    g_autofree char *directory = files ? g_dir_make_tmp("gantry-seed-XXXXXX", error) : NULL;
-    if (!directory)
-        return FALSE;
     json_object_set_new(creation->volumes.note, "temporary", wire_string(directory));
     gboolean made = job_note(creation->job, creation->volumes.note, error) &&
-                    guest_creation_seed(creation, directory, files, error);
-    guest_creation_remove_seed(directory);
+                    write_files(directory, files, error) &&
+                    program_run(words, SEED_SECONDS, NULL, error) &&
+                    guest_volumes_make(&creation->volumes, storage, "cloudinit",
+                                       (StorageWish){.format = STORAGE_RAW}, &from,
+                                       guest_creation_add(creation, GUEST_VOLUME_SEED), error);
+    guest_creation_tidy(creation->volumes.note);
     return made;
 }
 
 /* An image may know cloud-init; a system that is installed from a CD is asked everything. */
 static gboolean make_vm_volumes(GuestCreation *creation, GError **error)
 {
+    const json_t *params = creation->request->params;
+    gboolean seeded = field(creation, "image") || guest_fields_tell_inside(params);
     return make_disk(creation, error) &&
            (!field(creation, "iso") ||
             find_source(creation, "iso", STORAGE_ISO,
                         guest_creation_add(creation, GUEST_VOLUME_CD), error)) &&
-           (!field(creation, "image") || make_seed(creation, error));
+           (!seeded ||
+            guest_creation_seed(creation, field(creation, "storage"), params, error));
 }
 
 static gboolean make_container_volumes(GuestCreation *creation, GError **error)
@@ -230,11 +239,9 @@ gboolean guest_create_recover(const TaskRequest *request, const json_t *note, co
 {
     g_auto(GuestCreation) creation = {0};
     g_autoptr(GError) failure = NULL;
-    const char *directory = wire_get_string(note, "temporary", NULL);
     if (!guest_creation_begin(&creation, request, job, error))
         return FALSE;
-    if (directory && strstr(directory, "/gantry-seed-"))
-        guest_creation_remove_seed(directory);
+    guest_creation_tidy(note);
     g_autofree char *definition =
         creation.driver->definition(&creation.settings, request->native, TRUE, &failure);
     if (definition) {

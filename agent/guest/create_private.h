@@ -27,11 +27,11 @@ G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(GuestCreation, guest_creation_clear)
 
 /* Room for one more volume, of a role of GuestVolume: where it is, is still to be said. */
 StorageAddress *guest_creation_add(GuestCreation *creation, int role);
-/* Makes the volume that cloud-init reads, of files (names to texts), in a directory that is on
- * the note as `temporary`; and removes that. */
-gboolean guest_creation_seed(GuestCreation *creation, const char *directory,
-                             const json_t *files, GError **error);
-void guest_creation_remove_seed(const char *directory);
+/* Adds the volume from which cloud-init reads these fields. storage may be NULL. */
+gboolean guest_creation_seed(GuestCreation *creation, const char *storage, const json_t *fields,
+                             GError **error);
+/* Removes what that has left when it was cut off. */
+void guest_creation_tidy(const json_t *note);
 GuestWish guest_creation_wish(const GuestCreation *creation);
 /* The driver has written the definition: nothing is to be undone any more; starts it if that
  * was asked for. */

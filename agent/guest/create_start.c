@@ -1,13 +1,14 @@
 /* What a guest gets before the task that makes it: see create.h. */
 #include "agent/guest/create.h"
 
+#include "agent/guest/configure.h"
 #include "agent/guest/drivers.h"
 #include "agent/guest/guests.h"
 #include "agent/task/board.h"
 #include "agent/task/start.h"
+#include "backend/guest/fields.h"
 #include "backend/wire/error.h"
 
-#include <crypt.h>
 #include <string.h>
 
 typedef struct {
@@ -47,33 +48,16 @@ static gboolean check_name(const char *name, GError **error)
     return FALSE;
 }
 
-/* The record has a hash only; SHA-512 is what cloud-init of every release knows. */
-static gboolean hash_password(json_t *params, GError **error)
+/* A VM that is told nothing needs no seed, and asks for an address by itself. */
+static void choose_addresses(GuestKind kind, json_t *params)
 {
-    const char *password = wire_get_string(params, "password", NULL);
-    char salt[CRYPT_GENSALT_OUTPUT_SIZE];
-    struct crypt_data *data = g_new0(struct crypt_data, 1);
-    const char *hash = password && crypt_gensalt_rn("$6$", 0, NULL, 0, salt, sizeof salt)
-                           ? crypt_rn(password, salt, data, sizeof *data)
-                           : NULL;
-    if (hash)
-        json_object_set_new(params, "password", json_string(hash));
-    else if (password)
-        wire_error_set_field(error, WIRE_ERROR_FAILED, "password",
-                             "the password can't be hashed: %s", g_strerror(errno));
-    memset(data, 0, sizeof *data);
-    g_free(data);
-    return hash || !password;
-}
-
-/* The prefix is QEMU's, of addresses that nobody was given. */
-static void choose_mac(json_t *params)
-{
-    guint32 random = g_random_int();
-    g_autofree char *mac = g_strdup_printf("52:54:00:%02x:%02x:%02x", random & 0xff,
-                                           random >> 8 & 0xff, random >> 16 & 0xff);
+    g_autofree char *mac = guest_mac_new();
+    if (guest_fields_remove_card(params, 0))
+        return;
     if (!json_object_get(params, "mac"))
         json_object_set_new(params, "mac", json_string(mac));
+    if (!json_object_get(params, "address") && !guest_driver_of(kind)->seeded)
+        json_object_set_new(params, "address", json_string("dhcp"));
 }
 
 static gboolean check_source(GuestKind kind, const json_t *params, GError **error)
@@ -143,21 +127,22 @@ static gboolean decide_create(Beginning *beginning, GError **error)
     json_t *params = beginning->params;
     (void)guest_kind_from_name(wire_get_string(params, "type", ""), &beginning->kind);
     wire_method_fill(request->method, params);
-    choose_mac(params);
+    choose_addresses(beginning->kind, params);
     if (!check_name(beginning->name, error) || !check_source(beginning->kind, params, error) ||
-        !hash_password(params, error))
+        !guest_configure_prepare(params, error))
         return FALSE;
     beginning->native = choose_native(request->agent, beginning->kind, beginning->name, error);
     return beginning->native != NULL;
 }
 
-static void begin(Request *request, gboolean (*decide)(Beginning *, GError **))
+/* Takes params over. */
+static void begin(Request *request, json_t *params, gboolean (*decide)(Beginning *, GError **))
 {
     GError *error = NULL;
     Beginning *beginning = g_new0(Beginning, 1);
     beginning->request = request;
-    beginning->params = json_copy(request->params);
-    beginning->name = g_strdup(wire_get_string(request->params, "name", ""));
+    beginning->params = params;
+    beginning->name = g_strdup(wire_get_string(params, "name", ""));
     beginning->number = (int)wire_get_integer(request->params, "number", 0);
     if (!decide(beginning, &error) ||
         !guest_table_claim(request->agent->guests, beginning->kind, beginning->number,
@@ -167,7 +152,28 @@ static void begin(Request *request, gboolean (*decide)(Beginning *, GError **))
 
 void guest_create_serve(Request *request)
 {
-    begin(request, decide_create);
+    begin(request, json_copy(request->params), decide_create);
+}
+
+/* Guests that others have made may have names that are no host names. */
+static gboolean decide_as_said(Beginning *beginning, GError **error)
+{
+    (void)guest_kind_from_name(wire_get_string(beginning->params, "type", ""),
+                               &beginning->kind);
+    if (!g_regex_match_simple("^\\w[\\w .+-]{0,127}$", beginning->name, G_REGEX_DOLLAR_ENDONLY,
+                              0)) {
+        wire_error_set_field(error, WIRE_ERROR_PARAMS, "name",
+                             "'%s' can't be a guest's name: say another", beginning->name);
+        return FALSE;
+    }
+    beginning->native =
+        choose_native(beginning->request->agent, beginning->kind, beginning->name, error);
+    return beginning->native != NULL;
+}
+
+void guest_create_serve_as(Request *request, json_t *params)
+{
+    begin(request, params, decide_as_said);
 }
 
 /* The task is about the new guest, and holds the other one. */
@@ -177,7 +183,8 @@ static gboolean decide_clone(Beginning *beginning, GError **error)
     const char *text = wire_get_string(request->params, "guest", "");
     const Guest *source = guest_table_resolve(request->agent->guests, text, error);
     if (!source || !guest_permits(source, GUEST_ACT_CLONE, error) ||
-        !check_name(beginning->name, error))
+        !check_name(beginning->name, error) ||
+        !guest_fields_check_addresses(request->params, error))
         return FALSE;
     if (wire_get_boolean(request->params, "linked", FALSE) && !source->template) {
         wire_error_set_field(error, WIRE_ERROR_STATE, "linked",
@@ -189,14 +196,13 @@ static gboolean decide_clone(Beginning *beginning, GError **error)
     beginning->kind = source->summary->kind;
     json_object_set_new(beginning->params, "guest", json_string(source->id));
     json_object_set_new(beginning->params, "source", wire_string(source->summary->native));
-    choose_mac(beginning->params);
     beginning->native = choose_native(request->agent, beginning->kind, beginning->name, error);
     return beginning->native != NULL;
 }
 
 void guest_clone_serve(Request *request)
 {
-    begin(request, decide_clone);
+    begin(request, json_copy(request->params), decide_clone);
 }
 
 void guest_create_ended(Agent *agent, const TaskInfo *info)

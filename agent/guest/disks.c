@@ -23,24 +23,6 @@ static gboolean find_disk(const Work *work, GuestDisk *disk, GError **error)
                                      error);
 }
 
-/* Its volume as people name it, STORAGE:VOLUME, or its path when no storage has it. */
-static char *name_of(const Work *work, const StorageAddress *address, json_t *note)
-{
-    StoragePlace place;
-    const char *path = address->path
-                           ? address->path
-                           : wire_get_string(address->network, "name", "an empty drive");
-    const char *home = guest_volumes_home(work->volumes.catalog, address);
-    const StorageDriver *driver =
-        home ? storage_place_find(work->volumes.catalog, home, &place, NULL) : NULL;
-    g_autofree char *volume = driver ? driver->volume_at(&place, path) : NULL;
-    if (!volume)
-        return g_strdup(path);
-    if (note)
-        json_array_append_new(note, json_pack("{s:s,s:s}", "storage", home, "volume", volume));
-    return g_strdup_printf("%s:%s", home, volume);
-}
-
 /* ---- one more ---- */
 
 /* A directory for a container belongs to its root user. */
@@ -88,6 +70,28 @@ static gboolean run_add(Work *work, json_t **result, GError **error)
            attach(work, &address, result, error);
 }
 
+static gboolean has_drives(const Work *work, GError **error)
+{
+    if (work->driver->disks->insert)
+        return TRUE;
+    wire_error_set(error, WIRE_ERROR_STATE,
+                   "%s %s is a container: only VMs have drives and images",
+                   work->request->object, work->request->name);
+    return FALSE;
+}
+
+static gboolean run_import(Work *work, json_t **result, GError **error)
+{
+    StorageWish wish;
+    g_auto(StorageAddress) image = {0}, address = {0};
+    return has_drives(work, error) && plan_volume(work, &wish, error) &&
+           guest_volumes_find(work->volumes.catalog, field(work, "image"), STORAGE_IMPORT,
+                              work->request->uid == 0, &image, error) &&
+           guest_volumes_make(&work->volumes, field(work, "storage"), "disk", wish, &image,
+                              &address, error) &&
+           attach(work, &address, result, error);
+}
+
 static gboolean run_attach(Work *work, json_t **result, GError **error)
 {
     g_auto(StorageAddress) address = {0};
@@ -104,7 +108,7 @@ static gboolean run_detach(Work *work, json_t **result, GError **error)
         !work->driver->disks->detach(&work->settings, work->request->native, disk.name,
                                      work->job, error))
         return FALSE;
-    g_autofree char *volume = name_of(work, &disk.address, NULL);
+    g_autofree char *volume = guest_volumes_name(work->volumes.catalog, &disk.address, NULL);
     job_log(work->job,
             "%s stays: 'gantry guest disk-attach' gives it back, 'gantry volume "
             "delete' removes it",
@@ -194,12 +198,13 @@ static gboolean run_move(Work *work, json_t **result, GError **error)
     if (storage_place_find(work->volumes.catalog, field(work, "storage"), &place, NULL))
         disk.limit = storage_place_limit(&place);
     json_t *list = json_object_get(work->volumes.note, "volumes");
-    g_autofree char *old = name_of(work, &disk.address, keep ? NULL : list);
+    g_autofree char *old =
+        guest_volumes_name(work->volumes.catalog, &disk.address, keep ? NULL : list);
     if (!job_note(work->job, work->volumes.note, error) ||
         !disks->move(&work->settings, native, &disk, &to, work->job, error))
         return FALSE;
     json_array_remove(list, 0); /* the new one, which is in use */
-    g_autofree char *new = name_of(work, &to, NULL);
+    g_autofree char *new = guest_volumes_name(work->volumes.catalog, &to, NULL);
     job_log(work->job, "the disk %s is %s now, until now it was %s", disk.name, new, old);
     *result = json_pack("{s:o}", "volume", wire_string(new));
     return job_note(work->job, work->volumes.note, error) &&
@@ -210,12 +215,29 @@ static gboolean run_move(Work *work, json_t **result, GError **error)
 
 static gboolean change_medium(const Work *work, const StorageAddress *medium, GError **error)
 {
-    if (work->driver->disks->insert)
-        return work->driver->disks->insert(&work->settings, work->request->native,
-                                           field(work, "drive"), medium, work->job, error);
-    wire_error_set(error, WIRE_ERROR_STATE, "%s %s is a container: only VMs have drives",
-                   work->request->object, work->request->name);
-    return FALSE;
+    const char *name = field(work, "drive"), *native = work->request->native;
+    g_auto(GuestDisk) drive = {0};
+    if (name && work->driver->disks->find(&work->settings, native, name, &drive, NULL) &&
+        drive.role == GUEST_VOLUME_SEED) {
+        wire_error_set_field(error, WIRE_ERROR_PARAMS, "drive",
+                             "%s is no CD drive: it holds cloud-init's seed", name);
+        return FALSE;
+    }
+    return has_drives(work, error) &&
+           work->driver->disks->insert(&work->settings, native, name, medium, work->job, error);
+}
+
+static gboolean run_drive_add(Work *work, json_t **result, GError **error)
+{
+    const char *iso = field(work, "iso");
+    g_auto(StorageAddress) medium = {0};
+    g_autofree char *name = NULL;
+    return has_drives(work, error) &&
+           (!iso || guest_volumes_find(work->volumes.catalog, iso, STORAGE_ISO,
+                                       work->request->uid == 0, &medium, error)) &&
+           work->driver->disks->attach(&work->settings, work->request->native,
+                                       &(GuestVolume){GUEST_VOLUME_CD, iso ? &medium : NULL},
+                                       work->request->params, work->job, &name, error);
 }
 
 static gboolean run_insert(Work *work, json_t **result, GError **error)
@@ -237,10 +259,11 @@ static const struct {
     const char *method;
     gboolean (*run)(Work *work, json_t **result, GError **error);
 } runs[] = {
-    {"guest.disk_add", run_add},       {"guest.disk_attach", run_attach},
-    {"guest.disk_detach", run_detach}, {"guest.disk_resize", run_resize},
-    {"guest.disk_move", run_move},     {"guest.insert", run_insert},
-    {"guest.eject", run_eject},
+    {"guest.disk_add", run_add},        {"guest.disk_attach", run_attach},
+    {"guest.disk_detach", run_detach},  {"guest.disk_resize", run_resize},
+    {"guest.disk_move", run_move},      {"guest.insert", run_insert},
+    {"guest.eject", run_eject},         {"guest.disk_import", run_import},
+    {"guest.drive_add", run_drive_add},
 };
 
 void guest_disk_locks(const TaskInfo *info, GPtrArray *objects)

@@ -2,11 +2,12 @@
  *
  *   guest/NUMBER             {"kind":"vm","native":UUID,"name":N,"node":NODE,"state":S}:
  *                            who has the number, on which node, and how it was last
- *   guest/NUMBER/gantry      {"tags":[...],"notes":S,"description":S,"changed":SECONDS}:
- * Gantry's own words, and since when they are so, in seconds since 1970 guest/NUMBER/definition
- * libvirt's XML or the container's file, verbatim guest/NUMBER/files       what it needs of its
- * node's files, one path a line, with the images below its disks: others can't see them while
- * the node is off
+ *   guest/NUMBER/gantry      {"tags":[...],"notes":S,"description":S,"pool":S,"changed":N}:
+ *                            Gantry's own words, and since when, in seconds since 1970
+ *   guest/NUMBER/definition  libvirt's XML or the container's file, verbatim
+ *   guest/NUMBER/files       what it needs of its node's files, one path a line, with the
+ *                            images below its disks: others can't see them while the node
+ *                            is off
  *
  * The store is the cluster's, the guests here are this node's. Each of the documents of a
  * guest is written by the node that has it, but for the second, which any may change; a

@@ -58,14 +58,15 @@ json_t *guest_documents_find(const GuestDocuments *documents, int number)
     if (!kind)
         return NULL;
     g_autoptr(json_t) words = guest_documents_gantry(documents, number);
+    const char *pool = wire_get_string(words, "pool", "");
     json_t *tags = json_object_get(words, "tags");
     g_autofree char *id = g_strdup_printf("%s/%d", kind, number);
-    return json_pack("{s:s,s:s,s:o,s:o,s:o,s:o,s:o}", "id", id, "type", kind, "name",
+    return json_pack("{s:s,s:s,s:o,s:o,s:o,s:o,s:o,s:s*}", "id", id, "type", kind, "name",
                      wire_string(wire_get_string(object, "name", "")), "native",
                      wire_string(wire_get_string(object, "native", "")), "node",
                      wire_string(wire_get_string(object, "node", documents->node)), "state",
                      wire_string(wire_get_string(object, "state", "")), "tags",
-                     tags ? json_incref(tags) : json_array());
+                     tags ? json_incref(tags) : json_array(), "pool", *pool ? pool : NULL);
 }
 
 typedef struct {

@@ -1,6 +1,7 @@
 agent_sources += files(
   'boot.c',
   'clone.c',
+  'configure.c',
   'copies.c',
   'create.c',
   'create_start.c',
@@ -23,6 +24,7 @@ agent_sources += files(
   'needs_methods.c',
   'observation.c',
   'owners.c',
+  'pools.c',
   'reports.c',
   'show.c',
   'stored.c',

@@ -1,10 +1,12 @@
 /* guest.*: asked of the driver in a worker, done by it in a task. */
 #include "agent/agent.h"
 #include "agent/core/figure.h"
+#include "agent/guest/configure.h"
 #include "agent/guest/create.h"
 #include "agent/guest/disks.h"
 #include "agent/guest/drivers.h"
 #include "agent/guest/guests.h"
+#include "agent/guest/pools.h"
 #include "agent/rpc/handlers.h"
 #include "agent/stream/stream.h"
 #include "agent/task/board.h"
@@ -77,8 +79,7 @@ typedef struct {
     GStrv paths;
     char *native;
     gboolean saved;
-    Request *request;
-    char *id;
+    json_t *params;
 } Reading;
 
 static void reading_free(gpointer data)
@@ -87,7 +88,7 @@ static void reading_free(gpointer data)
     g_free(reading->uri);
     g_strfreev(reading->paths);
     g_free(reading->native);
-    g_free(reading->id);
+    json_decref(reading->params);
     g_free(reading);
 }
 
@@ -103,9 +104,13 @@ static void read_in_worker(Request *request, const Guest *guest, WorkerFunction 
     reading->driver = guest->driver;
     reading->native = g_strdup(guest->summary->native);
     reading->saved = wire_get_boolean(request->params, "saved", FALSE);
-    /* A container that hangs must not keep the others from being read. */
-    g_autofree char *key = guest->driver->hangs_alone ? g_strdup_printf("LXC on %s", guest->id)
-                                                      : g_strdup("libvirt");
+    reading->params = json_deep_copy(request->params);
+    /* A container or a guest's agent that hangs must not keep the others from being read. */
+    g_autofree char *key = json_object_get(request->params, "command")
+                               ? g_strdup_printf("the agent in %s", guest->id)
+                           : guest->driver->hangs_alone
+                               ? g_strdup_printf("LXC on %s", guest->id)
+                               : g_strdup("libvirt");
     worker_submit(request->agent->workers, &(WorkerJob){.key = key,
                                                         .deadline = READ_DEADLINE,
                                                         .run = run,
@@ -206,6 +211,12 @@ static char *digest_of(const Guest *guest)
     return g_strdup_printf("%016" G_GINT64_MODIFIER "x", guest->summary->definition);
 }
 
+static void hide_password(json_t *fields)
+{
+    if (json_is_string(json_object_get(fields, "password")))
+        json_object_set_new(fields, "password", json_string(GUEST_PASSWORD_HIDDEN));
+}
+
 static gpointer run_fields(gpointer data, GError **error)
 {
     const Reading *reading = data;
@@ -216,13 +227,9 @@ static gpointer run_fields(gpointer data, GError **error)
                : NULL;
     if (!now)
         return NULL;
-    json_t *pending = json_object();
-    const char *name;
-    json_t *value;
-    json_object_foreach(fields, name, value) if (!json_equal(value, json_object_get(now, name)))
-        json_object_set_new(pending, name,
-                            json_object_get(now, name) ? json_incref(json_object_get(now, name))
-                                                       : json_null());
+    json_t *pending = guest_configure_pending(fields, now);
+    hide_password(fields);
+    hide_password(pending);
     return json_pack("{s:O,s:o}", "fields", fields, "pending", pending);
 }
 
@@ -320,6 +327,44 @@ static void serve_definition(Request *request)
     }
 }
 
+/* ---- the agent inside ---- */
+
+static gpointer run_agent(gpointer data, GError **error)
+{
+    const Reading *reading = data;
+    g_autofree char *command =
+        g_strconcat("guest-", wire_get_string(reading->params, "command", ""), NULL);
+    g_autoptr(json_t) arguments =
+        json_loads(wire_get_string(reading->params, "arguments", "{}"), 0, NULL);
+    if (!json_is_object(arguments)) {
+        wire_error_set_field(error, WIRE_ERROR_PARAMS, "arguments",
+                             "arguments must be a JSON object");
+        return NULL;
+    }
+    json_t *result = reading->driver->ask_agent(&reading->settings, reading->native, command,
+                                                arguments, error);
+    return result ? json_pack("{s:o}", "result", result) : NULL;
+}
+
+static void on_agent(gpointer result, const GError *error, gpointer user)
+{
+    request_finish(user, result, error ? g_error_copy(error) : NULL);
+}
+
+static void serve_agent(Request *request)
+{
+    GError *error = NULL;
+    const Guest *guest = asked_guest(request, &error);
+    if (guest && guest_answers(guest, &error) && guest_permits(guest, GUEST_ACT_EXEC, &error) &&
+        (!guest->driver->ask_agent || !guest->summary->agent))
+        wire_error_set(&error, WIRE_ERROR_STATE, "QEMU guest agent is not running in %s %s",
+                       guest->id, guest->summary->name);
+    if (guest && !error)
+        read_in_worker(request, guest, run_agent, on_agent);
+    else
+        request_fail(request, error);
+}
+
 /* ---- tags and notes ---- */
 
 static int compare_strings(gconstpointer a, gconstpointer b)
@@ -392,11 +437,13 @@ static void on_saved(const GError *error, gpointer user)
 
 static json_t *edit_words(const json_t *document, gpointer user, GError **error)
 {
-    static const char *const texts[] = {"notes", "description"};
-    const json_t *params = ((const Request *)user)->params;
+    static const char *const texts[] = {"notes", "description", "pool"};
+    const Request *request = user;
+    const json_t *params = request->params;
     g_autoptr(json_t) tags = wanted_tags(document, params);
     g_autoptr(json_t) sorted = tags ? sorted_tags(tags, error) : NULL;
-    if (tags && !sorted)
+    if ((tags && !sorted) ||
+        !pools_check(request->agent->store, wire_get_string(params, "pool", ""), error))
         return NULL;
     if (json_array_size(sorted) > TAGS_MAX) {
         wire_error_set_field(error, WIRE_ERROR_LIMIT, "tags", "a guest has at most %d tags",
@@ -487,6 +534,8 @@ const HandlerRow handlers_guest[] = {
     {"guest.screenshot", serve_screenshot},
     {"guest.shell", serve_shell},
     {"guest.exec", serve_exec},
+    {"guest.agent", serve_agent},
+    {"guest.agent_info", serve_agent},
     {"guest.create", guest_create_serve},
     {"guest.clone", guest_clone_serve},
     {"guest.fields", serve_fields},

@@ -37,6 +37,8 @@ static json_t *summary_json(const GuestTable *table, Guest *guest)
         json_object_set_new(fields, "agent", json_boolean(summary->agent));
     const GuestWork *work = g_hash_table_lookup(table->works, guest->id);
     json_object_set_new(fields, "task", work ? wire_string(work->task) : json_null());
+    const char *pool = wire_get_string(gantry, "pool", "");
+    json_object_set_new(fields, "pool", *pool ? wire_string(pool) : json_null());
     json_t *tags = json_object_get(gantry, "tags");
     json_object_set_new(fields, "tags", tags ? json_incref(tags) : json_array());
     return fields;

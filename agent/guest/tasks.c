@@ -1,5 +1,6 @@
 #include "agent/guest/tasks.h"
 
+#include "agent/guest/configure.h"
 #include "agent/guest/create.h"
 #include "agent/guest/delete.h"
 #include "agent/guest/disks.h"
@@ -221,22 +222,20 @@ static gboolean check_define(TaskStart *start, GError **error)
     return is_unchanged(start, error) && check_act(start, error);
 }
 
-/* The task has what is to change as `changes`. */
+static gboolean check_device(TaskStart *start, GError **error)
+{
+    return guest_permits(start->guest, GUEST_ACT_CONFIGURE, error) &&
+           guest_configure_prepare(start->params, error);
+}
+
 static gboolean check_configure(TaskStart *start, GError **error)
 {
-    static const char *const others[] = {"guest", "digest", "revert"};
     const Guest *guest = start->guest;
-    if (!is_unchanged(start, error))
-        return FALSE;
-    json_t *changes = json_copy(start->params);
-    for (size_t i = 0; i < G_N_ELEMENTS(others); i++)
-        (void)json_object_del(changes, others[i]);
-    gboolean any = json_object_size(changes) > 0 || json_object_get(start->params, "revert");
-    json_object_set_new(start->params, "changes", changes);
-    if (!any)
-        wire_error_set(error, WIRE_ERROR_PARAMS, "%s %s: say what is to change, as --memory=4G",
-                       guest->id, guest->summary->name);
-    return any && check_act(start, error);
+    if (json_object_size(start->params) > (json_object_get(start->params, "digest") ? 2U : 1U))
+        return is_unchanged(start, error) && check_device(start, error);
+    wire_error_set(error, WIRE_ERROR_PARAMS, "%s %s: say what is to change, as --memory=4G",
+                   guest->id, guest->summary->name);
+    return FALSE;
 }
 
 /* A container's native identifier holds its name, so a rename changes it. */
@@ -286,6 +285,11 @@ static const char *const patient[] = {"guest.shutdown", "guest.reboot", NULL};
         .method = "guest." name, .lane = TASK_LANE_##its_lane, .check = check_disk,            \
         .locks = guest_disk_locks, .run = guest_disk_run, .recover = guest_disk_recover        \
     }
+#define FIELDS(name, its_check, its_run)                                                       \
+    {                                                                                          \
+        .method = "guest." name, .lane = TASK_LANE_POWER, .check = (its_check),                \
+        .run = (its_run), .recover = guest_configure_recover                                   \
+    }
 const TaskKind guest_task_kinds[] = {
     {.method = "guest.create",
      .lane = TASK_LANE_BULK,
@@ -306,12 +310,15 @@ const TaskKind guest_task_kinds[] = {
      .recover = guest_take_recover,
      .changed = guest_take_changed,
      .ended = guest_take_ended},
-    {.method = "guest.configure",
-     .lane = TASK_LANE_POWER,
-     .check = check_configure,
-     .run = run_act},
+    FIELDS("configure", check_configure, guest_configure_run),
+    FIELDS("nic_add", check_device, guest_card_add_run),
+    FIELDS("nic_set", check_device, guest_configure_run),
+    FIELDS("nic_remove", check_device, guest_card_remove_run),
+    FIELDS("disk_set", check_device, guest_configure_run),
     {.method = "guest.define", .lane = TASK_LANE_POWER, .check = check_define, .run = run_act},
     DISK("disk_add", POWER),
+    DISK("disk_import", BULK),
+    DISK("drive_add", POWER),
     DISK("disk_attach", POWER),
     DISK("disk_detach", PATIENT),
     DISK("disk_resize", POWER),

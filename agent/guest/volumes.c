@@ -2,6 +2,7 @@
 
 #include "agent/guest/tasks.h"
 #include "agent/task/needs.h"
+#include "backend/storage/files.h"
 #include "backend/storage/image.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
@@ -99,6 +100,22 @@ const char *guest_volumes_home(const json_t *catalog, const StorageAddress *addr
             return names->pdata[i];
     }
     return NULL;
+}
+
+char *guest_volumes_name(const json_t *catalog, const StorageAddress *address, json_t *note)
+{
+    StoragePlace place;
+    const char *path = address->path
+                           ? address->path
+                           : wire_get_string(address->network, "name", "an empty drive");
+    const char *home = guest_volumes_home(catalog, address);
+    const StorageDriver *driver = home ? storage_place_find(catalog, home, &place, NULL) : NULL;
+    g_autofree char *volume = driver ? driver->volume_at(&place, path) : NULL;
+    if (!volume)
+        return g_strdup(path);
+    if (note)
+        json_array_append_new(note, json_pack("{s:s,s:s}", "storage", home, "volume", volume));
+    return g_strdup_printf("%s:%s", home, volume);
 }
 
 /* ---- making and releasing ---- */
@@ -256,6 +273,72 @@ gboolean guest_volumes_allow(const TaskRequest *request, const StorageAddress *a
     settings.needs = &door;
     g_ptr_array_add(paths, needed_name(address));
     return guest_needs_allow(&settings, &(GuestNeedsQuestion){.paths = paths}, error);
+}
+
+/* ---- by their paths ---- */
+
+/* The storage that has the path, and *volume, its name there. Of storages within each other,
+ * the inner one. */
+static const StorageDriver *storage_at(const TaskRequest *request, const char *path,
+                                       StoragePlace *place, char **volume, GError **error)
+{
+    json_t *catalog = json_object_get(request->settings, "storages"), *storage;
+    const char *name, *found = NULL;
+    json_object_foreach(catalog, name, storage)
+    {
+        const StorageDriver *driver = storage_place_name(catalog, name, place, NULL);
+        g_autofree char *there = driver ? driver->volume_at(place, path) : NULL;
+        if (!there || (*volume && strlen(there) >= strlen(*volume)))
+            continue;
+        g_free(*volume);
+        *volume = g_steal_pointer(&there);
+        found = name;
+    }
+    if (!found)
+        wire_error_set(error, WIRE_ERROR_NOT_FOUND, "%s is in no storage of this node", path);
+    const StorageDriver *driver =
+        found ? storage_place_find(catalog, found, place, error) : NULL;
+    return driver && driver->activate(place, error) ? driver : NULL;
+}
+
+gboolean guest_volumes_prepare_at(const TaskRequest *request, const char *path, GError **error)
+{
+    StoragePlace place;
+    g_autofree char *volume = NULL;
+    g_autoptr(GError) failure = NULL;
+    if (storage_at(request, path, &place, &volume, &failure))
+        return storage_files_make_parent(path, &(StorageWish){.format = STORAGE_RAW}, error);
+    if (volume)
+        g_propagate_error(error, g_steal_pointer(&failure));
+    return !volume;
+}
+
+gboolean guest_volumes_make_at(const TaskRequest *request, const char *path, unsigned owner,
+                               GError **error)
+{
+    StoragePlace place;
+    g_autofree char *volume = NULL, *made = NULL, *name = g_path_get_basename(path);
+    const StorageDriver *driver = storage_at(request, path, &place, &volume, error);
+    const StorageWish wish = {.name = name, .format = STORAGE_TREE, .uid = owner, .gid = owner};
+    g_autofree char *planned = driver ? driver->name(&wish) : NULL;
+    if (!driver || strcmp(planned, volume) == 0)
+        return driver && driver->allocate(&place, &wish, &made, error);
+    wire_error_set(error, WIRE_ERROR_STATE, "storage %s keeps no container's files at %s",
+                   place.name, path);
+    return FALSE;
+}
+
+gboolean guest_volumes_remove_at(const TaskRequest *request, const char *path, GuestFile meant,
+                                 GError **error)
+{
+    struct stat status;
+    StoragePlace place;
+    g_autofree char *volume = NULL;
+    if (lstat(path, &status) < 0 || !S_ISDIR(status.st_mode) || status.st_dev != meant.device ||
+        status.st_ino != meant.inode)
+        return guest_file_remove(path, meant, error);
+    const StorageDriver *driver = storage_at(request, path, &place, &volume, error);
+    return driver && driver->release(&place, volume, error);
 }
 
 /* ---- what a guest is made from ---- */

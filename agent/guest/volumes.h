@@ -8,6 +8,7 @@
 
 #include "agent/task/kind.h"
 #include "backend/guest/driver.h"
+#include "backend/guest/file.h"
 
 typedef struct {
     const json_t *catalog; /* of the task's settings: see storage/catalog.h */
@@ -25,6 +26,10 @@ const StorageDriver *guest_volumes_place(const json_t *catalog, const char *name
 /* The name of the storage that has a volume at that address; NULL: none of this node. */
 const char *guest_volumes_home(const json_t *catalog, const StorageAddress *address);
 
+/* The volume as people name it, STORAGE:VOLUME, or its path when no storage has it; the caller
+ * frees that. The volume is added to note, the "volumes" of one, unless that is NULL. */
+char *guest_volumes_name(const json_t *catalog, const StorageAddress *address, json_t *note);
+
 /* Makes one of that use ("disk"): empty, or a copy of what is at from. */
 gboolean guest_volumes_make(GuestVolumes *volumes, const char *storage, const char *use,
                             StorageWish wish, const StorageAddress *from,
@@ -32,6 +37,18 @@ gboolean guest_volumes_make(GuestVolumes *volumes, const char *storage, const ch
 /* Releases all that stand in a note, but for what somebody uses by now. */
 gboolean guest_volumes_release(const TaskRequest *request, const json_t *note, const Job *job,
                                GError **error);
+
+/* For guests that come from another node, or leave, and whose volumes keep their paths.
+ *
+ * Where a file's path is in a storage, that must be online, and gets the file's folder. */
+gboolean guest_volumes_prepare_at(const TaskRequest *request, const char *path, GError **error);
+/* Has the storage make a container's empty volume there; owner is the container's root. */
+gboolean guest_volumes_make_at(const TaskRequest *request, const char *path, unsigned owner,
+                               GError **error);
+/* Removes such a volume or a file, if it is still the one that was meant. The caller has asked
+ * who needs it. */
+gboolean guest_volumes_remove_at(const TaskRequest *request, const char *path, GuestFile meant,
+                                 GError **error);
 
 /* The volumes that a definition names and that are named after this guest (vm/101), as a note
  * has them: a new object. No storage is asked. */

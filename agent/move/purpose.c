@@ -56,6 +56,7 @@ gboolean move_purpose_parse(const json_t *line, MovePurpose *purpose, GError **e
     *purpose = (MovePurpose){
         .kind = said.kind,
         .person = kinds[said.kind].person ? said.person : NULL,
+        .stream = kinds[said.kind].person ? wire_get_string(line, "stream", NULL) : NULL,
         .role = kinds[said.kind].person ? wire_get_string(line, "role", NULL) : NULL,
         .id = kinds[said.kind].id ? said.id : NULL,
         .name = kinds[said.kind].name ? said.name : NULL,
@@ -68,6 +69,8 @@ json_t *move_purpose_line(const MovePurpose *purpose)
     json_t *line = json_pack("{s:s}", "want", kinds[purpose->kind].want);
     if (kinds[purpose->kind].person)
         json_object_set_new(line, "person", wire_string(purpose->person));
+    if (kinds[purpose->kind].person && purpose->stream)
+        json_object_set_new(line, "stream", json_string(purpose->stream));
     if (kinds[purpose->kind].person && purpose->role)
         json_object_set_new(line, "role", json_string(purpose->role));
     if (kinds[purpose->kind].id)

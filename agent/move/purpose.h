@@ -38,6 +38,7 @@ typedef struct {
     MovePurposeKind kind;
     const char *person; /* 1 to MOVE_PERSON_MAX bytes */
     const char *role;   /* only with a person; may be NULL */
+    const char *stream; /* the same: what that person's session turns into */
     const char *id;
     const char *name;
     gboolean fresh;

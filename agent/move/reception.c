@@ -43,7 +43,8 @@ static json_t *do_images(Reception *reception, const json_t *command, GError **e
     for (guint i = 0; i < offer->disks->len; i++) {
         const MoveDisk *disk = offer->disks->pdata[i];
         const MovePlace *place = move_verdict_find(reception->verdict, disk->target);
-        if (place && place->copy && !reception_make_image(reception, place->path, disk, error))
+        if (place && place->copy && !disk->seed &&
+            !reception_make_image(reception, place->path, disk, error))
             return NULL;
     }
     return json_object();
@@ -75,24 +76,31 @@ static json_t *do_file(Reception *reception, const json_t *command, GError **err
 
 static json_t *do_tree(Reception *reception, const json_t *command, GError **error)
 {
-    if (!move_offer_tree(reception->offer) ||
+    const char *target = wire_get_string(command, "target", "rootfs");
+    const MoveDisk *disk = move_offer_find(reception->offer, target);
+    const MovePlace *place = move_verdict_find(reception->verdict, target);
+    if (!disk || !place || !place->copy ||
         !guest_driver_of(reception->offer->kind)->mover->make) {
         wire_error_set(error, WIRE_ERROR_PARAMS, "only a container has a tree");
         return NULL;
     }
-    if (!reception_make_directory(reception, error))
+    if (!reception_make_directory(reception, error) ||
+        (!move_disk_is_within(reception->offer, disk) &&
+         !reception_make_tree(reception, disk, error)))
         return NULL;
     int stream = reception_accept(reception, "tree", error);
     if (stream < 0)
         return NULL;
-    g_autofree char *path = g_build_filename(reception->offer->native, "rootfs", NULL);
-    gboolean good = move_tree_receive(path, stream, reception->job, error);
+    gboolean good = move_tree_receive(disk->path, stream, reception->job, error);
     (void)close(stream);
     return good ? json_object() : NULL;
 }
 
 static json_t *do_define(Reception *reception, const json_t *command, GError **error)
 {
+    if (guest_driver_of(reception->offer->kind)->mover->make &&
+        !reception_make_directory(reception, error))
+        return NULL;
     return reception_guest_define(reception, error) ? json_object() : NULL;
 }
 

@@ -1,4 +1,5 @@
 #include "agent/guest/drivers.h"
+#include "agent/guest/volumes.h"
 #include "agent/move/reception_private.h"
 #include "backend/guest/file.h"
 #include "backend/wire/error.h"
@@ -51,6 +52,8 @@ gboolean reception_put_aside(Reception *reception, const char *path, GError **er
 int reception_make_file(Reception *reception, const char *path, GError **error)
 {
     struct stat status;
+    if (!guest_volumes_prepare_at(reception->request, path, error))
+        return -1;
     json_t *entry = json_pack("{s:o}", "path", wire_string(path));
     json_array_append_new(json_object_get(reception->note, "files"), entry);
     if (!reception_note(reception, NULL, error))
@@ -116,6 +119,25 @@ gboolean reception_make_directory(Reception *reception, GError **error)
     return reception_note(reception, NULL, error);
 }
 
+gboolean reception_make_tree(Reception *reception, const MoveDisk *disk, GError **error)
+{
+    json_t *files = json_object_get(reception->note, "files");
+    GuestFile made = {0};
+    for (size_t i = 0; i < json_array_size(files); i++)
+        if (strcmp(wire_get_string(json_array_get(files, i), "path", ""), disk->path) == 0 &&
+            json_object_get(json_array_get(files, i), "inode"))
+            return TRUE;
+    json_t *entry = json_pack("{s:o}", "path", wire_string(disk->path));
+    json_array_append_new(files, entry);
+    if (!reception_note(reception, NULL, error) ||
+        !guest_volumes_make_at(reception->request, disk->path, disk->owner, error))
+        return FALSE;
+    (void)guest_file_read(disk->path, &made, NULL);
+    json_object_set_new(entry, "device", json_integer((json_int_t)made.device));
+    json_object_set_new(entry, "inode", json_integer((json_int_t)made.inode));
+    return reception_note(reception, NULL, error);
+}
+
 static gboolean unmake_file(Reception *reception, const json_t *entry, GError **error)
 {
     struct stat status;
@@ -123,6 +145,8 @@ static gboolean unmake_file(Reception *reception, const json_t *entry, GError **
     if (*path != '/' || lstat(path, &status) < 0)
         return TRUE;
     gboolean known = json_object_get(entry, "inode") != NULL;
+    if (!known && S_ISDIR(status.st_mode))
+        (void)rmdir(path);
     if (!known && (!S_ISREG(status.st_mode) || status.st_size != 0))
         return TRUE;
     GuestFile meant = {status.st_dev, status.st_ino};
@@ -130,7 +154,7 @@ static gboolean unmake_file(Reception *reception, const json_t *entry, GError **
         meant = (GuestFile){(dev_t)wire_get_integer(entry, "device", 0),
                             (ino_t)wire_get_integer(entry, "inode", 0)};
     job_log(reception->job, "removing %s", path);
-    return guest_file_remove(path, meant, error);
+    return guest_volumes_remove_at(reception->request, path, meant, error);
 }
 
 /* Somebody may have come to use what was half made: only this node can, as it made it. */

@@ -29,6 +29,8 @@ int reception_make_file(Reception *reception, const char *path, GError **error);
 gboolean reception_make_image(Reception *reception, const char *path, const MoveDisk *disk,
                               GError **error);
 gboolean reception_make_directory(Reception *reception, GError **error);
+/* The volume of a container, unless this move has made it already. */
+gboolean reception_make_tree(Reception *reception, const MoveDisk *disk, GError **error);
 /* Removes all that the note says was made, unless it is not that any more. */
 gboolean reception_unmake(Reception *reception, GError **error);
 

@@ -100,11 +100,11 @@ static json_t *plan_kept(const MoveSource *source)
     for (guint i = 0; i < offer->disks->len; i++) {
         const MoveDisk *disk = offer->disks->pdata[i];
         const MovePlace *place = move_verdict_find(source->verdict, disk->target);
-        gboolean tree = strcmp(disk->format, "tree") == 0;
+        gboolean within = move_disk_is_within(offer, disk);
         if (place && place->copy)
             json_array_append_new(
                 files, json_pack("{s:o}", "path",
-                                 wire_string(tree ? source->request->native : disk->path)));
+                                 wire_string(within ? source->request->native : disk->path)));
     }
     return move_guest_kept(source, files);
 }
@@ -157,7 +157,7 @@ static gboolean note_move(MoveSource *source, GError **error)
         const MoveDisk *disk = offer->disks->pdata[i];
         const MovePlace *place = move_verdict_find(source->verdict, disk->target);
         GuestFile file;
-        if (place && place->copy && strcmp(disk->format, "tree") != 0 &&
+        if (place && place->copy && !move_disk_is_within(offer, disk) &&
             guest_file_read(disk->path, &file, NULL))
             json_array_append_new(
                 files, json_pack("{s:o,s:I,s:I}", "path", wire_string(disk->path), "device",

@@ -1,3 +1,4 @@
+#include "agent/guest/volumes.h"
 #include "agent/move/file.h"
 #include "agent/move/place.h"
 #include "agent/move/source_private.h"
@@ -82,31 +83,6 @@ static gboolean migrate(MoveSource *source, const char *target, const char *memo
     return TRUE;
 }
 
-/* The relays live as long as libvirt needs them, and end with this process. */
-static gboolean transfer_live(MoveSource *source, GError **error)
-{
-    const char *id = source->id, *name = source->offer->name;
-    g_autofree char *memory_name = move_place_socket("memory", name);
-    g_autofree char *disk_name = move_place_socket("disks", name);
-    g_autofree char *memory = move_place_path(id, memory_name);
-    g_autofree char *disks = move_place_path(id, disk_name);
-    g_autofree char *libvirt = move_place_path(id, "libvirt");
-    uid_t uid = 0;
-    gid_t gid = 0;
-    if (!command(source, "images", NULL, COMMAND_SECONDS, error) ||
-        !source->driver->mover->owner(&source->route.settings, &uid, &gid, error) ||
-        !move_place_make(id, 0, 0, error))
-        return FALSE;
-    g_autoptr(PeerRelay) one = move_route_relay(&source->route, id, NULL, libvirt, 0, 0, error);
-    g_autoptr(PeerRelay) two =
-        one ? move_route_relay(&source->route, id, memory_name, memory, uid, gid, error) : NULL;
-    g_autoptr(PeerRelay) three =
-        two ? move_route_relay(&source->route, id, disk_name, disks, uid, gid, error) : NULL;
-    return three && migrate(source, libvirt, memory, disks, error);
-}
-
-/* ---- by files ---- */
-
 static gboolean copy_file(MoveSource *source, const MoveDisk *disk, double from, double to,
                           GError **error)
 {
@@ -143,6 +119,43 @@ static gboolean copy_file(MoveSource *source, const MoveDisk *disk, double from,
     return good;
 }
 
+/* libvirt copies nothing that is read-only. */
+static gboolean copy_seeds(MoveSource *source, GError **error)
+{
+    for (guint i = 0; i < source->offer->disks->len; i++) {
+        const MoveDisk *disk = source->offer->disks->pdata[i];
+        const MovePlace *place = move_verdict_find(source->verdict, disk->target);
+        if (disk->seed && place && place->copy && !copy_file(source, disk, 5, 5, error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+/* The relays live as long as libvirt needs them, and end with this process. */
+static gboolean transfer_live(MoveSource *source, GError **error)
+{
+    const char *id = source->id, *name = source->offer->name;
+    g_autofree char *memory_name = move_place_socket("memory", name);
+    g_autofree char *disk_name = move_place_socket("disks", name);
+    g_autofree char *memory = move_place_path(id, memory_name);
+    g_autofree char *disks = move_place_path(id, disk_name);
+    g_autofree char *libvirt = move_place_path(id, "libvirt");
+    uid_t uid = 0;
+    gid_t gid = 0;
+    if (!command(source, "images", NULL, COMMAND_SECONDS, error) ||
+        !source->driver->mover->owner(&source->route.settings, &uid, &gid, error) ||
+        !move_place_make(id, 0, 0, error) || !copy_seeds(source, error))
+        return FALSE;
+    g_autoptr(PeerRelay) one = move_route_relay(&source->route, id, NULL, libvirt, 0, 0, error);
+    g_autoptr(PeerRelay) two =
+        one ? move_route_relay(&source->route, id, memory_name, memory, uid, gid, error) : NULL;
+    g_autoptr(PeerRelay) three =
+        two ? move_route_relay(&source->route, id, disk_name, disks, uid, gid, error) : NULL;
+    return three && migrate(source, libvirt, memory, disks, error);
+}
+
+/* ---- by files ---- */
+
 static gboolean copy_tree(MoveSource *source, const MoveDisk *disk, const char *doing,
                           double from, double to, GError **error)
 {
@@ -154,7 +167,7 @@ static gboolean copy_tree(MoveSource *source, const MoveDisk *disk, const char *
                            .to = to,
                            .doing = doing,
                            .job = source->job};
-    if (!command(source, "tree", NULL, COMMAND_SECONDS, error))
+    if (!command(source, "tree", disk->target, COMMAND_SECONDS, error))
         return FALSE;
     g_autoptr(PeerRelay) relay =
         move_route_relay(&source->route, source->id, "tree", local, 0, 0, error);
@@ -171,19 +184,33 @@ static gboolean copy_tree(MoveSource *source, const MoveDisk *disk, const char *
     return good;
 }
 
+static gboolean copy_trees(MoveSource *source, const char *doing, double from, double to,
+                           GError **error)
+{
+    const GPtrArray *disks = source->offer->disks;
+    double share = (to - from) / disks->len;
+    for (guint i = 0; i < disks->len; i++) {
+        const MoveDisk *disk = disks->pdata[i];
+        const MovePlace *place = move_verdict_find(source->verdict, disk->target);
+        if (place && place->copy &&
+            !copy_tree(source, disk, doing, from + share * i, from + share * (i + 1), error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
 /* A container that runs is copied twice: the second time, stopped, only what differs. */
 static gboolean transfer_tree(MoveSource *source, GError **error)
 {
-    const MoveDisk *disk = move_offer_tree(source->offer);
     gboolean restart = source->offer->mode == MOVE_RESTART;
-    if (restart && !copy_tree(source, disk, "copying its files while it runs", 10, 70, error))
+    if (restart && !copy_trees(source, "copying its files while it runs", 10, 70, error))
         return FALSE;
     gint64 stopped = g_get_monotonic_time();
     if (restart && !move_guest_stop(source, error))
         return FALSE;
-    if (!copy_tree(source, disk,
-                   restart ? "copying what has changed meanwhile" : "copying its files",
-                   restart ? 75 : 10, 90, error))
+    if (!copy_trees(source,
+                    restart ? "copying what has changed meanwhile" : "copying its files",
+                    restart ? 75 : 10, 90, error))
         return FALSE;
     if (restart)
         json_object_set_new(source->result, "stopped_at", json_integer(stopped));
@@ -321,8 +348,9 @@ static void clear_one(const MoveSource *source, const json_t *entry)
     g_autoptr(GError) error = NULL;
     GuestFile meant = {(dev_t)wire_get_integer(entry, "device", 0),
                        (ino_t)wire_get_integer(entry, "inode", 0)};
-    gboolean gone = source->driver->mover->clear ? source->driver->mover->clear(path, &error)
-                                                 : guest_file_remove(path, meant, &error);
+    gboolean gone = strcmp(path, source->request->native) == 0
+                        ? source->driver->mover->clear(path, &error)
+                        : guest_volumes_remove_at(source->request, path, meant, &error);
     job_log(source->job, gone ? "removed %s, which is on %s now" : "%s stays here: %s", path,
             gone ? source->route.node : error->message);
 }
@@ -330,10 +358,9 @@ static void clear_one(const MoveSource *source, const json_t *entry)
 void move_guest_clear(const MoveSource *source, const json_t *note)
 {
     g_autoptr(json_t) files = json_copy(json_object_get(note, "files"));
-    if (source->driver->mover->clear) {
-        json_decref(files);
-        files = json_pack("[{s:o}]", "path", wire_string(source->request->native));
-    }
+    if (source->driver->mover->clear)
+        json_array_append_new(files,
+                              json_pack("{s:o}", "path", wire_string(source->request->native)));
     g_autoptr(json_t) kept = move_guest_kept(source, files);
     for (size_t i = 0; i < json_array_size(files); i++) {
         const json_t *entry = json_array_get(files, i);

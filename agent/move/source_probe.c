@@ -32,7 +32,7 @@ void move_probe_write(MoveSource *source)
         g_autofree char *directory = g_path_get_dirname(disk->path);
         g_autofree char *name = g_strconcat(PROBE, source->id, NULL);
         g_autofree char *path = g_build_filename(directory, name, NULL);
-        if (strcmp(disk->format, "tree") == 0 || disk->readonly)
+        if (move_disk_is_within(source->offer, disk) || disk->readonly)
             continue;
         if (!g_hash_table_contains(tokens, path)) {
             g_autofree char *one = move_id_new(), *two = move_id_new();

@@ -66,9 +66,10 @@ static int open_rpc(Caller *caller, GError **error)
         return -1;
     char *hello = wire_message_request(
         1, "hello",
-        json_pack("{s:i,s:i,s:s,s:s,s:s,s:s*}", "major", WIRE_PROTOCOL_MAJOR, "minor",
+        json_pack("{s:i,s:i,s:s,s:s,s:s,s:s*,s:s*}", "major", WIRE_PROTOCOL_MAJOR, "minor",
                   WIRE_PROTOCOL_MINOR, "client", "gantryd peer", "peer", caller->client,
-                  "person", caller->purpose.person, "role", caller->purpose.role));
+                  "person", caller->purpose.person, "role", caller->purpose.role, "stream",
+                  caller->purpose.stream));
     g_autofree char *line = g_strconcat(hello, "\n", NULL);
     free(hello);
     if (send(agent, line, strlen(line), MSG_NOSIGNAL) == (ssize_t)strlen(line))

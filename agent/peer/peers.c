@@ -118,9 +118,10 @@ static int settings_file(const Peers *peers, const PeersForward *forward)
     if (forward)
         json_object_set_new(
             settings, "forward",
-            json_pack("{s:o,s:i,s:o,s:s,s:I}", "node", wire_string(forward->node), "port",
+            json_pack("{s:o,s:i,s:o,s:s,s:I,s:s*}", "node", wire_string(forward->node), "port",
                       (int)config->cluster_port, "person", wire_string(forward->person), "role",
-                      wire_role_name(forward->role), "hello", (json_int_t)forward->hello));
+                      wire_role_name(forward->role), "hello", (json_int_t)forward->hello,
+                      "stream", forward->stream));
     char *text = json_dumps(settings, WIRE_DUMP);
     int file = memfd_create("gantry-peer", MFD_CLOEXEC);
     size_t length = strlen(text);

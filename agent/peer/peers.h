@@ -39,7 +39,8 @@ typedef struct {
     const char *node;
     const char *person; /* who asks, and with at most which role */
     WireRole role;
-    gint64 hello; /* the number of the request that is to be answered first */
+    const char *stream; /* of that node, which the session turns into; may be NULL */
+    gint64 hello;       /* the number of the request that is to be answered first */
 } PeersForward;
 
 /* WIRE_ERROR_LIMIT when too many are open. */

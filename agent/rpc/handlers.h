@@ -32,6 +32,7 @@ extern const HandlerRow handlers_task[];
 extern const HandlerRow handlers_storage[];
 extern const HandlerRow handlers_token[];
 extern const HandlerRow handlers_stream[];
+extern const HandlerRow handlers_pool[];
 extern const HandlerRow handlers_record[];
 extern const HandlerRow handlers_role[];
 extern const HandlerRow handlers_schedule[];

@@ -49,12 +49,15 @@ static void become_stream(Session *session, gint64 id, const char *stream)
 }
 
 /* To another node: what is said from now on is between that agent and the client. */
-static void go_on(Session *session, gint64 id, const char *node)
+static void go_on(Session *session, gint64 id, const char *node, const char *stream)
 {
     GError *error = NULL;
     const Identity *identity = session->identity;
-    const PeersForward forward = {
-        .node = node, .person = identity->user, .role = identity->role, .hello = id};
+    const PeersForward forward = {.node = node,
+                                  .person = identity->user,
+                                  .role = identity->role,
+                                  .hello = id,
+                                  .stream = stream};
     Peers *peers = session->table->agent->peers;
     if (!peers_may_forward(peers, &error)) {
         session_refuse(session, id, error);
@@ -152,6 +155,14 @@ static gboolean speak_for_task(Identity *identity, uid_t connected, const Agent 
     return TRUE;
 }
 
+/* What only root may do, as naming a file of the node, a task may do only if root began it. */
+static uid_t uid_of(const Session *session, const json_t *params)
+{
+    const char *id = wire_get_string(params, "task", NULL);
+    return id ? task_engine_find(task_board_engine(session->table->agent->tasks), id)->uid
+              : session->identity->uid;
+}
+
 /* There may be another try while there is time. */
 static void refuse_hello(Request *hello, GError *error)
 {
@@ -189,16 +200,16 @@ static void on_identity(gpointer result, const GError *failure, gpointer user)
         return;
     }
     session->identity = g_steal_pointer(&identity);
-    session->uid = session->identity->uid;
+    session->uid = uid_of(session, hello->params);
     g_clear_handle_id(&session->hello_deadline, g_source_remove);
     wire_channel_limit(session->channel, WIRE_MESSAGE_MAX);
     const char *stream = wire_get_string(hello->params, "stream", NULL);
     const char *node = wire_get_string(hello->params, "node", own);
     if (strcmp(node, own) != 0) {
-        g_autofree char *name = g_strdup(node);
+        g_autofree char *name = g_strdup(node), *its_stream = g_strdup(stream);
         gint64 id = hello->id;
         request_free(hello);
-        go_on(session, id, name);
+        go_on(session, id, name, its_stream);
         return;
     }
     if (stream) {

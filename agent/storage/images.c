@@ -180,12 +180,14 @@ static json_t *find_image(const json_t *params, GError **error)
 
 static gboolean check_image(const json_t *params, const json_t *image, GError **error)
 {
-    if (!is_image_address(wire_get_string(image, "url", "")))
+    const char *url = wire_get_string(image, "url", "");
+    if (!is_address(url) || (kind_of(url) < 0 && kind_of(field(params, "image")) < 0))
         wire_error_set_field(
             error, WIRE_ERROR_PARAMS, "url",
             "an address begins with https:// or http://, and ends in what it is: "
             ".qcow2, .img, .raw, .iso, .tar.xz, .tar.gz or .tar.zst");
-    else if (!field(image, "checksum") && !field(image, "checksums"))
+    else if (!field(image, "checksum") && !field(image, "checksums") &&
+             !wire_get_boolean(params, "unchecked", FALSE))
         wire_error_set_field(error, WIRE_ERROR_PARAMS, "checksum",
                              "say the image's --checksum, as its publisher tells it");
     else if (!conf_check_name(wire_get_string(params, "image", "")))
@@ -235,8 +237,9 @@ gboolean image_get_run(const TaskRequest *request, const Job *job, json_t **resu
         return FALSE;
     const char *url = field(image, "url");
     g_autofree char *volume = NULL, *path = NULL;
+    const char *given = field(request->params, "image");
     g_autofree char *name =
-        g_strconcat(field(request->params, "image"), kinds[kind_of(url)].ending, NULL);
+        g_strconcat(given, kind_of(given) < 0 ? kinds[kind_of(url)].ending : NULL, NULL);
     if (!images_place(json_object_get(request->settings, "storages"),
                       field(request->params, "storage"), name, &place, &volume, &path, error))
         return FALSE;

@@ -98,6 +98,14 @@ static char *silent_key(const char *name)
     return g_strdup_printf("silent/%s", name);
 }
 
+/* A pool of libvirt has no document. */
+static gboolean is_shared(const json_t *document)
+{
+    const StorageDriver *driver = storage_driver_find(wire_get_string(document, "kind", ""));
+    return (driver && driver->shared) ||
+           wire_get_boolean(json_object_get(document, "parameters"), "shared", FALSE);
+}
+
 static void publish(StorageTable *table, Entry *entry, const Storage *storage)
 {
     g_autofree char *key = silent_key(entry->name), *failed = NULL;
@@ -106,13 +114,13 @@ static void publish(StorageTable *table, Entry *entry, const Storage *storage)
     gboolean known = storage->total > 0;
     inventory_update(
         table->agent->inventory, OBJECT_STORAGE, entry->name,
-        json_pack("{s:s,s:o,s:o,s:o,s:s,s:o,s:o,s:o,s:n}", "node", table->agent->node, "type",
-                  wire_string(storage->type), "path", wire_string(storage->path), "filesystem",
-                  wire_string(storage->filesystem), "state", storage_state_name(storage->state),
-                  "reason", wire_string(storage->reason), "total",
-                  figure_known((gint64)storage->total), "used",
-                  known ? json_integer((json_int_t)storage->used) : json_null(),
-                  "stale_since"));
+        json_pack("{s:s,s:o,s:o,s:o,s:s,s:o,s:o,s:o,s:n,s:b}", "node", table->agent->node,
+                  "type", wire_string(storage->type), "path", wire_string(storage->path),
+                  "filesystem", wire_string(storage->filesystem), "state",
+                  storage_state_name(storage->state), "reason", wire_string(storage->reason),
+                  "total", figure_known((gint64)storage->total), "used",
+                  known ? json_integer((json_int_t)storage->used) : json_null(), "stale_since",
+                  "shared", is_shared(entry->document)));
     alarms_clear(table->agent->alarms, key);
     failed = g_strdup_printf("storage/%s", entry->name);
     if (storage->state == STORAGE_FAILED)

@@ -103,8 +103,9 @@ static gboolean check_sum(const char *part, const char *expected, GError **error
         return TRUE;
     (void)unlink(part);
     wire_error_set(error, WIRE_ERROR_FAILED,
-                   "what has come is not the image, as a part of another one of that name was "
-                   "there: it was removed, send the image once more");
+                   "what has come is not the image: its checksum is wrong, or a part of "
+                   "another one of that name was "
+                   "there; it was removed, send the image once more");
     return FALSE;
 }
 
@@ -125,14 +126,15 @@ gboolean upload_receive(const json_t *upload, int data, GError **error)
         return FALSE;
     }
     g_autofree char *part = storage_files_temporary(path);
-    int file = open_part(part, size, &offset, error);
+    const char *sum = wire_get_string(params, "checksum", NULL);
+    int file = open_part(part, sum ? size : 0, &offset, error);
     if (file < 0)
         return FALSE;
     g_autofree char *line = g_strdup_printf("%" G_GINT64_FORMAT "\n", offset);
     gboolean good = storage_files_has_room(&place, (guint64)(size - offset), error) &&
                     write_all(data, line, (ssize_t)strlen(line)) &&
                     receive(data, file, part, size - offset, error) &&
-                    check_sum(part, wire_get_string(params, "checksum", ""), error) &&
+                    (!sum || check_sum(part, sum, error)) &&
                     (fchmod(file, 0644) == 0 || fail(error, part)) &&
                     storage_files_put(part, path, error);
     (void)close(file);

@@ -20,5 +20,6 @@ agent_sources += files(
   'board.c',
   'kinds.c',
   'methods.c',
+  'sequence.c',
   'start.c',
 )

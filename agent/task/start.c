@@ -39,6 +39,17 @@ static gboolean find_object(TaskStart *start, Request *request, GError **error)
     return TRUE;
 }
 
+void task_start_set_object(TaskStart *start, const char *object, const char *name,
+                           const char *native)
+{
+    g_free(start->object);
+    g_free(start->name);
+    g_free(start->native);
+    start->object = g_strdup(object);
+    start->name = g_strdup(name);
+    start->native = g_strdup(native);
+}
+
 void task_start_answer(const char *id, const GError *error, gpointer user)
 {
     request_finish(user, id ? json_pack("{s:s}", "task", id) : NULL,

@@ -26,6 +26,10 @@ typedef struct TaskStart {
     char *native;        /* the guest's, or "" */
 } TaskStart;
 
+/* For check(): the task is about something else. The object "" locks nothing. */
+void task_start_set_object(TaskStart *start, const char *object, const char *name,
+                           const char *native);
+
 /* A RequestHandler. */
 void task_start_serve(Request *request);
 /* Another method's task for this request, which has the parameters of both. */

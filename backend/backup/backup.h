@@ -79,3 +79,6 @@ gboolean backup_protect(const Datastore *store, const char *name, gboolean keep,
 gboolean backup_discard(const Datastore *store, const char *name);
 /* Its chunks stay until the next clean-up. WIRE_ERROR_STATE when it is protected. */
 gboolean backup_delete(const Datastore *store, const char *name, GError **error);
+
+/* What Gantry has noted in a manifest (which may be NULL), as the guest's name; or NULL. */
+const json_t *backup_words(const json_t *manifest);

@@ -268,3 +268,8 @@ Backup *backup_find_last(const Datastore *store, const char *group)
     }
     return NULL;
 }
+
+const json_t *backup_words(const json_t *manifest)
+{
+    return json_object_get(json_object_get(manifest, "unprotected"), "gantry");
+}

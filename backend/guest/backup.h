@@ -5,8 +5,11 @@
  * in a process of their own and may be killed at any moment: their notes lead back.
  *
  * Files of a VM: domain.xml.blob (its definition), nvram.blob (UEFI's variables), tpm.blob
- * (the state of its TPM), drive-scsi0.img.fidx and so on (its disks, named as Proxmox does).
- * Files of a container: lxc.conf.blob, root.mpxar.didx and root.ppxar.didx (its files).
+ * (the state of its TPM), drive-scsi0.img.fidx and so on (its disks and cloud-init's seed,
+ * named as Proxmox does).
+ *
+ * Files of a container: lxc.conf.blob, root.mpxar.didx and root.ppxar.didx (its files), and
+ * such a pair for each further volume: mp0, mp1 and so on, by its place among the mounts.
  */
 #pragma once
 
@@ -34,17 +37,23 @@ gboolean guest_backup_finish(GuestBackup *backup, GError **error);
 /* An index of the last backup all of whose chunks are there; NULL: read everything. */
 BackupIndex *guest_backup_known(const GuestBackup *backup, const char *file);
 
-typedef struct {
+typedef struct GuestRestore {
     const Datastore *store; /* locked for sharing */
     const char *backup;     /* its name */
     const json_t *manifest;
-    const char *name;      /* of the new guest */
-    const char *directory; /* for VMs' disks; NULL: where the old ones were */
-    const json_t *disks;   /* a VM's by their targets, ["vda"]; a new one has no others, an old
-                              one   keeps them. NULL: all */
-    gboolean same_macs;    /* it keeps the old one's MAC addresses */
-    const char *over; /* the guest, which must be off, whose place it takes: name is that one's,
-                         and its old disks or files stay, unused. NULL: it is a new guest */
+    const char *native, *name; /* of the restored guest */
+    /* That guest is there, and must be off. Its old disks or files stay, unused. */
+    gboolean over;
+    /* A VM's disks by their targets, ["vda"]; NULL: all. A new VM has no others, and an old one
+     * keeps them. */
+    const json_t *disks;
+    gboolean same_macs; /* it keeps the old one's MAC addresses */
+    /* Makes an empty volume, which the caller removes again unless a definition comes to name
+     * it. old: where the saved one was, a path or pool/image; may be NULL. */
+    gboolean (*make)(const struct GuestRestore *restore, int role, const char *old,
+                     StorageWish wish, StorageAddress *address, GError **error);
+    gpointer user;
+    json_t *note; /* the task's; the driver may add to it */
     const Job *job;
 } GuestRestore;
 
@@ -55,10 +64,10 @@ typedef struct GuestSaver {
     /* Leaves the guest as if no backup had begun, from the note of one that was cut off. */
     gboolean (*save_recover)(const GuestSettings *settings, const char *native,
                              const json_t *note, const Job *job, GError **error);
-    /* *native: of the new guest, to be g_freed. */
+    /* The definition is written last. */
     gboolean (*restore)(const GuestSettings *settings, const GuestRestore *restore,
-                        char **native, GError **error);
-    /* Finishes it, or removes what it had made. */
+                        GError **error);
+    /* Finishes or removes what it had made besides volumes. May be NULL. */
     gboolean (*restore_recover)(const GuestSettings *settings, const json_t *note,
                                 const Job *job, GError **error);
 } GuestSaver;

@@ -1,9 +1,8 @@
 #include "backend/guest/cloud_init.h"
 
-#include "backend/wire/error.h"
+#include "backend/guest/fields.h"
 #include "backend/wire/message.h"
 
-#include <arpa/inet.h>
 #include <string.h>
 
 static void put(json_t *files, const char *name, const char *first_line, const json_t *content)
@@ -35,118 +34,78 @@ static json_t *user_data(const char *name, const json_t *fields)
         json_pack("{s:o,s:s,s:s,s:b}", "name", wire_string(user), "shell", "/bin/bash", "sudo",
                   "ALL=(ALL) NOPASSWD:ALL", "lock_passwd", password == NULL);
     if (password)
-        json_object_set_new(who, "passwd", wire_string(password));
+        json_object_set_new(who, "hashed_passwd", wire_string(password));
     if (keys)
         json_object_set(who, "ssh_authorized_keys", keys);
     json_object_set_new(data, "users", json_pack("[o]", who));
     return data;
 }
 
-static gboolean is_address(const char *text, gboolean with_prefix)
-{
-    const char *slash = strchr(text, '/');
-    g_autofree char *host = slash ? g_strndup(text, (gsize)(slash - text)) : g_strdup(text);
-    struct in_addr address;
-    guint64 prefix;
-    return inet_pton(AF_INET, host, &address) == 1 && (slash != NULL) == with_prefix &&
-           (!slash || g_ascii_string_to_unsigned(slash + 1, 10, 1, 32, &prefix, NULL));
-}
-
-static gboolean check_address(const json_t *fields, const char *field, gboolean with_prefix,
-                              GError **error)
-{
-    const char *text = wire_get_string(fields, field, NULL);
-    if (!text || is_address(text, with_prefix))
-        return TRUE;
-    wire_error_set_field(error, WIRE_ERROR_PARAMS, field, "%s must be as %s, not '%s'", field,
-                         with_prefix ? "192.0.2.5/24, or dhcp" : "192.0.2.1", text);
-    return FALSE;
-}
-
-/* gateway4, which newer versions call old: those of Debian 12 fail on a route "default". */
-static json_t *network_config(const json_t *fields, GError **error)
-{
-    const char *address = wire_get_string(fields, "address", "dhcp");
-    gboolean dhcp = strcmp(address, "dhcp") == 0;
-    if ((!dhcp && !check_address(fields, "address", TRUE, error)) ||
-        !check_address(fields, "gateway", FALSE, error) ||
-        !check_address(fields, "nameserver", FALSE, error))
-        return NULL;
-    json_t *card = json_pack("{s:{s:o},s:b}", "match", "macaddress",
-                             wire_string(wire_get_string(fields, "mac", "")), "dhcp4", dhcp);
-    if (!dhcp)
-        json_object_set_new(card, "addresses", json_pack("[s]", address));
-    if (!dhcp && json_object_get(fields, "gateway"))
-        json_object_set(card, "gateway4", json_object_get(fields, "gateway"));
-    if (json_object_get(fields, "nameserver"))
-        json_object_set_new(
-            card, "nameservers",
-            json_pack("{s:[O]}", "addresses", json_object_get(fields, "nameserver")));
-    return json_pack("{s:i,s:{s:o}}", "version", 2, "ethernets", "net0", card);
-}
-
-json_t *cloud_init_files(const char *name, const char *instance, const json_t *fields,
-                         GError **error)
-{
-    g_autoptr(json_t) network = network_config(fields, error);
-    if (!network)
-        return NULL;
-    json_t *files = json_object();
-    g_autoptr(json_t) meta =
-        json_pack("{s:s,s:s}", "instance-id", instance, "local-hostname", name);
-    g_autoptr(json_t) user = user_data(name, fields);
-    put(files, "meta-data", "", meta);
-    put(files, "user-data", "#cloud-config\n", user);
-    if (wire_get_string(fields, "mac", NULL))
-        put(files, "network-config", "", network);
-    return files;
-}
-
-/* Puts a word into an object that is there, along a path of keys. */
-static void renew(json_t *content, const char *path, const char *word)
-{
-    g_auto(GStrv) keys = g_strsplit(path, "/", -1);
-    json_t *at = content;
-    for (size_t i = 0; keys[i] && keys[i + 1]; i++)
-        at = json_object_get(at, keys[i]);
-    if (json_object_get(at, keys[g_strv_length(keys) - 1]))
-        json_object_set_new(at, keys[g_strv_length(keys) - 1], wire_string(word));
-}
-
-/* Its disk has the original's identity, by which it asks for addresses and signs its journal.
- * Once for each instance, as early as cloud-init can. */
-static void renew_machine_id(json_t *user_data)
+/* The disk of a clone has the original's identity, by which the system asks for addresses and
+ * signs its journal. It gets a new one once for each guest, as early as cloud-init can. */
+static void renew_machine_id(json_t *user_data, const char *native)
 {
     static const char script[] = "rm -f /etc/machine-id /var/lib/dbus/machine-id && "
                                  "systemd-machine-id-setup";
     json_object_set_new(user_data, "bootcmd",
-                        json_pack("[[s,s,s,s,s,s]]", "cloud-init-per", "instance",
-                                  "gantry-machine-id", "sh", "-c", script));
+                        json_pack("[[s,s,o,s,s,s]]", "cloud-init-per", "once",
+                                  json_sprintf("gantry-%s", native), "sh", "-c", script));
 }
 
-json_t *cloud_init_renew(const json_t *files, const char *name, const char *instance,
-                         const char *mac)
+static void put_words(json_t *object, const char *key, const char *text)
 {
-    static const char head[] = "#cloud-config\n";
-    json_t *renewed = json_object();
-    const char *file;
-    json_t *text;
-    json_object_foreach((json_t *)(gintptr)files, file, text)
-    {
-        const char *old = json_string_value(text);
-        gboolean headed = g_str_has_prefix(old, head);
-        g_autoptr(json_t) content = json_loads(old + (headed ? strlen(head) : 0), 0, NULL);
-        if (!content) {
-            json_object_set(renewed, file, text);
-            continue;
-        }
-        renew(content, "instance-id", instance);
-        renew(content, "local-hostname", name);
-        renew(content, "hostname", name);
-        renew(content, "ethernets/net0/match/macaddress", mac);
-        if (strcmp(file, "user-data") == 0 && !json_object_get(content, "bootcmd"))
-            renew_machine_id(content);
-        put(renewed, file, headed ? head : "", content);
+    g_auto(GStrv) words = g_strsplit(text, " ", -1);
+    g_autoptr(json_t) list = json_array();
+    for (char **word = words; *word; word++)
+        json_array_append_new(list, wire_string(*word));
+    if (*words)
+        json_object_set(object, key, list);
+}
+
+/* The first card asks for an address unless it is told one; the others are left alone then.
+ * gateway4, which newer versions call old: those of Debian 12 fail on a route "default". */
+static json_t *card_config(const json_t *fields, int number)
+{
+    const char *mac = wire_get_string(fields, guest_field_of_card(number, "mac"), NULL);
+    const char *address =
+        wire_get_string(fields, guest_field_of_card(number, "address"), number ? NULL : "dhcp");
+    json_t *gateway = json_object_get(fields, guest_field_of_card(number, "gateway"));
+    if (!mac || !address)
+        return NULL;
+    gboolean dhcp = strcmp(address, "dhcp") == 0;
+    g_autofree char *lower = g_ascii_strdown(mac, -1);
+    json_t *card = json_pack("{s:{s:s},s:b}", "match", "macaddress", lower, "dhcp4", dhcp);
+    if (!dhcp)
+        json_object_set_new(card, "addresses", json_pack("[s]", address));
+    if (!dhcp && gateway)
+        json_object_set(card, "gateway4", gateway);
+    g_autoptr(json_t) names = json_object();
+    put_words(names, "addresses", wire_get_string(fields, "nameserver", ""));
+    put_words(names, "search", wire_get_string(fields, "searchdomain", ""));
+    if (json_object_size(names) > 0)
+        json_object_set(card, "nameservers", names);
+    return card;
+}
+
+json_t *cloud_init_files(const char *name, const char *native, const json_t *fields)
+{
+    json_t *files = json_object();
+    g_autoptr(json_t) user = user_data(name, fields), cards = json_object();
+    renew_machine_id(user, native);
+    put(files, "user-data", "#cloud-config\n", user);
+    for (int number = 0; number < GUEST_CARDS_MAX; number++) {
+        g_autofree char *key = g_strdup_printf("net%d", number);
+        json_t *card = card_config(fields, number);
+        if (card)
+            json_object_set_new(cards, key, card);
     }
-    return renewed;
+    g_autoptr(json_t) network = json_pack("{s:i,s:O}", "version", 2, "ethernets", cards);
+    if (json_object_size(cards) > 0)
+        put(files, "network-config", "", network);
+    g_autofree char *all = json_dumps(files, JSON_SORT_KEYS);
+    g_autofree char *instance = g_compute_checksum_for_string(G_CHECKSUM_SHA1, all, -1);
+    g_autoptr(json_t) meta =
+        json_pack("{s:s,s:s}", "instance-id", instance, "local-hostname", name);
+    put(files, "meta-data", "", meta);
+    return files;
 }

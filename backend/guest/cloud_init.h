@@ -13,13 +13,9 @@
 
 #define CLOUD_INIT_VOLUME "cidata"
 
-/* fields are parameters of guest.create: user, password (a hash), sshkeys, upgrade, mac,
- * address, gateway, nameserver. name is the guest's, which becomes its host name; instance is
- * another one for every guest, also for a clone. Files by name: a new object of strings.
- * WIRE_ERROR_PARAMS when an address makes no sense. */
-json_t *cloud_init_files(const char *name, const char *instance, const json_t *fields,
-                         GError **error);
-/* The same files for a copy of the guest: with its name, instance and the address of its card.
- * What was not written here stays as it is. */
-json_t *cloud_init_renew(const json_t *files, const char *name, const char *instance,
-                         const char *mac);
+/* The files by name, a new object of strings. fields: see fields.h; the password is a hash. The
+ * guest's name becomes its host name.
+ *
+ * cloud-init sets a system up once for each instance. So the instance is a digest of all that
+ * the files say: it changes with the settings, and is another one for each guest. */
+json_t *cloud_init_files(const char *name, const char *native, const json_t *fields);

@@ -30,7 +30,7 @@ typedef struct GuestDisks {
     gboolean (*find)(const GuestSettings *settings, const char *native, const char *name,
                      GuestDisk *disk, GError **error);
 
-    /* Gives it one more. wish: {bus, path}, either may be absent. *name is its name, to be
+    /* Gives it one more. wish: {bus, path, label}, each may be absent. *name is its name, to be
      * g_freed. */
     gboolean (*attach)(const GuestSettings *settings, const char *native,
                        const GuestVolume *volume, const json_t *wish, const Job *job,

@@ -150,6 +150,8 @@ typedef struct {
     const char *definition_format; /* "libvirt-xml" */
     /* Its library keeps each guest's reading apart: one that hangs does not hold the others. */
     gboolean hangs_alone;
+    /* The system inside reads its settings from cloud-init's seed (cloud_init.h). */
+    gboolean seeded;
 
     GuestObserver *(*observe)(const GuestSettings *settings, GMainContext *context,
                               const GuestEvents *events, gpointer user);
@@ -206,13 +208,17 @@ typedef struct {
                         GuestVolumeFound found, gpointer user, GError **error);
     /* Makes a guest that does not run, as another one is: with a name, an identity and
      * addresses of its own, and the wish's volumes in place of those that volumes() told, in
-     * that order. */
+     * that order. The wish's fields are only those that differ. */
     gboolean (*clone)(const GuestSettings *settings, const char *source, const GuestWish *wish,
                       const Job *job, GError **error);
     /* Joins a console, shell or program to request->data until either side ends.
      * *exit_status is the program's, or -1. */
     gboolean (*stream)(const GuestSettings *settings, const char *native,
                        const GuestStreamRequest *request, int *exit_status, GError **error);
+    /* One command of QEMU's guest agent, and what it returns: a new reference. It blocks as
+     * describe() does. NULL: guests of this kind have no agent. */
+    json_t *(*ask_agent)(const GuestSettings *settings, const char *native, const char *command,
+                         const json_t *arguments, GError **error);
     const struct GuestDisks *disks; /* disks.h */
     const struct GuestMover *mover;
     const struct GuestSaver *saver; /* backup.h */

@@ -2,6 +2,7 @@ guest_sources = files(
   'cloud_init.c',
   'backup.c',
   'disks.c',
+  'fields.c',
   'file.c',
   'guard.c',
   'move_offer.c',

@@ -3,7 +3,9 @@
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
+#include <fcntl.h>
 #include <string.h>
+#include <unistd.h>
 
 enum { WORD_MAX = 255, PATH_BYTES = 4095, TOKEN_MAX = 128, OBSTACLES_MAX = 256 };
 
@@ -80,6 +82,32 @@ const MoveDisk *move_offer_tree(const MoveOffer *offer)
     return first && strcmp(first->format, "tree") == 0 ? first : NULL;
 }
 
+const MoveDisk *move_offer_find(const MoveOffer *offer, const char *target)
+{
+    for (guint i = 0; i < offer->disks->len; i++)
+        if (g_strcmp0(((const MoveDisk *)offer->disks->pdata[i])->target, target) == 0)
+            return offer->disks->pdata[i];
+    return NULL;
+}
+
+gboolean move_disk_is_shared(const MoveDisk *disk)
+{
+    char text[TOKEN_MAX];
+    int file = disk->probe ? open(disk->probe, O_RDONLY | O_NOFOLLOW | O_CLOEXEC) : -1;
+    if (file < 0)
+        return FALSE;
+    ssize_t got = read(file, text, sizeof text);
+    (void)close(file);
+    return got > 0 && (size_t)got == strlen(disk->token) &&
+           memcmp(text, disk->token, (size_t)got) == 0;
+}
+
+gboolean move_disk_is_within(const MoveOffer *offer, const MoveDisk *disk)
+{
+    g_autofree char *usual = g_build_filename(offer->native, "rootfs", NULL);
+    return strcmp(disk->path, usual) == 0;
+}
+
 /* ---- the offer as text ---- */
 
 static void set_text(json_t *object, const char *key, const char *text)
@@ -90,8 +118,10 @@ static void set_text(json_t *object, const char *key, const char *text)
 
 static json_t *disk_json(const MoveDisk *disk)
 {
-    json_t *object = json_pack("{s:I,s:I,s:b}", "size", (json_int_t)disk->size, "allocation",
-                               (json_int_t)disk->allocation, "readonly", disk->readonly);
+    json_t *object =
+        json_pack("{s:I,s:I,s:b,s:b,s:I}", "size", (json_int_t)disk->size, "allocation",
+                  (json_int_t)disk->allocation, "readonly", disk->readonly, "seed", disk->seed,
+                  "owner", (json_int_t)disk->owner);
     set_text(object, "target", disk->target);
     set_text(object, "path", disk->path);
     set_text(object, "format", disk->format);
@@ -184,6 +214,8 @@ static gboolean read_disk(MoveOffer *offer, const json_t *object, GError **error
     disk->probe = g_strdup(probe);
     disk->token = g_strdup(token);
     disk->readonly = wire_get_boolean(object, "readonly", FALSE);
+    disk->seed = wire_get_boolean(object, "seed", FALSE);
+    disk->owner = (unsigned)wire_get_integer(object, "owner", 0);
     return (read_size(object, "size", &disk->size) &&
             read_size(object, "allocation", &disk->allocation)) ||
            wrong(error, "a disk without a size");
@@ -335,14 +367,6 @@ guint64 move_verdict_bytes(const MoveVerdict *verdict, const MoveOffer *offer)
             bytes += disk->allocation;
     }
     return bytes;
-}
-
-gboolean move_verdict_is_shared(const MoveVerdict *verdict)
-{
-    for (guint i = 0; i < verdict->places->len; i++)
-        if (((const MovePlace *)verdict->places->pdata[i])->copy)
-            return FALSE;
-    return TRUE;
 }
 
 json_t *move_verdict_json(const MoveVerdict *verdict)

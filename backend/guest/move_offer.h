@@ -34,12 +34,15 @@ const char *move_mode_name(MoveMode mode); /* "live", "offline", "restart" */
 gboolean move_mode_from_name(const char *name, MoveMode *out);
 
 typedef struct {
-    char *target;        /* vda; nvram, tpm: see below; rootfs: a container's tree */
-    char *path;          /* at the source */
-    char *format;        /* qcow2, raw; tree */
-    guint64 size;        /* bytes that the guest sees */
-    guint64 allocation;  /* bytes on disk: what a copy moves */
-    gboolean readonly;   /* never written: a medium */
+    char *target;       /* vda; nvram, tpm: see below; rootfs, mp0: a container's trees */
+    char *path;         /* at the source */
+    char *format;       /* qcow2, raw; tree */
+    guint64 size;       /* bytes that the guest sees */
+    guint64 allocation; /* bytes on disk: what a copy moves */
+    gboolean readonly;  /* never written: a medium */
+    gboolean
+        seed; /* cloud-init's: never written either, but the guest's own, so it goes along */
+    unsigned owner;      /* of a tree: the container's root */
     char *probe, *token; /* path and content; NULL: none could be written */
 } MoveDisk;
 
@@ -108,10 +111,17 @@ void move_verdict_place(MoveVerdict *verdict, const char *target, gboolean copy,
 const MovePlace *move_verdict_find(const MoveVerdict *verdict, const char *target);
 /* Bytes that the copies move. */
 guint64 move_verdict_bytes(const MoveVerdict *verdict, const MoveOffer *offer);
-/* Whether every disk that may be written is shared. */
-gboolean move_verdict_is_shared(const MoveVerdict *verdict);
 
 json_t *move_verdict_json(const MoveVerdict *verdict);
 MoveVerdict *move_verdict_parse(const json_t *json, GError **error);
 /* WIRE_ERROR_STATE with all obstacles in a line; TRUE when there are none. */
 gboolean move_verdict_allows(const MoveVerdict *verdict, const char *what, GError **error);
+
+/* NULL: the offer has none of that name. */
+const MoveDisk *move_offer_find(const MoveOffer *offer, const char *target);
+/* At the target: whether this node reads the probe that the source has written beside the disk.
+ */
+gboolean move_disk_is_shared(const MoveDisk *disk);
+/* Whether it is a root file system in the container's own directory, which goes with that. Any
+ * other tree is a volume of a storage. */
+gboolean move_disk_is_within(const MoveOffer *offer, const MoveDisk *disk);

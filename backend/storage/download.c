@@ -120,8 +120,8 @@ static gboolean load(const StoragePlace *place, const char *url, const char *par
     g_autoptr(GError) failure = NULL;
     gboolean loaded = program_work(words, job, "downloading", &failure);
     g_autofree char *found =
-        loaded || has_come(part) ? storage_file_sum(part, sum, job, NULL) : NULL;
-    if (g_strcmp0(found, sum) == 0)
+        sum && (loaded || has_come(part)) ? storage_file_sum(part, sum, job, NULL) : NULL;
+    if (sum ? g_strcmp0(found, sum) == 0 : loaded)
         return TRUE;
     if (!loaded) {
         g_propagate_prefixed_error(
@@ -169,13 +169,15 @@ gboolean storage_download(const StoragePlace *place, const char *url, const char
                        "%s is there already: delete that volume first to have it anew", path);
         return FALSE;
     }
-    if (!sum && !(sum = fetch_sum(url, checksums, error)))
+    if (!sum && checksums && !(sum = fetch_sum(url, checksums, error)))
         return FALSE;
     int held = take_part(part, job, error);
     if (held < 0)
         return FALSE;
     gboolean good = g_file_test(path, G_FILE_TEST_EXISTS);
     if (!good) {
+        if (!sum) /* nothing could tell whether the part that is there is of this image */
+            (void)!truncate(part, 0);
         good = load(place, url, part, sum, job, error);
         (void)chmod(part, 0644); /* QEMU reads CDs as they are */
         good = good && storage_files_put(part, path, error);

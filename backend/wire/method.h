@@ -44,6 +44,9 @@ typedef struct {
     const char *initial; /* the value when absent, as text; see wire_method_fill() */
     const char *offers; /* the method that tells what is there to choose from: it takes what was
                            said so far, and answers `offers`, words by parameter */
+    struct {
+        const char *when, *initial;
+    } unless; /* another initial value, for calls that say so */
 } WireParameter;
 
 typedef struct {
@@ -57,6 +60,7 @@ typedef struct {
     bool stored;        /* it changes the store: how often is limited for each user */
     bool command;       /* `gantry NOUN VERB` calls it, with these parameters */
     bool documents; /* it answers with what the store holds: refused where that can't be read */
+    const char *words; /* of the command that calls it, where those are not its name */
 } WireMethod;
 
 /* The rows, ended by one without a name. */
@@ -75,6 +79,12 @@ json_t *wire_method_redact(const char *method, const json_t *params);
 /* Adds the initial values of what checked params leave out and is for such a call. */
 void wire_method_fill(const WireMethod *method, json_t *params);
 
+/* The value, as text, that the parameter has in a call with these params unless it is given; or
+ * NULL. */
+const char *wire_parameter_initial(const WireParameter *parameter, const json_t *params);
+/* NULL: the method has none of that name. */
+const WireParameter *wire_parameter_find(const WireMethod *method, const char *name);
+
 /* Whether the parameter is for a call with these params (see `when`). */
 gboolean wire_parameter_applies(const WireParameter *parameter, const json_t *params);
 
@@ -85,3 +95,5 @@ char *wire_parameter_describe(const WireParameter *parameter);
  * type (a list is split at commas). WIRE_ERROR_PARAMS when it does not fit. */
 json_t *wire_parameter_from_text(const WireParameter *parameter, const char *text,
                                  GError **error);
+/* The way back; NULL where there is no value. The caller frees it. */
+char *wire_parameter_to_text(const WireParameter *row, const json_t *value);

@@ -156,7 +156,7 @@ static gboolean refuse(const WireMethod *method, const WireParameter *parameter,
     return FALSE;
 }
 
-static const WireParameter *find_parameter(const WireMethod *method, const char *name)
+const WireParameter *wire_parameter_find(const WireMethod *method, const char *name)
 {
     for (const WireParameter *p = method->parameters; p && p->name; p++)
         if (strcmp(p->name, name) == 0)
@@ -164,15 +164,26 @@ static const WireParameter *find_parameter(const WireMethod *method, const char 
     return NULL;
 }
 
+/* condition: "kind=dir|btrfs". unsaid: the answer when params say nothing of it. */
+static gboolean holds(const char *condition, const json_t *params, gboolean unsaid)
+{
+    const char *equals = condition ? strchr(condition, '=') : NULL;
+    if (!equals)
+        return unsaid;
+    g_autofree char *name = g_strndup(condition, (size_t)(equals - condition));
+    const char *said = json_string_value(json_object_get(params, name));
+    return said ? is_choice(equals + 1, said) : unsaid;
+}
+
 gboolean wire_parameter_applies(const WireParameter *parameter, const json_t *params)
 {
-    const char *equals = parameter->when ? strchr(parameter->when, '=') : NULL;
-    if (!equals)
-        return TRUE;
-    g_autofree char *name = g_strndup(parameter->when, (size_t)(equals - parameter->when));
-    g_auto(GStrv) words = g_strsplit(equals + 1, "|", -1);
-    const char *said = json_string_value(json_object_get(params, name));
-    return !said || g_strv_contains((const char *const *)words, said);
+    return holds(parameter->when, params, TRUE);
+}
+
+const char *wire_parameter_initial(const WireParameter *parameter, const json_t *params)
+{
+    return holds(parameter->unless.when, params, FALSE) ? parameter->unless.initial
+                                                        : parameter->initial;
 }
 
 static gboolean check_applies(const WireMethod *method, const WireParameter *parameter,
@@ -188,10 +199,11 @@ static gboolean check_applies(const WireMethod *method, const WireParameter *par
 
 void wire_method_fill(const WireMethod *method, json_t *params)
 {
-    for (const WireParameter *p = method->parameters; p && p->name; p++)
-        if (p->initial && !json_object_get(params, p->name) &&
-            wire_parameter_applies(p, params))
-            json_object_set_new(params, p->name, wire_parameter_from_text(p, p->initial, NULL));
+    for (const WireParameter *p = method->parameters; p && p->name; p++) {
+        const char *initial = wire_parameter_initial(p, params);
+        if (initial && !json_object_get(params, p->name) && wire_parameter_applies(p, params))
+            json_object_set_new(params, p->name, wire_parameter_from_text(p, initial, NULL));
+    }
 }
 
 gboolean wire_method_check(const WireMethod *method, const json_t *params, GError **error)
@@ -201,7 +213,7 @@ gboolean wire_method_check(const WireMethod *method, const json_t *params, GErro
     /* jansson's iteration takes a non-const object but does not change it. */
     json_object_foreach((json_t *)(gintptr)params, key, value)
     {
-        const WireParameter *parameter = find_parameter(method, key);
+        const WireParameter *parameter = wire_parameter_find(method, key);
         if (!parameter) {
             wire_error_set_field(error, WIRE_ERROR_PARAMS, key, "%s has no parameter '%s'",
                                  method->name, key);
@@ -276,4 +288,29 @@ json_t *wire_parameter_from_text(const WireParameter *parameter, const char *tex
     wire_error_set_field(error, WIRE_ERROR_PARAMS, parameter->name, "%s must be %s",
                          parameter->name, expected);
     return NULL;
+}
+
+char *wire_parameter_to_text(const WireParameter *row, const json_t *value)
+{
+    static const char units[] = "\0KMGTP";
+    json_int_t number = json_integer_value(value);
+    size_t unit = 0;
+    while (row->type == WIRE_TYPE_BYTES && number && number % 1024 == 0 && units[unit + 1]) {
+        number /= 1024;
+        unit++;
+    }
+    if (unit)
+        return g_strdup_printf("%" JSON_INTEGER_FORMAT "%c", number, units[unit]);
+    if (json_is_integer(value))
+        return g_strdup_printf("%" JSON_INTEGER_FORMAT, json_integer_value(value));
+    if (json_is_boolean(value))
+        return g_strdup(json_is_true(value) ? "yes" : "no");
+    if (!json_is_array(value))
+        return g_strdup(json_string_value(value));
+    GString *text = g_string_new(NULL);
+    size_t index;
+    const json_t *word;
+    json_array_foreach(value, index, word)
+        g_string_append_printf(text, "%s%s", index ? "," : "", json_string_value(word));
+    return g_string_free(text, FALSE);
 }

@@ -60,6 +60,7 @@ static const ObjectField guest_fields[] = {
     {"vcpus", "integer", NULL, "virtual processors, or the processors it may use"},
     {"mem_max", "integer", "bytes", "memory it may use"},
     {"tags", "strings", NULL, "tags, sorted"},
+    {"pool", "string", NULL, "the pool that it is in"},
     {"autostart", "boolean", NULL, "starts with the node"},
     {"persistent", "boolean", NULL, "has a saved definition"},
     {"pending", "boolean", NULL, "the saved definition differs from the live one"},
@@ -88,6 +89,7 @@ static const ObjectField storage_fields[] = {
     {"type", "string", NULL, "dir, or the kind of libvirt pool"},
     {"path", "string", NULL, "directory or source"},
     {"filesystem", "string", NULL, "type of the file system"},
+    {"shared", "boolean", NULL, "all its nodes have the same one"},
     {"state", "string", NULL, "available, inactive, failed or silent"},
     {"reason", "string", NULL, "what is wrong with it"},
     {"total", "integer", "bytes", "size"},
@@ -162,6 +164,7 @@ static const ObjectField lost_guest_fields[] = {
     {"node", "string", NULL, "the node that is not seen"},
     {"state", "string", NULL, "as of a guest"},
     {"tags", "strings", NULL, "tags, sorted"},
+    {"pool", "string", NULL, "the pool that it is in"},
     {NULL, NULL, NULL, NULL},
 };
 

@@ -41,6 +41,10 @@ def disk_is(lab, what, backup, reference):
     return check(what, compared.returncode == 0, compared.stdout + compared.stderr)
 
 
+def first_disk(rpc, guest):
+    return rpc.call("guest.disks", guest=guest)["disks"][0]["where"]
+
+
 def copy_paused(lab):
     """The disk as it is while nobody writes."""
     lab.run("qemu-img", "convert", "-U", "-O", "raw", f"{IMAGES}/v1.qcow2", "/srv/local/was.raw")
@@ -121,12 +125,12 @@ def vm(lab, rpc):
 def vm_comes_back(lab, rpc, backup):
     restored = done("the VM is restored beside the old one", rpc, "backup.restore", backup=backup, name="v2")
     becomes("it is there, and off", "stopped", lambda: rpc.state("v2"))
-    lab.run("qemu-img", "convert", "-O", "raw", f"{IMAGES}/v2-vda.qcow2", "/srv/local/v2.raw")
+    lab.run("qemu-img", "convert", "-O", "raw", first_disk(rpc, "v2"), "/srv/local/v2.raw")
     same("its disk is that of the backup", 0, lab.try_run("cmp", "/srv/local/v2.raw", "/srv/local/was.raw").returncode)
     macs = [lab.sh("virsh dumpxml $1 | grep -o 'mac address=.*'", name) for name in ("v1", "v2")]
     check("it has a MAC of its own", macs[0] != macs[1], macs)
     done("it starts", rpc, "guest.start", guest="v2")
-    refused("a name that is taken is refused", "conflict", "another name", rpc, "backup.restore", backup=backup, name="v1")
+    refused("a name that is taken is refused", "state", "named v1 already", rpc, "backup.restore", backup=backup, name="v1")
     return restored
 
 
@@ -164,7 +168,7 @@ def container(lab, rpc):
     same("and its second name", "data/same", files["/data/small"].get("link"))
     done("the container is restored beside the old one", rpc, "backup.restore", backup=second["backup"], name="c2")
     becomes("it is there, and off", "stopped", lambda: rpc.state("c2"))
-    there = lab.try_run("sh", "-c", "cd /var/lib/lxc && diff -r --no-dereference c1/rootfs/data c2/rootfs/data && cat c2/rootfs/data/link")
+    there = lab.try_run("sh", "-c", "diff -r --no-dereference $0/data $1/data && cat $1/data/link", root, first_disk(rpc, "c2"))
     same("with the same files", "two", there.stdout.strip())
     done("it starts", rpc, "guest.start", guest="c2")
     becomes("and runs", "RUNNING", lambda: lab.lxc_state("c2"))
@@ -178,10 +182,10 @@ def container_elsewhere(lab, rpc):
     becomes("a container is off", "stopped", lambda: rpc.state("c1"))
     backup = done("its files are saved", rpc, "backup.run", guest="c1")["result"]["backup"]
     done("and restored", rpc, "backup.restore", backup=backup, name="c3")
-    holds("to a place of their own", "dir:/var/lib/lxc/c3/rootfs", lab.run("cat", "/var/lib/lxc/c3/config"))
+    holds("to a place of their own", f"dir:{IMAGES}/rootdir/ct-{rpc.guest('c3')['id'][3:]}-disk-0", lab.run("cat", "/var/lib/lxc/c3/config"))
     lab.sh("echo broken >$1/data/small", old)
     done("then in the place of the old ones", rpc, "backup.restore", backup=backup, over="c1")
-    same("what was broken is whole", "two", lab.sh("cat /var/lib/lxc/c1/rootfs-*/data/small").strip())
+    same("what was broken is whole", "two", lab.sh("cat $1/data/small", first_disk(rpc, "c1")).strip())
     same("the old files are still there", "broken", lab.sh("cat $1/data/small", old).strip())
     done("it starts with them", rpc, "guest.start", guest="c1")
     becomes("and runs again", "RUNNING", lambda: lab.lxc_state("c1"))

@@ -12,7 +12,7 @@ from lib import eventually, same
 from making import IMAGES, MIB
 from migration import kill_task
 
-ROUNDS = 25  # of each act, off and running
+ROUNDS = 100  # of each act; where it can, half of them while the VM runs
 PLACES = f"{IMAGES}/images /srv/local/fast/images"
 ACTS = {
     "create": dict(type="vm", name="new", image="seed.raw", memory=32 * MIB),
@@ -96,7 +96,8 @@ def ready(rpc, act, running):
 def kill(lab, rpc, act, running, chance):
     """Rounds of one act; the first one is not killed, and tells how long it takes."""
     took, found = None, []
-    for number in range(ROUNDS + 1):
+    rounds = ROUNDS if act in OFF_ONLY else ROUNDS // 2
+    for number in range(rounds + 1):
         parameters = ready(rpc, act, running)
         begun = time.monotonic()
         task = rpc.call(f"guest.{act}", **parameters)["task"]
@@ -112,7 +113,7 @@ def kill(lab, rpc, act, running, chance):
         if not eventually(lambda: not wrong(lab, rpc), 60):
             found.append((number, moment, ended["state"], ended["error"], wrong(lab, rpc)))
             break
-    same(f"{ROUNDS} times {act} of a VM that {'runs' if running else 'is off'}: all is whole", [], found)
+    same(f"{rounds} times {act} of a VM that {'runs' if running else 'is off'}: all is whole", [], found)
 
 
 def test(lab):

@@ -11,28 +11,8 @@ COUNT = "/srv/shared/count/rootfs/count"
 MAKE = """
 mkdir -p /srv/shared/count/rootfs/bin /srv/shared/count/rootfs/proc /srv/shared/count/rootfs/dev
 cd /srv/shared/count/rootfs; cp "$(command -v busybox)" bin/; : >count; : >node
-cat >init <<'END'
-#!/bin/busybox sh
-trap 'exit 0' PWR TERM
-read -r node </node
-number=$(/bin/busybox tail -n 1 /count)
-number=${number%% *}
-while :; do
-    number=$((number + 1))
-    echo "$number $node" >>/count
-    /bin/busybox sleep 0.05
-done
-END
-chmod 755 init; mkdir -p /var/lib/lxc/count
-cat >/var/lib/lxc/count/config <<'END'
-lxc.uts.name = count
-lxc.rootfs.path = dir:/srv/shared/count/rootfs
-lxc.init.cmd = /init
-lxc.mount.entry = /etc/hostname node none bind,ro 0 0
-lxc.apparmor.profile = unconfined
-lxc.net.0.type = empty
-lxc.include = /usr/share/lxc/config/common.conf.d
-END"""
+install -m 755 /opt/gantry/src/tests/lab/guest/count-init init
+install -D -m 644 /opt/gantry/src/tests/lab/guest/count-config /var/lib/lxc/count/config"""
 # All links of a node, for a second at a time.
 FLAP = """for i in 1 2 3 4 5 6 7 8; do
     nft -f - <<END

@@ -143,7 +143,8 @@ static void show_form(Asking *asking, const char *problem)
     g_autofree char *title = g_strdup_printf("%s: %s", asking->action->label, asking->about);
     g_autofree char *words = g_strdelimit(g_strdup(method->name), "_", '-');
     g_strdelimit(words, ".", ' ');
-    g_autofree char *command = g_strdup_printf("gantry -H %s %s", asking->node, words);
+    g_autofree char *command =
+        g_strdup_printf("gantry -H %s %s", asking->node, method->words ? method->words : words);
     title[0] = g_ascii_toupper(title[0]);
     console_push(asking->console,
                  method_form_new(&(MethodFormSetup){.method = method,
@@ -222,6 +223,29 @@ static void take_fields(Asking *asking, const json_t *result)
     json_object_set(asking->params, "digest", json_object_get(result, "digest"));
 }
 
+/* Each card and disk becomes an object of its fields; those of the first card have no prefix.
+ */
+static void take_devices(Asking *asking, const json_t *result)
+{
+    json_t *fields = json_object_get(result, "fields"), *value;
+    const char *name;
+    asking->now =
+        json_pack("{s:O?,s:O?}", "type", json_object_get(result, "type"), "net0", fields);
+    if (strcmp(wire_get_string(fields, "bridge", ""), "none") != 0)
+        offer(asking->offers, "nic", "net0");
+    json_object_foreach(fields, name, value)
+    {
+        g_auto(GStrv) halves = g_strsplit(name, ".", 2);
+        if (g_strv_length(halves) != 2)
+            continue;
+        if (!json_object_get(asking->now, halves[0])) {
+            json_object_set_new(asking->now, halves[0], json_object());
+            offer(asking->offers, g_str_has_prefix(name, "net") ? "nic" : "disk", halves[0]);
+        }
+        json_object_set(json_object_get(asking->now, halves[0]), halves[1], value);
+    }
+}
+
 static void take_snapshots(Asking *asking, const json_t *result)
 {
     size_t index;
@@ -253,7 +277,8 @@ static void take_backups(Asking *asking, const json_t *result)
         offer(asking->offers, "backup", wire_get_string(one, "id", ""));
 }
 
-/* What only an agent knows: the parameter that wants it, and the method that tells. */
+/* What only an agent knows: the parameter that wants it, and the method that tells. The first
+ * that fits counts. */
 static const struct {
     const char *parameter, *method;
     void (*take)(Asking *asking, const json_t *result);
@@ -262,21 +287,22 @@ static const struct {
     {"snapshot", "guest.snapshots", take_snapshots, "it has no snapshot"},
     {"digest", "guest.fields", take_fields, "it does not say what it is set to"},
     {"image", "guest.media", take_media, NULL},
+    {"nic", "guest.fields", take_devices, "it does not say what it is set to"},
+    {"ssd", "guest.fields", take_devices, "it does not say what it is set to"},
     {"backup", "backup.list", take_backups, "it has no backup on its node"},
     {"disk", "guest.disks", take_offers, "it has no disk"},
     {"volume", "guest.disks", take_offers, NULL},
     {"drive", "guest.disks", take_offers, NULL},
+    {"iso", "guest.disks", take_offers, NULL},
     {"network", "network.list", take_network,
      "/etc/network/interfaces does not have it: add a network of that name"},
 };
 
 static int find_source(const Asking *asking)
 {
-    const WireMethod *method = form_of(asking);
-    for (const WireParameter *row = method->parameters; row && row->name; row++)
-        for (size_t i = 0; i < G_N_ELEMENTS(sources); i++)
-            if (strcmp(row->name, sources[i].parameter) == 0)
-                return (int)i;
+    for (size_t i = 0; i < G_N_ELEMENTS(sources); i++)
+        if (wire_parameter_find(form_of(asking), sources[i].parameter))
+            return (int)i;
     return -1;
 }
 
@@ -306,6 +332,8 @@ static gboolean ask_source(Asking *asking, guint node)
         return FALSE;
     json_t *params = asking->params ? json_deep_copy(asking->params) : json_object();
     json_object_del(params, "network");
+    if (sources[source].take == take_media)
+        json_object_clear(params);
     if (sources[source].take == take_backups) { /* they may outlive the guest */
         json_object_set(params, "of", json_object_get(params, "guest"));
         json_object_del(params, "guest");

@@ -53,6 +53,8 @@ gboolean act_guest_migrate(const Act *act, GError **error);
 gboolean act_network_set(const Act *act, GError **error);
 /* notes.c */
 gboolean act_guest_notes(const Act *act, GError **error);
+/* set.c */
+gboolean act_guest_set(const Act *act, GError **error);
 /* view.c */
 gboolean act_view(const Act *act, GError **error);
 /* screenshot.c */
@@ -75,7 +77,8 @@ json_t *act_wait_task(const Act *act, Connection *connection, const char *task, 
  * not done. */
 gboolean act_follow_task(const Act *act, Connection *connection, const char *task,
                          json_t **ended, GError **error);
-/* What a task left where it was (its result's "kept"), on standard error. */
+/* What a task left where it was and what it left pending (its result's "kept" and "pending"),
+ * on standard error. */
 void act_tell_kept(const json_t *result);
 gboolean act_log(const Act *act, GError **error);
 gboolean act_events(const Act *act, GError **error);

@@ -118,6 +118,8 @@ static gboolean perform(const Act *act, char *const *words, GError **error)
         return act_guest_edit(act, error);
     case COMMAND_GUEST_NOTES:
         return act_guest_notes(act, error);
+    case COMMAND_GUEST_SET:
+        return act_guest_set(act, error);
     case COMMAND_IMAGE_PUT:
         return act_image_put(act, error);
     case COMMAND_NETWORK_SET:

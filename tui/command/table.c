@@ -155,6 +155,11 @@ static const CommandColumn network_columns[] = {
     {"family", "FAMILY", AS_TEXT},   {"method", "METHOD", AS_TEXT},
     {"options", "OPTIONS", AS_TEXT}, END};
 
+static const CommandColumn pool_columns[] = {{"pool", "POOL", AS_TEXT},
+                                             {"comment", "COMMENT", AS_TEXT},
+                                             {"guests", "GUESTS", AS_TEXT},
+                                             END};
+
 static const CommandColumn role_columns[] = {
     {"who", "WHO", AS_TEXT}, {"role", "ROLE", AS_TEXT}, END};
 
@@ -516,6 +521,8 @@ static const Command commands[] = {
      &edit_method},
     {"guest", "notes", COMMAND_GUEST_NOTES, NULL, NULL, NULL, OBJECT_GUEST, NULL,
      &notes_method},
+    {"guest", "set", COMMAND_GUEST_SET, NULL, NULL, NULL, OBJECT_GUEST, NULL},
+    {"pool", "ls", COMMAND_SAME, "pool.list", "pools", pool_columns, OBJECT_EVENT, NULL},
     {"task", "ls", COMMAND_LIST, "task.list", "tasks", task_columns, OBJECT_TASK, NULL},
     {"task", "show", COMMAND_SHOW, "task.show", NULL, NULL, OBJECT_TASK, NULL},
     {"task", "log", COMMAND_LOG, "task.log", NULL, NULL, OBJECT_TASK,
@@ -621,11 +628,34 @@ static void add_plain_commands(GArray *table, const char *noun)
     }
 }
 
+/* To people, a guest's words and its hardware are one thing to set. */
+static const WireMethod *join_set_methods(void)
+{
+    static const WireParameter yes = {"yes", WIRE_TYPE_BOOLEAN, false,
+                                      .help = "do not ask before hardware changes"};
+    static WireMethod both;
+    GArray *rows = g_array_new(TRUE, FALSE, sizeof(WireParameter));
+    both = *wire_method_find("guest.set");
+    for (const WireParameter *row = both.parameters; row->name; row++)
+        g_array_append_val(rows, *row);
+    for (const WireParameter *row = wire_method_find("guest.configure")->parameters; row->name;
+         row++)
+        if (!wire_parameter_find(&both, row->name))
+            g_array_append_val(rows, *row);
+    g_array_append_val(rows, yes);
+    both.parameters = (gpointer)g_array_free(rows, FALSE);
+    both.help = "sets tags, notes and pool, and for admins hardware, network and log-in";
+    return &both;
+}
+
 static gpointer make_table(gpointer unused)
 {
     GArray *table = g_array_new(TRUE, FALSE, sizeof(Command));
     for (const Command *c = commands; c->noun; c++) {
-        g_array_append_val(table, *c);
+        Command command = *c;
+        if (command.kind == COMMAND_GUEST_SET)
+            command.own = join_set_methods();
+        g_array_append_val(table, command);
         if (!c[1].noun || strcmp(c[1].noun, c->noun) != 0)
             add_plain_commands(table, c->noun);
     }

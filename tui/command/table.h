@@ -32,6 +32,7 @@ typedef enum {
     COMMAND_SCREENSHOT,       /* a stream into a file */
     COMMAND_GUEST_EDIT,       /* the definition in an editor, the difference, then the change */
     COMMAND_GUEST_NOTES,
+    COMMAND_GUEST_SET,   /* its words; of its fields the difference, then the change */
     COMMAND_IMAGE_PUT,   /* a file over a stream */
     COMMAND_NETWORK_SET, /* a difference, the change, and the confirmation */
     COMMAND_NODE_DRAIN,  /* and undrain */

@@ -133,6 +133,12 @@ void act_tell_kept(const json_t *result)
     {
         say_path("stays", entry, wire_get_string(entry, "why", "it is needed"));
     }
+    json_array_foreach(json_object_get(result, "pending"), index, entry)
+    {
+        g_autofree char *field =
+            text_clean(json_is_string(entry) ? json_string_value(entry) : "");
+        fprintf(stderr, "%s holds from the guest's next start on\n", field);
+    }
     const char *unrecorded = wire_get_string(result, "unrecorded", NULL);
     g_autofree char *why = unrecorded ? text_clean(unrecorded) : NULL;
     if (why)

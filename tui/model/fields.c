@@ -179,6 +179,7 @@ static const ModelField guest_fields[] = {
     FIELD(ModelGuest, "tags", "Tags", WORDS, TEXT, 14, tags),
     FIELD(ModelGuest, "reason", "Reason", STRING, TEXT, 12, reason),
     WORD("kind", "Kind", 4, guest_kind),
+    FIELD(ModelGuest, "pool", "Pool", STRING, TEXT, 10, pool),
     FIELD(ModelGuest, "task", "Task", STRING, TEXT, 12, task),
     FIELD(ModelGuest, "autostart", "auto", FLAG, YES, 4, autostart),
     FIELD(ModelGuest, "persistent", "kept", FLAG, YES, 4, persistent),

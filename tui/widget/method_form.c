@@ -9,6 +9,8 @@
 
 enum { COLUMNS = 78, ROWS = 22, FOOT = 4, PAGES_MAX = 16 };
 
+#define CHOSEN_DEVICE "(device)"
+
 typedef struct {
     const WireParameter *row;
     char *choices; /* with | between; NULL: text is typed */
@@ -58,12 +60,19 @@ static char *choices_of(const WireParameter *row, const json_t *offers)
     return g_string_free(text, FALSE);
 }
 
-/* What a field has when nobody touches it. */
-static const char *initial_of(const WireParameter *row)
+/* What a field has when nobody touches it, which may depend on the choices: on the device that
+ * the form is about, or on the system of a new guest. */
+static char *initial_of(const MethodForm *form, const WireParameter *row)
 {
-    if (is_switch(row))
-        return row->initial && strcmp(row->initial, "true") == 0 ? "yes" : "no";
-    return row->initial ? row->initial : "";
+    const json_t *now = form->setup.now;
+    const json_t *of_device =
+        json_object_get(now, wire_get_string(form->chosen, CHOSEN_DEVICE, ""));
+    const char *usual = wire_parameter_initial(row, form->chosen);
+    char *text =
+        now ? wire_parameter_to_text(row,
+                                     json_object_get(of_device ? of_device : now, row->name))
+            : g_strdup(is_switch(row) ? g_strcmp0(usual, "true") == 0 ? "yes" : NULL : usual);
+    return text ? text : g_strdup(is_switch(row) ? "no" : "");
 }
 
 static bool is_shown(const MethodForm *form, const Field *field)
@@ -79,6 +88,17 @@ static void note_choices(const MethodForm *form)
         if (field->row->choices)
             json_object_set_new(form->chosen, field->row->name,
                                 json_string(field->input.text->str));
+        if (field->row->required &&
+            json_is_object(json_object_get(form->setup.now, field->input.text->str)))
+            json_object_set_new(form->chosen, CHOSEN_DEVICE,
+                                json_string(field->input.text->str));
+    }
+    for (guint i = 0; i < form->fields->len; i++) {
+        Field *field = field_at(form, i);
+        g_autofree char *old = g_steal_pointer(&field->before);
+        field->before = initial_of(form, field->row);
+        if (strcmp(old, field->before) != 0 && strcmp(old, field->input.text->str) == 0)
+            input_set(&field->input, field->before);
     }
 }
 
@@ -125,32 +145,6 @@ static void turn_page(MethodForm *form, int step)
 }
 
 /* ---- what the fields say ---- */
-
-/* NULL where there is no value. */
-static char *text_of(const WireParameter *row, const json_t *value)
-{
-    static const char units[] = "\0KMGTP";
-    json_int_t number = json_integer_value(value);
-    size_t unit = 0;
-    while (row->type == WIRE_TYPE_BYTES && number && number % 1024 == 0 && units[unit + 1]) {
-        number /= 1024;
-        unit++;
-    }
-    if (unit)
-        return g_strdup_printf("%" JSON_INTEGER_FORMAT "%c", number, units[unit]);
-    if (json_is_integer(value))
-        return g_strdup_printf("%" JSON_INTEGER_FORMAT, json_integer_value(value));
-    if (json_is_boolean(value))
-        return g_strdup(json_is_true(value) ? "yes" : "no");
-    if (!json_is_array(value))
-        return g_strdup(json_string_value(value));
-    GString *text = g_string_new(NULL);
-    size_t index;
-    const json_t *word;
-    json_array_foreach(value, index, word)
-        g_string_append_printf(text, "%s%s", index ? "," : "", json_string_value(word));
-    return g_string_free(text, FALSE);
-}
 
 static bool is_untouched(const MethodForm *form, const Field *field)
 {
@@ -223,7 +217,8 @@ GPtrArray *method_form_words(const WireMethod *method, const json_t *params, boo
     GPtrArray *words = g_ptr_array_new_with_free_func(g_free);
     for (int needed = 1; needed >= 0; needed--)
         for (const WireParameter *row = method->parameters; row->name; row++) {
-            g_autofree char *text = text_of(row, json_object_get(params, row->name));
+            g_autofree char *text =
+                wire_parameter_to_text(row, json_object_get(params, row->name));
             if (text && row->required == (needed == 1))
                 add_words(words, row, text, assigns);
         }
@@ -258,8 +253,9 @@ static char *list_changes(const MethodForm *form)
             wire_parameter_applies(field->row, form->chosen))
             g_string_append_printf(text, "%s: %s -> %s\n", field->row->label,
                                    *field->before ? field->before : "nothing",
-                                   *field->input.text->str ? field->input.text->str
-                                                           : "nothing");
+                                   field->row->secret        ? "a new one"
+                                   : *field->input.text->str ? field->input.text->str
+                                                             : "nothing");
     }
     if (!text->len)
         g_string_append(text, "Nothing is changed yet.");
@@ -539,15 +535,14 @@ static void form_free(Overlay *overlay)
 static void add_fields(MethodForm *form, const json_t *given)
 {
     for (const WireParameter *row = form->setup.method->parameters; row && row->name; row++) {
-        if ((row->page || !form->page_count) && form->page_count < PAGES_MAX)
+        bool turns = !form->page_count ||
+                     (row->page && strcmp(row->page, form->pages[form->page_count - 1]) != 0);
+        if (turns && form->page_count < PAGES_MAX)
             form->pages[form->page_count++] = row->page ? row->page : "Fields";
-        const json_t *now = form->setup.now;
-        g_autofree char *text = text_of(row, json_object_get(given, row->name));
-        char *before =
-            now ? text_of(row, json_object_get(now, row->name)) : g_strdup(initial_of(row));
+        g_autofree char *text = wire_parameter_to_text(row, json_object_get(given, row->name));
         Field field = {.row = row,
                        .choices = choices_of(row, form->setup.offers),
-                       .before = before ? before : g_strdup(is_switch(row) ? "no" : ""),
+                       .before = initial_of(form, row),
                        .typed = !row->choices && !is_switch(row),
                        .fixed = text && !row->label,
                        .page = form->page_count - 1};

@@ -1,6 +1,7 @@
 /* Saving a VM: running ones through frozen.h, others from their images. */
 #include "backend/backup/disk.h"
 #include "backend/guest/guard.h"
+#include "backend/guest/kvm/disk.h"
 #include "backend/guest/kvm/frozen.h"
 #include "backend/guest/kvm/image_server.h"
 #include "backend/guest/kvm/monitor.h"
@@ -238,10 +239,7 @@ static gboolean save_running(GuestBackup *backup, KvmDomain *domain, const json_
 {
     g_autofree char *bitmap =
         g_strdup_printf("gantry-%08x%08x", g_random_int(), g_random_int());
-    const json_t *words =
-        backup->before ? json_object_get(
-                             json_object_get(backup->before->manifest, "unprotected"), "gantry")
-                       : NULL;
+    const json_t *words = backup->before ? backup_words(backup->before->manifest) : NULL;
     Live live = {.backup = backup,
                  .frozen = {.domain = domain,
                             .backup = backup,
@@ -261,30 +259,30 @@ static gboolean save_running(GuestBackup *backup, KvmDomain *domain, const json_
     return good;
 }
 
-/* ---- a VM that does not run ---- */
+/* ---- disks that nobody writes to ---- */
 
-static gboolean save_image(GuestBackup *backup, KvmConnection *connection,
+static gboolean save_image(GuestBackup *backup, KvmConnection *connection, KvmXml *xml,
                            const KvmXmlDisk *disk, const char *archive, GError **error)
 {
     ImageServer images = {0};
     DiskFigures figures;
-    g_autofree char *path = kvm_disk_path(connection, disk, NULL);
-    if (!path) {
-        wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
-                       "disk %s of a VM that is off can't be read: it has no path on this "
-                       "node; start the VM for its backup",
+    g_auto(StorageAddress) address = {0};
+    kvm_disk_locate(connection, xml, disk, &address);
+    if (!address.path && !address.network) {
+        wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "this node does not find the disk %s",
                        disk->target);
         return FALSE;
     }
     g_autoptr(BackupIndex) before = guest_backup_known(backup, archive);
-    if (!image_server_start(&images, path, disk->format ? disk->format : "raw", TRUE, error))
+    if (!image_server_start(&images, &address, disk->format ? disk->format : "raw", TRUE,
+                            error))
         return FALSE;
     DiskServer server = {.socket = images.socket,
                          .name = "",
                          .what = disk->target,
                          .job = backup->job,
                          .from = 0,
-                         .to = 98};
+                         .to = disk->seed ? 0 : 98};
     g_autoptr(BackupIndex) index =
         disk_save(&server, backup->packer, before, NULL, &figures, error);
     (void)image_server_stop(&images, NULL);
@@ -295,28 +293,36 @@ static gboolean save_image(GuestBackup *backup, KvmConnection *connection,
     return backup_writer_add_index(backup->writer, archive, index, error);
 }
 
-static gboolean save_stopped(GuestBackup *backup, KvmConnection *connection, KvmDomain *domain,
-                             const json_t *archives, GError **error)
+/* Of a VM that runs these are cloud-init's seed, and disks that it has from its next start on.
+ */
+static gboolean save_resting(GuestBackup *backup, KvmConnection *connection, KvmDomain *domain,
+                             gboolean runs, const json_t *archives, GError **error)
 {
     g_autoptr(KvmXml) xml = kvm_domain_xml(domain, VIR_DOMAIN_XML_INACTIVE, error);
+    g_autoptr(KvmXml) live = xml && runs ? kvm_domain_xml(domain, 0, error) : NULL;
     g_autoptr(GPtrArray) disks = xml ? kvm_xml_disks(xml) : NULL;
-    if (!xml || !guest_backup_note(backup, json_object(), error))
+    if (!xml || (runs && !live) || !guest_backup_note(backup, json_object(), error))
         return FALSE;
     for (guint i = 0; i < disks->len; i++) {
         const KvmXmlDisk *disk = disks->pdata[i];
-        if (disk->readonly || !disk->target || g_strcmp0(disk->device, "disk") != 0)
+        if (!disk->target || !kvm_disk_is_own(disk) ||
+            (live && !disk->seed && kvm_disk_find(live, disk->target)))
             continue;
-        if (!save_image(backup, connection, disk, wire_get_string(archives, disk->target, ""),
-                        error))
+        if (!save_image(backup, connection, xml, disk,
+                        wire_get_string(archives, disk->target, ""), error))
             return FALSE;
     }
-    if (virDomainIsActive(domain) == 1) {
-        wire_error_set(error, WIRE_ERROR_STATE,
-                       "the VM was started during its backup: take it again, it works while "
-                       "the VM runs");
-        return FALSE;
-    }
-    return guest_backup_finish(backup, error);
+    return TRUE;
+}
+
+static gboolean is_still_off(KvmDomain *domain, GError **error)
+{
+    if (virDomainIsActive(domain) != 1)
+        return TRUE;
+    wire_error_set(
+        error, WIRE_ERROR_STATE,
+        "the VM was started during its backup: take it again, it works while the VM runs");
+    return FALSE;
 }
 
 static gboolean kvm_backup(const GuestSettings *settings, const char *native,
@@ -329,9 +335,10 @@ static gboolean kvm_backup(const GuestSettings *settings, const char *native,
     if (!domain || !add_definition(backup, domain, &archives, error))
         return FALSE;
     json_object_set(backup->words, "disks", archives);
-    return virDomainIsActive(domain) == 1
-               ? save_running(backup, domain, archives, error)
-               : save_stopped(backup, connection, domain, archives, error);
+    gboolean runs = virDomainIsActive(domain) == 1;
+    return save_resting(backup, connection, domain, runs, archives, error) &&
+           (runs ? save_running(backup, domain, archives, error)
+                 : is_still_off(domain, error) && guest_backup_finish(backup, error));
 }
 
 static gboolean kvm_backup_recover(const GuestSettings *settings, const char *native,

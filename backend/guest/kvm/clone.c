@@ -3,14 +3,10 @@
 #include "backend/guest/kvm/kvm.h"
 #include "backend/guest/kvm/needs.h"
 
+#include "backend/guest/kvm/fields.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
-
-static StorageFormat format_of(const KvmXmlDisk *disk)
-{
-    return g_strcmp0(disk->format, "qcow2") == 0 ? STORAGE_QCOW2 : STORAGE_RAW;
-}
 
 gboolean kvm_volumes(const GuestSettings *settings, const char *native, GuestVolumeFound found,
                      gpointer user, GError **error)
@@ -32,21 +28,16 @@ gboolean kvm_volumes(const GuestSettings *settings, const char *native, GuestVol
     g_autoptr(GPtrArray) disks = kvm_xml_disks(xml);
     for (guint i = 0; i < disks->len; i++) {
         const KvmXmlDisk *disk = disks->pdata[i];
-        gboolean file = TRUE;
+        g_auto(StorageAddress) address = {0};
         if (!kvm_disk_is_own(disk))
             continue;
-        g_autofree char *path = kvm_disk_path(connection, disk, &file);
-        if (!path) {
-            wire_error_set(
-                error, WIRE_ERROR_STATE,
-                "vm %s can't be copied: its disk %s is of type %s, and only files and "
-                "block devices are copied",
-                virDomainGetName(domain), disk->target, disk->type);
+        kvm_disk_locate(connection, xml, disk, &address);
+        if (!address.path && !address.network) {
+            wire_error_set(error, WIRE_ERROR_STATE,
+                           "vm %s can't be copied: this node does not find its disk %s",
+                           virDomainGetName(domain), disk->target);
             return FALSE;
         }
-        gboolean block = !file || g_strcmp0(disk->type, "block") == 0;
-        const StorageAddress address = {block ? STORAGE_AT_BLOCK : STORAGE_AT_FILE, path, NULL,
-                                        format_of(disk)};
         found(&(GuestVolume){disk->seed ? GUEST_VOLUME_SEED : GUEST_VOLUME_DISK, &address},
               user);
     }
@@ -60,28 +51,19 @@ static void put_volumes(KvmXml *xml, const GuestWish *wish)
     size_t next = 0;
     for (guint i = 0; i < disks->len && element && next < wish->volume_count; i++) {
         const KvmXmlDisk *disk = disks->pdata[i];
-        if (kvm_disk_is_own(disk)) {
-            const StorageAddress *address = wish->volumes[next++].address;
-            kvm_edit_remove(element, "source", NULL, NULL);
-            kvm_edit_remove(element, "backingStore", NULL, NULL);
-            kvm_disk_put_source(element, address);
-            kvm_edit_attribute(kvm_edit_element(element, "driver"), "type",
-                               storage_format_name(address->format));
-        }
-        element = (xmlNode *)(gintptr)kvm_xml_next(element);
+        if (kvm_disk_is_own(disk))
+            kvm_disk_replace_source(element, wish->volumes[next++].address);
+        element = kvm_edit_next(element);
     }
 }
 
-/* The first card gets the address that cloud-init's seed tells, the others any. */
-static void put_addresses(xmlNode *domain, const char *mac)
+/* The wish has the cards' new addresses, which cloud-init's seed tells, too. */
+static void forget_addresses(xmlNode *domain)
 {
     xmlNode *card = kvm_edit_find(domain, "devices/interface");
-    for (gboolean first = TRUE; card; card = (xmlNode *)(gintptr)kvm_xml_next(card)) {
+    for (; card; card = kvm_edit_next(card)) {
         kvm_edit_remove(card, "mac", NULL, NULL);
         kvm_edit_remove(card, "target", NULL, NULL);
-        if (first && mac)
-            kvm_edit_attribute(kvm_edit_element(card, "mac"), "address", mac);
-        first = FALSE;
     }
 }
 
@@ -122,7 +104,8 @@ static void put_identity(xmlNode *domain, const GuestWish *wish)
         kvm_edit_remove(metadata, "snapshots", NULL, NULL);
     if (system)
         kvm_edit_remove(system, "entry", "name", "uuid");
-    put_addresses(domain, wire_get_string(wish->fields, "mac", NULL));
+    forget_addresses(domain);
+    kvm_fields_put(domain->doc, wish->fields);
 }
 
 gboolean kvm_clone(const GuestSettings *settings, const char *source, const GuestWish *wish,

@@ -6,9 +6,14 @@
 #include "backend/guest/kvm/act.h"
 #include "backend/guest/kvm/fields.h"
 
+#include "backend/guest/fields.h"
+#include "backend/guest/kvm/devices.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
+#include <unistd.h>
+
+enum { UNPLUG_SECONDS = 20, POLL_US = 200000 };
 
 json_t *kvm_fields(const GuestSettings *settings, const char *native, gboolean saved,
                    GError **error)
@@ -49,7 +54,7 @@ static gboolean set_scheduler(KvmDomain *domain, const char *field, guint64 quot
 static gboolean apply_scheduler(KvmDomain *domain, const KvmXml *saved, const char *field)
 {
     const xmlNode *tune = kvm_xml_child(kvm_xml_root(saved), "cputune");
-    guint64 quota = 0, shares = 1024;
+    guint64 quota = 0, shares = access("/sys/fs/cgroup/cgroup.controllers", F_OK) ? 1024 : 100;
     (void)kvm_xml_number(kvm_xml_text(kvm_xml_child(tune, "global_quota")), &quota);
     (void)kvm_xml_number(kvm_xml_text(kvm_xml_child(tune, "shares")), &shares);
     return set_scheduler(domain, field, quota, (gint64)MIN(shares, G_MAXINT32));
@@ -70,80 +75,123 @@ static gboolean apply_memory(KvmDomain *domain, const KvmXml *saved, const char 
            strcmp(field, "balloon") == 0;
 }
 
-/* The card as it is, with the field changed, and whatever else libvirt knows of it. */
-static gboolean apply_card(KvmDomain *domain, const KvmXml *saved, const char *field)
-{
-    g_autoptr(KvmXml) live = kvm_domain_xml(domain, 0, NULL);
-    g_autoptr(json_t) all = kvm_fields_read(saved), change = json_object();
-    json_object_set(change, field, json_object_get(all, field));
-    if (!live || !json_object_get(all, field))
-        return FALSE;
-    kvm_fields_put(live, change);
-    xmlNode *card = kvm_edit_find(kvm_edit_root(live), "devices/interface");
-    xmlBuffer *text = xmlBufferCreate();
-    gboolean done = card && xmlNodeDump(text, live, card, 0, 0) > 0 &&
-                    virDomainUpdateDeviceFlags(domain, (const char *)xmlBufferContent(text),
-                                               VIR_DOMAIN_AFFECT_LIVE) == 0;
-    xmlBufferFree(text);
-    return done;
-}
-
 static const struct {
     const char *field;
     gboolean (*apply)(KvmDomain *domain, const KvmXml *saved, const char *field);
 } at_once[] = {
-    {"cpulimit", apply_scheduler}, {"cpuunits", apply_scheduler}, {"balloon", apply_memory},
-    {"memory", apply_memory},      {"bridge", apply_card},        {"rate", apply_card},
-    {"vlan", apply_card},
+    {"cpulimit", apply_scheduler},
+    {"cpuunits", apply_scheduler},
+    {"balloon", apply_memory},
+    {"memory", apply_memory},
 };
 
-static void apply(const KvmAct *act, const KvmXml *saved, const json_t *changes)
+/* The same card may have another number in the definition that runs. */
+static xmlNode *find_by_mac(KvmXml *xml, const char *mac)
+{
+    xmlNode *card = xml ? kvm_card_find(kvm_edit_root(xml), 0) : NULL;
+    while (card &&
+           g_strcmp0(kvm_xml_attribute(kvm_xml_child(card, "mac"), "address"), mac) != 0)
+        card = kvm_edit_next(card);
+    return card;
+}
+
+static gboolean tell_qemu(KvmDomain *domain, xmlNode *card,
+                          int (*call)(virDomainPtr domain, const char *xml, unsigned flags))
+{
+    g_autofree char *text = card ? kvm_edit_print_element(card) : NULL;
+    return text && call(domain, text, VIR_DOMAIN_AFFECT_LIVE) == 0;
+}
+
+/* The system inside has to let go of the card, and takes its time. */
+static void await_unplugged(const KvmAct *act, const char *mac)
+{
+    gint64 end = g_get_monotonic_time() + (gint64)UNPLUG_SECONDS * G_USEC_PER_SEC;
+    while (g_get_monotonic_time() < end && job_continue(act->job, NULL)) {
+        g_autoptr(KvmXml) live = kvm_domain_xml(act->domain, 0, NULL);
+        if (!find_by_mac(live, mac))
+            return;
+        g_usleep(POLL_US);
+    }
+}
+
+/* Field by field, since libvirt refuses all of a change when it refuses a part. */
+static void update_card(KvmDomain *domain, int number, const char *mac, const json_t *changes)
+{
+    static const char *const bases[] = {"bridge", "vlan", "rate", "disconnect"};
+    for (size_t i = 0; i < G_N_ELEMENTS(bases); i++) {
+        const json_t *value = json_object_get(changes, guest_field_of_card(number, bases[i]));
+        g_autoptr(KvmXml) live = value ? kvm_domain_xml(domain, 0, NULL) : NULL;
+        xmlNode *card = find_by_mac(live, mac);
+        if (card)
+            kvm_card_put(card, bases[i], value);
+        (void)tell_qemu(domain, card, virDomainUpdateDeviceFlags);
+    }
+}
+
+/* mac: what the card had before the change; NULL: it is new. */
+static void apply_card(const KvmAct *act, int number, const char *mac, const json_t *changes)
+{
+    if (guest_fields_remove_card(changes, number)) {
+        g_autoptr(KvmXml) live = kvm_domain_xml(act->domain, 0, NULL);
+        if (tell_qemu(act->domain, find_by_mac(live, mac), virDomainDetachDeviceFlags))
+            await_unplugged(act, mac);
+    } else if (mac) {
+        update_card(act->domain, number, mac, changes);
+    } else if (json_object_get(changes, guest_field_of_card(number, "bridge"))) {
+        /* With the slot that libvirt has chosen, so the system keeps its name for the card. */
+        g_autoptr(KvmXml) saved = kvm_domain_xml(act->domain, VIR_DOMAIN_XML_INACTIVE, NULL);
+        xmlNode *card = saved ? kvm_card_find(kvm_edit_root(saved), number) : NULL;
+        if (!tell_qemu(act->domain, card, virDomainAttachDeviceFlags))
+            job_log(act->job, "net%d can't be plugged in now: %s", number,
+                    virGetLastErrorMessage());
+    }
+}
+
+/* Whatever the VM does not take now is pending, which guest.fields tells. */
+static void apply(const KvmAct *act, const KvmXml *saved, const json_t *before,
+                  const json_t *changes)
+{
+    for (size_t i = 0; i < G_N_ELEMENTS(at_once); i++)
+        if (json_object_get(changes, at_once[i].field))
+            (void)at_once[i].apply(act->domain, saved, at_once[i].field);
+    for (int card = 0; card < GUEST_CARDS_MAX; card++)
+        apply_card(act, card, wire_get_string(before, guest_field_of_card(card, "mac"), NULL),
+                   changes);
+}
+
+/* ---- the definition ---- */
+
+/* A bridge makes the card behind the last one. */
+static gboolean has_device(xmlNode *domain, const char *field, const json_t *changes)
+{
+    g_autofree char *device = guest_field_device(field);
+    int card = guest_field_card(field);
+    if (kvm_disk_has_field(guest_field_base(field)))
+        return !device || (card < 0 && kvm_device_find(domain, device));
+    if ((!device && !kvm_card_has_field(field)) || kvm_card_find(domain, card))
+        return TRUE;
+    return card >= 0 && (card == 0 || kvm_card_find(domain, card - 1)) &&
+           json_object_get(changes, guest_field_of_card(card, "bridge")) &&
+           !guest_fields_remove_card(changes, card);
+}
+
+static gboolean check_fields(const KvmAct *act, KvmXml *xml, const json_t *changes,
+                             GError **error)
 {
     const char *field;
     json_t *value;
     json_object_foreach((json_t *)(gintptr)changes, field, value)
     {
-        gboolean now = FALSE;
-        for (size_t i = 0; i < G_N_ELEMENTS(at_once); i++)
-            if (strcmp(at_once[i].field, field) == 0)
-                now = at_once[i].apply(act->domain, saved, field);
-        job_log(act->job, "%s: %s", field, now ? "holds now" : "from the next start on");
-    }
-}
-
-/* ---- the definition ---- */
-
-static gboolean check_fields(const KvmAct *act, const json_t *changes, GError **error)
-{
-    const char *field;
-    json_t *value;
-    json_object_foreach((json_t *)(gintptr)changes, field, value) if (!kvm_field_known(field))
-    {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, field, "vm %s has no field '%s'",
-                             act->name, field);
-        return FALSE;
-    }
-    return TRUE;
-}
-
-/* Adds what the VM runs with now of the fields whose change is taken back. */
-static gboolean add_reverted(const KvmAct *act, json_t *changes, GError **error)
-{
-    const json_t *names = json_object_get(act->params, "revert"), *name;
-    g_autoptr(KvmXml) live = names ? kvm_domain_xml(act->domain, 0, error) : NULL;
-    g_autoptr(json_t) now = live ? kvm_fields_read(live) : NULL;
-    size_t index;
-    json_array_foreach(names, index, name)
-    {
-        json_t *value = json_object_get(now, json_string_value(name));
-        if (value) {
-            json_object_set(changes, json_string_value(name), value);
+        g_autofree char *device = guest_field_device(field);
+        if (!kvm_field_known(field))
+            wire_error_set_field(error, WIRE_ERROR_PARAMS, field, "vm %s has no field '%s'",
+                                 act->name, field);
+        else if (!has_device(kvm_edit_root(xml), field, changes))
+            wire_error_set_field(error, WIRE_ERROR_PARAMS, field,
+                                 "vm %s has no %s: 'gantry guest fields' shows what it has",
+                                 act->name, device ? device : "network card");
+        else
             continue;
-        }
-        if (live)
-            wire_error_set_field(error, WIRE_ERROR_PARAMS, "revert",
-                                 "vm %s runs without '%s', so there is nothing to go back to",
-                                 act->name, json_string_value(name));
         return FALSE;
     }
     return TRUE;
@@ -156,7 +204,7 @@ static gboolean check_boot(const KvmAct *act, KvmXml *xml, const json_t *changes
     const json_t *name;
     json_array_foreach(json_object_get(changes, "boot"), index, name)
     {
-        if (kvm_boot_device(kvm_edit_root(xml), json_string_value(name)))
+        if (kvm_device_find(kvm_edit_root(xml), json_string_value(name)))
             continue;
         wire_error_set_field(error, WIRE_ERROR_PARAMS, "boot",
                              "vm %s has no '%s' to be started from: 'gantry guest disks' lists "
@@ -169,18 +217,18 @@ static gboolean check_boot(const KvmAct *act, KvmXml *xml, const json_t *changes
 
 gboolean kvm_act_configure(const KvmAct *act, GError **error)
 {
-    g_autoptr(json_t) changes = json_deep_copy(json_object_get(act->params, "changes"));
+    const json_t *changes = json_object_get(act->params, "changes");
     if (virDomainIsPersistent(act->domain) != 1) {
         wire_error_set(error, WIRE_ERROR_STATE,
                        "vm %s has no saved definition that could be changed", act->name);
         return FALSE;
     }
-    if (!changes || !check_fields(act, changes, error) || !add_reverted(act, changes, error))
-        return FALSE;
     g_autoptr(KvmXml) xml =
         kvm_domain_xml(act->domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, error);
-    if (!xml || !check_boot(act, xml, changes, error))
+    if (!xml || !check_fields(act, xml, changes, error) ||
+        !check_boot(act, xml, changes, error))
         return FALSE;
+    g_autoptr(json_t) before = kvm_fields_read(xml);
     kvm_fields_put(xml, changes);
     g_autofree char *text = kvm_edit_print(xml);
     g_autoptr(KvmDomain) defined =
@@ -191,6 +239,6 @@ gboolean kvm_act_configure(const KvmAct *act, GError **error)
         return FALSE;
     }
     if (virDomainIsActive(act->domain) == 1)
-        apply(act, xml, changes);
+        apply(act, xml, before, changes);
     return TRUE;
 }

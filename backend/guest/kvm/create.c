@@ -68,7 +68,7 @@ static void put_network_boot(xmlNode *domain, const GuestWish *wish)
 {
     xmlNode *card = kvm_edit_find(domain, "devices/interface");
     g_autofree char *place = g_strdup_printf("%zu", wish->volume_count + 1);
-    if (card)
+    if (card && wish->volume_count > 0)
         (void)kvm_edit_add(card, "boot", "order", place, NULL);
 }
 

@@ -1,5 +1,6 @@
 #include "backend/guest/kvm/disk.h"
 
+#include "backend/guest/kvm/needs.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
@@ -84,13 +85,40 @@ xmlNode *kvm_disk_put(xmlNode *node, const GuestVolume *volume, const char *bus,
 {
     gboolean disk = volume->role == GUEST_VOLUME_DISK;
     xmlNode *element = kvm_edit_add(node, "disk", "device", disk ? "disk" : "cdrom", NULL);
-    (void)kvm_edit_add(element, "driver", "name", "qemu", "type",
-                       storage_format_name(volume->address->format), NULL);
-    kvm_disk_put_source(element, volume->address);
+    (void)kvm_edit_add(element, "driver", "name", "qemu", NULL);
+    kvm_disk_replace_source(element, volume->address);
     (void)kvm_edit_add(element, "target", "dev", target, "bus", bus, NULL);
     if (!disk)
         (void)kvm_edit_add(element, "readonly", NULL);
     if (volume->role == GUEST_VOLUME_SEED)
         (void)kvm_edit_add(element, "alias", "name", KVM_SEED_ALIAS, NULL);
     return element;
+}
+
+/* pool/image of RBD, as its driver tells it. */
+static json_t *network_of(const xmlNode *source)
+{
+    json_t *network =
+        json_pack("{s:o,s:o}", "protocol", wire_string(kvm_xml_attribute(source, "protocol")),
+                  "name", wire_string(kvm_xml_attribute(source, "name")));
+    const char *config = kvm_xml_attribute(kvm_xml_child(source, "config"), "file");
+    if (config)
+        json_object_set_new(network, "config", wire_string(config));
+    return network;
+}
+
+void kvm_disk_locate(KvmConnection *connection, KvmXml *xml, const KvmXmlDisk *disk,
+                     StorageAddress *address)
+{
+    gboolean file = TRUE;
+    address->format = g_strcmp0(disk->format, "qcow2") == 0 ? STORAGE_QCOW2 : STORAGE_RAW;
+    if (disk->network) {
+        address->kind = STORAGE_AT_NETWORK;
+        address->network =
+            network_of(kvm_xml_child(kvm_disk_find(xml, disk->target), "source"));
+        return;
+    }
+    address->path = kvm_disk_path(connection, disk, &file);
+    address->kind =
+        file && g_strcmp0(disk->type, "block") != 0 ? STORAGE_AT_FILE : STORAGE_AT_BLOCK;
 }

@@ -6,6 +6,7 @@
 
 #include "backend/guest/driver.h"
 #include "backend/guest/kvm/edit.h"
+#include "backend/guest/kvm/kvm.h"
 
 /* The first name of the bus that neither of two <devices> (other may be NULL) has: sda, vda.
  * Caller frees. */
@@ -19,3 +20,6 @@ xmlNode *kvm_disk_put(xmlNode *node, const GuestVolume *volume, const char *bus,
 void kvm_disk_put_source(xmlNode *disk, const StorageAddress *address);
 /* The same in place of what it says, with the format. address NULL: the drive is empty. */
 void kvm_disk_replace_source(xmlNode *disk, const StorageAddress *address);
+/* The way back. Of an empty drive the address has neither path nor network. */
+void kvm_disk_locate(KvmConnection *connection, KvmXml *xml, const KvmXmlDisk *disk,
+                     StorageAddress *address);

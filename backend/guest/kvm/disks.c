@@ -72,15 +72,6 @@ static unsigned affected(const Subject *subject)
            (subject->saved ? VIR_DOMAIN_AFFECT_CONFIG : 0);
 }
 
-static char *print_node(xmlNode *node)
-{
-    xmlBuffer *buffer = xmlBufferCreate();
-    (void)xmlNodeDump(buffer, node->doc, node, 0, 0);
-    char *text = g_strdup((const char *)xmlBufferContent(buffer));
-    xmlBufferFree(buffer);
-    return text;
-}
-
 /* ---- what there is ---- */
 
 static const char *kind_of(const KvmXmlDisk *disk)
@@ -122,33 +113,6 @@ static json_t *disks_list(const GuestSettings *settings, const char *native, GEr
     return list;
 }
 
-/* pool/image of RBD, as its driver tells it. */
-static json_t *network_of(const xmlNode *source)
-{
-    json_t *network =
-        json_pack("{s:o,s:o}", "protocol", wire_string(kvm_xml_attribute(source, "protocol")),
-                  "name", wire_string(kvm_xml_attribute(source, "name")));
-    const char *config = kvm_xml_attribute(kvm_xml_child(source, "config"), "file");
-    if (config)
-        json_object_set_new(network, "config", wire_string(config));
-    return network;
-}
-
-static void find_address(const Subject *subject, const KvmXmlDisk *disk, const xmlNode *element,
-                         StorageAddress *address)
-{
-    gboolean file = TRUE;
-    address->format = g_strcmp0(disk->format, "qcow2") == 0 ? STORAGE_QCOW2 : STORAGE_RAW;
-    if (disk->network) {
-        address->kind = STORAGE_AT_NETWORK;
-        address->network = network_of(kvm_xml_child(element, "source"));
-        return;
-    }
-    address->path = kvm_disk_path(subject->connection, disk, &file);
-    address->kind =
-        file && g_strcmp0(disk->type, "block") != 0 ? STORAGE_AT_FILE : STORAGE_AT_BLOCK;
-}
-
 static const KvmXmlDisk *find_disk(const GPtrArray *disks, const char *name)
 {
     for (guint i = 0; i < disks->len; i++)
@@ -182,7 +146,7 @@ static gboolean disks_find(const GuestSettings *settings, const char *native, co
                                                        : GUEST_VOLUME_CD;
     found->runs = subject.runs;
     found->size = size_of(subject.domain, name);
-    find_address(&subject, disk, kvm_disk_find(effective(&subject), name), &found->address);
+    kvm_disk_locate(subject.connection, effective(&subject), disk, &found->address);
     return TRUE;
 }
 
@@ -216,6 +180,27 @@ static void put_options(const Subject *subject, xmlNode *element)
     kvm_edit_attribute(driver, "cache", wire_get_string(fields, "cache", NULL));
     if (wire_get_boolean(fields, "discard", TRUE))
         kvm_edit_attribute(driver, "discard", "unmap");
+    if (wire_get_boolean(fields, "iothread", FALSE) &&
+        g_strcmp0(kvm_xml_attribute(kvm_xml_child(element, "target"), "bus"), "virtio") == 0)
+        kvm_edit_attribute(driver, "iothread", "1");
+}
+
+static void put_label(xmlNode *element, const char *label)
+{
+    g_autofree char *alias = g_strconcat(KVM_ALIAS_PREFIX, label, NULL);
+    if (label)
+        (void)kvm_edit_add(element, "alias", "name", alias, NULL);
+}
+
+/* By itself libvirt would add a controller for which cloud images have no driver. */
+static void add_controller(const Subject *subject, unsigned flags)
+{
+    const xmlNode *one = kvm_xml_child(devices_of(effective(subject)), "controller");
+    while (one && g_strcmp0(kvm_xml_attribute(one, "type"), "scsi") != 0)
+        one = kvm_xml_next(one);
+    if (!one)
+        (void)virDomainAttachDeviceFlags(
+            subject->domain, "<controller type='scsi' index='0' model='virtio-scsi'/>", flags);
 }
 
 static gboolean disks_attach(const GuestSettings *settings, const char *native,
@@ -246,7 +231,10 @@ static gboolean disks_attach(const GuestSettings *settings, const char *native,
     xmlNode *element = kvm_disk_put(kvm_edit_root(scratch), volume, bus, target);
     if (volume->role == GUEST_VOLUME_DISK)
         put_options(&subject, element);
-    g_autofree char *text = print_node(element);
+    put_label(element, wire_get_string(wish, "label", NULL));
+    if (strcmp(bus, "scsi") == 0)
+        add_controller(&subject, flags);
+    g_autofree char *text = kvm_edit_print_element(element);
     if (virDomainAttachDeviceFlags(subject.domain, text, flags) == 0) {
         *name = g_steal_pointer(&target);
         return TRUE;
@@ -281,7 +269,7 @@ static gboolean take_away(const Subject *subject, KvmXml *xml, const char *name,
                           GError **error)
 {
     xmlNode *element = xml ? kvm_disk_find(xml, name) : NULL;
-    g_autofree char *text = element ? print_node(element) : NULL;
+    g_autofree char *text = element ? kvm_edit_print_element(element) : NULL;
     if (!text || virDomainDetachDeviceFlags(subject->domain, text, flags) == 0)
         return TRUE;
     kvm_error_set(error, "vm %s keeps the disk %s", subject->name, name);
@@ -415,7 +403,7 @@ static gboolean move_live(Subject *subject, const GuestDisk *disk, const Storage
         return FALSE;
     xmlNode *element = kvm_edit_add(kvm_edit_root(scratch), "disk", NULL);
     kvm_disk_replace_source(element, to);
-    g_autofree char *text = print_node(element);
+    g_autofree char *text = kvm_edit_print_element(element);
     virTypedParameter limit = {.field = VIR_DOMAIN_BLOCK_COPY_BANDWIDTH,
                                .type = VIR_TYPED_PARAM_ULLONG,
                                .value.ul = disk->limit};
@@ -463,7 +451,7 @@ static gboolean follow_live(Subject *subject, const char *name, GError **error)
     if (!now || !next ||
         (g_strcmp0(now->path, next->path) == 0 && g_strcmp0(now->network, next->network) == 0))
         return TRUE;
-    find_address(subject, now, kvm_disk_find(subject->live, name), &disk.address);
+    kvm_disk_locate(subject->connection, subject->live, now, &disk.address);
     return redefine(subject, &disk, &disk.address, error);
 }
 
@@ -529,7 +517,7 @@ static gboolean change(const Subject *subject, KvmXml *xml, const char *name,
     if (!element)
         return TRUE;
     kvm_disk_replace_source(element, medium);
-    g_autofree char *text = print_node(element);
+    g_autofree char *text = kvm_edit_print_element(element);
     if (virDomainUpdateDeviceFlags(subject->domain, text, flags) == 0 ||
         (flags == VIR_DOMAIN_AFFECT_LIVE && force_change(subject, element, text)))
         return TRUE;
@@ -554,7 +542,7 @@ static gboolean disks_insert(const GuestSettings *settings, const char *native,
         return disks_attach(settings, native, &(GuestVolume){GUEST_VOLUME_CD, medium}, none,
                             job, &made, error);
     }
-    if (!disk || strcmp(kind_of(disk), "cd") != 0) {
+    if (!disk || strcmp(kind_of(disk), "disk") == 0) {
         wire_error_set_field(error, WIRE_ERROR_PARAMS, "drive", "vm %s has no CD drive%s%s",
                              subject.name, name ? " " : "", name ? name : "");
         return FALSE;

@@ -38,6 +38,17 @@ xmlNode *kvm_edit_element(xmlNode *node, const char *path)
     return walk(node, path, TRUE);
 }
 
+xmlNode *kvm_edit_next(xmlNode *node)
+{
+    return (xmlNode *)(gintptr)kvm_xml_next(node);
+}
+
+void kvm_edit_drop(xmlNode *node)
+{
+    xmlUnlinkNode(node);
+    xmlFreeNode(node);
+}
+
 void kvm_edit_attribute(xmlNode *node, const char *name, const char *value)
 {
     if (value)
@@ -76,12 +87,20 @@ void kvm_edit_remove(xmlNode *node, const char *name, const char *attribute, con
     xmlNode *next = child_of(node, name);
     while (next) {
         xmlNode *child = next;
-        next = (xmlNode *)(gintptr)kvm_xml_next(child);
+        next = kvm_edit_next(child);
         if (attribute && g_strcmp0(kvm_xml_attribute(child, attribute), value) != 0)
             continue;
-        xmlUnlinkNode(child);
-        xmlFreeNode(child);
+        kvm_edit_drop(child);
     }
+}
+
+char *kvm_edit_print_element(xmlNode *node)
+{
+    xmlBuffer *buffer = xmlBufferCreate();
+    (void)xmlNodeDump(buffer, node->doc, node, 0, 0);
+    char *text = g_strdup((const char *)xmlBufferContent(buffer));
+    xmlBufferFree(buffer);
+    return text;
 }
 
 char *kvm_edit_print(KvmXml *xml)

@@ -13,6 +13,8 @@ xmlNode *kvm_edit_root(KvmXml *xml);
 xmlNode *kvm_edit_find(xmlNode *node, const char *path);
 /* The same, made with all above it when it is not there. */
 xmlNode *kvm_edit_element(xmlNode *node, const char *path);
+/* The next element of the same name, or NULL. */
+xmlNode *kvm_edit_next(xmlNode *node);
 /* A new last child, with attributes as name, value, ..., NULL; a value NULL leaves its out. */
 xmlNode *kvm_edit_add(xmlNode *node, const char *name, ...) G_GNUC_NULL_TERMINATED;
 void kvm_edit_text(xmlNode *node, const char *path, const char *format, ...)
@@ -21,6 +23,9 @@ void kvm_edit_text(xmlNode *node, const char *path, const char *format, ...)
 void kvm_edit_attribute(xmlNode *node, const char *name, const char *value);
 /* Removes the children of that name whose attribute (may be NULL: any) has that value. */
 void kvm_edit_remove(xmlNode *node, const char *name, const char *attribute, const char *value);
+/* Removes this element, which may be NULL. */
+void kvm_edit_drop(xmlNode *node);
 
-/* To be freed with g_free(). */
+/* The caller frees both texts with g_free(). */
+char *kvm_edit_print_element(xmlNode *node);
 char *kvm_edit_print(KvmXml *xml);

@@ -7,6 +7,7 @@
 #include "backend/guest/kvm/stream.h"
 #include "backend/guest/kvm/xml.h"
 
+#include "backend/guest/kvm/kvm.h"
 #include "backend/wire/message.h"
 
 #include <libvirt/libvirt-qemu.h>
@@ -36,13 +37,22 @@ static json_t *ask_agent(KvmDomain *domain, const char *command, json_t *argumen
     g_autoptr(json_t) parsed = json_loads(answer, 0, NULL);
     free(answer);
     json_t *result = json_object_get(parsed, "return");
-    if (!json_is_object(result)) {
+    if (!result) {
         wire_error_set(error, WIRE_ERROR_FAILED,
                        "the guest agent of vm %s gave an answer that makes no sense",
                        virDomainGetName(domain));
         return NULL;
     }
     return json_incref(result);
+}
+
+json_t *kvm_ask_agent(const GuestSettings *settings, const char *native, const char *command,
+                      const json_t *arguments, GError **error)
+{
+    g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
+    g_autoptr(KvmDomain) domain =
+        connection ? kvm_domain_find(connection, native, error) : NULL;
+    return domain ? ask_agent(domain, command, json_deep_copy(arguments), error) : NULL;
 }
 
 static gboolean start(KvmDomain *domain, const char *const *command, gint64 *pid,

@@ -1,9 +1,13 @@
 #include "backend/guest/kvm/fields.h"
 
+#include "backend/guest/fields.h"
+#include "backend/guest/kvm/devices.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
 #include <unistd.h>
+
+enum { ROOT_PORTS = 12 };
 
 typedef struct {
     const char *name;
@@ -28,6 +32,9 @@ static void put_memory(xmlNode *domain, const json_t *value)
 
 static void put_balloon(xmlNode *domain, const json_t *value)
 {
+    kvm_edit_remove(domain, "currentMemory", NULL, NULL);
+    if (json_is_null(value))
+        return;
     kvm_edit_text(domain, "currentMemory", "%" G_GINT64_FORMAT, number_of(value) / 1024);
     kvm_edit_attribute(kvm_edit_element(domain, "currentMemory"), "unit", "KiB");
 }
@@ -126,29 +133,54 @@ static void put_cpuunits(xmlNode *domain, const json_t *value)
 
 /* ---- the board ---- */
 
+/* Windows takes the board's clock for local time, and runs better when it finds Hyper-V. */
+static void put_ostype(xmlNode *domain, const json_t *value)
+{
+    gboolean windows = g_str_has_prefix(json_string_value(value), "win");
+    kvm_edit_attribute(kvm_edit_element(domain, "clock"), "offset",
+                       windows ? "localtime" : "utc");
+    if (!windows || g_strcmp0(kvm_xml_attribute(domain, "type"), "kvm") != 0)
+        return;
+    kvm_edit_attribute(kvm_edit_element(domain, "features/hyperv/relaxed"), "state", "on");
+    kvm_edit_attribute(kvm_edit_element(domain, "features/hyperv/vapic"), "state", "on");
+}
+
+/* Another chipset has other buses, on which libvirt places the devices anew. On q35 a device
+ * can only be plugged into a port that was there at the start. */
 static void put_machine(xmlNode *domain, const json_t *value)
 {
+    xmlNode *devices = kvm_edit_element(domain, "devices");
     kvm_edit_attribute(kvm_edit_element(domain, "os/type"), "machine",
                        json_string_value(value));
+    kvm_edit_remove(devices, "controller", "type", "pci");
+    kvm_edit_remove(devices, "controller", "type", "ide");
+    kvm_edit_remove(devices, "watchdog", "model", "itco");
+    for (xmlNode *one = xmlFirstElementChild(devices); one; one = xmlNextElementSibling(one))
+        kvm_edit_remove(one, "address", "type", "pci");
+    if (strcmp(json_string_value(value), "q35") != 0)
+        return;
+    (void)kvm_edit_add(devices, "controller", "type", "pci", "model", "pcie-root", NULL);
+    for (int port = 0; port < ROOT_PORTS; port++)
+        (void)kvm_edit_add(devices, "controller", "type", "pci", "model", "pcie-root-port",
+                           NULL);
 }
 
-/* libvirt chooses loader and variables that fit, and keeps them in the definition. */
-static void put_bios(xmlNode *domain, const json_t *value)
-{
-    gboolean uefi = strcmp(json_string_value(value), "ovmf") == 0;
-    xmlNode *os = kvm_edit_element(domain, "os");
-    static const char *const parts[] = {"loader", "nvram", "firmware"};
-    for (size_t i = 0; i < G_N_ELEMENTS(parts); i++)
-        kvm_edit_remove(os, parts[i], NULL, NULL);
-    kvm_edit_attribute(os, "firmware", uefi ? "efi" : NULL);
-}
-
+/* libvirt chooses loader and variables that fit. The keys of Secure Boot are among the
+ * variables, so a VM that has had others gets a new file; its old one stays. */
 static void put_secureboot(xmlNode *domain, const json_t *value)
 {
     xmlNode *os = kvm_edit_element(domain, "os");
     const char *enabled = json_is_true(value) ? "yes" : "no";
-    if (!kvm_xml_attribute(os, "firmware"))
+    if (!kvm_xml_attribute(os, "firmware") && !kvm_xml_child(os, "nvram"))
         return;
+    const char *name = kvm_xml_text(kvm_xml_child(domain, "name"));
+    g_autofree char *old = kvm_xml_nvram(domain->doc, name);
+    g_autofree char *directory = old ? g_path_get_dirname(old) : NULL;
+    kvm_edit_attribute(os, "firmware", "efi");
+    kvm_edit_remove(os, "loader", NULL, NULL);
+    kvm_edit_remove(os, "nvram", NULL, NULL);
+    if (old && access(old, F_OK) == 0)
+        kvm_edit_text(os, "nvram", "%s/%s_VARS-%08x.fd", directory, name, g_random_int());
     xmlNode *firmware = kvm_edit_element(os, "firmware");
     kvm_edit_remove(firmware, "feature", NULL, NULL);
     (void)kvm_edit_add(firmware, "feature", "enabled", enabled, "name", "secure-boot", NULL);
@@ -157,11 +189,36 @@ static void put_secureboot(xmlNode *domain, const json_t *value)
         kvm_edit_attribute(kvm_edit_element(domain, "features/smm"), "state", "on");
 }
 
+/* Where nothing is said of Secure Boot, libvirt would switch it on. */
+static void put_bios(xmlNode *domain, const json_t *value)
+{
+    gboolean uefi = strcmp(json_string_value(value), "ovmf") == 0;
+    xmlNode *os = kvm_edit_element(domain, "os");
+    static const char *const parts[] = {"loader", "nvram", "firmware"};
+    for (size_t i = 0; i < G_N_ELEMENTS(parts); i++)
+        kvm_edit_remove(os, parts[i], NULL, NULL);
+    kvm_edit_attribute(os, "firmware", uefi ? "efi" : NULL);
+    put_secureboot(domain, json_false());
+}
+
 /* ---- devices ---- */
 
 static xmlNode *devices_of(xmlNode *domain)
 {
     return kvm_edit_element(domain, "devices");
+}
+
+/* One thread serves the controller and the disks that are virtio's. */
+static void put_iothread(xmlNode *domain, const json_t *value)
+{
+    xmlNode *one = xmlFirstElementChild(devices_of(domain));
+    if (json_is_true(value) && !kvm_xml_child(domain, "iothreads"))
+        kvm_edit_text(domain, "iothreads", "1");
+    for (; one; one = xmlNextElementSibling(one))
+        if (g_strcmp0(kvm_xml_attribute(one, "model"), "virtio-scsi") == 0 ||
+            g_strcmp0(kvm_xml_attribute(kvm_xml_child(one, "target"), "bus"), "virtio") == 0)
+            kvm_edit_attribute(kvm_edit_element(one, "driver"), "iothread",
+                               json_is_true(value) ? "1" : NULL);
 }
 
 static void put_tpm(xmlNode *domain, const json_t *value)
@@ -212,7 +269,7 @@ static void put_agent(xmlNode *domain, const json_t *value)
     xmlNode *channel = kvm_edit_find(devices, "channel");
     while (channel &&
            g_strcmp0(kvm_xml_attribute(kvm_xml_child(channel, "target"), "name"), name) != 0)
-        channel = (xmlNode *)(gintptr)kvm_xml_next(channel);
+        channel = kvm_edit_next(channel);
     if (channel && !json_is_true(value)) {
         xmlUnlinkNode(channel);
         xmlFreeNode(channel);
@@ -233,105 +290,7 @@ static void put_rng(xmlNode *domain, const json_t *value)
     kvm_edit_text(rng, "backend", "%s", "/dev/urandom");
 }
 
-/* ---- its first network card ---- */
-
-static void put_bridge(xmlNode *domain, const json_t *value)
-{
-    const char *bridge = json_string_value(value);
-    xmlNode *devices = devices_of(domain);
-    xmlNode *card = kvm_edit_find(devices, "interface");
-    if (strcmp(bridge, "none") == 0) {
-        kvm_edit_remove(devices, "interface", NULL, NULL);
-        return;
-    }
-    if (!card)
-        card = kvm_edit_add(devices, "interface", NULL);
-    kvm_edit_attribute(card, "type", "bridge");
-    kvm_edit_remove(card, "source", NULL, NULL);
-    (void)kvm_edit_add(card, "source", "bridge", bridge, NULL);
-}
-
-/* An attribute of an element of the card. */
-static void put_card(xmlNode *domain, const char *path, const char *attribute,
-                     const json_t *value)
-{
-    xmlNode *card = kvm_edit_find(devices_of(domain), "interface");
-    g_autofree char *number = json_is_integer(value)
-                                  ? g_strdup_printf("%" G_GINT64_FORMAT, number_of(value))
-                                  : g_strdup(json_string_value(value));
-    if (card)
-        kvm_edit_attribute(kvm_edit_element(card, path), attribute, number);
-}
-
-static void put_model(xmlNode *domain, const json_t *value)
-{
-    put_card(domain, "model", "type", value);
-}
-
-static void put_mac(xmlNode *domain, const json_t *value)
-{
-    put_card(domain, "mac", "address", value);
-}
-
-static void put_vlan(xmlNode *domain, const json_t *value)
-{
-    put_card(domain, "vlan/tag", "id", value);
-}
-
-static void put_mtu(xmlNode *domain, const json_t *value)
-{
-    put_card(domain, "mtu", "size", value);
-}
-
-/* libvirt counts KiB, people MB. */
-static void put_rate(xmlNode *domain, const json_t *value)
-{
-    g_autoptr(json_t) kib = json_integer(number_of(value) * 1000000 / 1024);
-    put_card(domain, "bandwidth/inbound", "average", kib);
-    put_card(domain, "bandwidth/outbound", "average", kib);
-}
-
-/* ---- all disks that the guest writes to ---- */
-
-static void put_disks(xmlNode *domain, const char *attribute, const char *value)
-{
-    xmlNode *disk = kvm_edit_find(devices_of(domain), "disk");
-    for (; disk; disk = (xmlNode *)(gintptr)kvm_xml_next(disk)) {
-        const char *device = kvm_xml_attribute(disk, "device");
-        if ((!device || strcmp(device, "disk") == 0) && !kvm_xml_child(disk, "readonly"))
-            kvm_edit_attribute(kvm_edit_element(disk, "driver"), attribute, value);
-    }
-}
-
-static void put_cache(xmlNode *domain, const json_t *value)
-{
-    put_disks(domain, "cache", json_string_value(value));
-}
-
-static void put_discard(xmlNode *domain, const json_t *value)
-{
-    put_disks(domain, "discard", json_is_true(value) ? "unmap" : "ignore");
-}
-
 /* ---- what it is started from ---- */
-
-xmlNode *kvm_boot_device(xmlNode *domain, const char *name)
-{
-    static const char prefix[] = "net";
-    xmlNode *devices = devices_of(domain);
-    guint64 number;
-    xmlNode *device = kvm_edit_find(devices, "interface");
-    if (g_str_has_prefix(name, prefix) && kvm_xml_number(name + strlen(prefix), &number)) {
-        for (; device && number > 0; number--)
-            device = (xmlNode *)(gintptr)kvm_xml_next(device);
-        return device;
-    }
-    device = kvm_edit_find(devices, "disk");
-    while (device &&
-           g_strcmp0(kvm_xml_attribute(kvm_xml_child(device, "target"), "dev"), name) != 0)
-        device = (xmlNode *)(gintptr)kvm_xml_next(device);
-    return device;
-}
 
 /* libvirt takes an order of devices or one of kinds of devices, and not both. */
 static void put_boot(xmlNode *domain, const json_t *value)
@@ -345,7 +304,7 @@ static void put_boot(xmlNode *domain, const json_t *value)
     json_array_foreach(value, index, name)
     {
         g_autofree char *order = g_strdup_printf("%zu", index + 1);
-        device = kvm_boot_device(domain, json_string_value(name));
+        device = kvm_device_find(domain, json_string_value(name));
         if (device && !kvm_xml_child(device, "boot"))
             (void)kvm_edit_add(device, "boot", "order", order, NULL);
     }
@@ -357,12 +316,6 @@ static void put_boot(xmlNode *domain, const json_t *value)
 static const xmlNode *at(const xmlNode *node, const char *path)
 {
     return kvm_edit_find((xmlNode *)(gintptr)node, path);
-}
-
-static json_t *word_at(const xmlNode *domain, const char *path, const char *attribute)
-{
-    const char *text = kvm_xml_attribute(at(domain, path), attribute);
-    return text ? wire_string(text) : NULL;
 }
 
 static json_t *number_at(const xmlNode *domain, const char *path, const char *attribute)
@@ -473,6 +426,15 @@ static json_t *read_secureboot(const xmlNode *domain)
         g_strcmp0(feature ? kvm_xml_attribute(feature, "enabled") : secure, "yes") == 0);
 }
 
+static json_t *read_iothread(const xmlNode *domain)
+{
+    const xmlNode *devices = at(domain, "devices");
+    const xmlNode *one = devices ? devices->children : NULL;
+    while (one && !kvm_xml_attribute(kvm_xml_child(one, "driver"), "iothread"))
+        one = one->next;
+    return json_boolean(one != NULL);
+}
+
 static json_t *read_tpm(const xmlNode *domain)
 {
     return json_boolean(at(domain, "devices/tpm") != NULL);
@@ -501,59 +463,6 @@ static json_t *read_agent(const xmlNode *domain)
 static json_t *read_rng(const xmlNode *domain)
 {
     return json_boolean(at(domain, "devices/rng") != NULL);
-}
-
-static json_t *read_bridge(const xmlNode *domain)
-{
-    json_t *bridge = word_at(domain, "devices/interface/source", "bridge");
-    return bridge ? bridge : at(domain, "devices/interface") ? NULL : json_string("none");
-}
-
-static json_t *read_model(const xmlNode *domain)
-{
-    return word_at(domain, "devices/interface/model", "type");
-}
-
-static json_t *read_mac(const xmlNode *domain)
-{
-    return word_at(domain, "devices/interface/mac", "address");
-}
-
-static json_t *read_vlan(const xmlNode *domain)
-{
-    return number_at(domain, "devices/interface/vlan/tag", "id");
-}
-
-static json_t *read_mtu(const xmlNode *domain)
-{
-    return number_at(domain, "devices/interface/mtu", "size");
-}
-
-static json_t *read_rate(const xmlNode *domain)
-{
-    g_autoptr(json_t) kib = number_at(domain, "devices/interface/bandwidth/inbound", "average");
-    return kib ? json_integer((number_of(kib) * 1024 + 500000) / 1000000) : NULL;
-}
-
-/* Of the first disk that the guest writes to; the fields are put into all of them. */
-static const char *disk_word(const xmlNode *domain, const char *attribute)
-{
-    const xmlNode *disk = at(domain, "devices/disk");
-    while (disk && (kvm_xml_child(disk, "readonly") ||
-                    g_strcmp0(kvm_xml_attribute(disk, "device"), "disk") != 0))
-        disk = kvm_xml_next(disk);
-    return kvm_xml_attribute(kvm_xml_child(disk, "driver"), attribute);
-}
-
-static json_t *read_cache(const xmlNode *domain)
-{
-    const char *cache = disk_word(domain, "cache");
-    return cache ? wire_string(cache) : NULL;
-}
-
-static json_t *read_discard(const xmlNode *domain)
-{
-    return json_boolean(g_strcmp0(disk_word(domain, "discard"), "unmap") == 0);
 }
 
 typedef struct {
@@ -597,7 +506,76 @@ static json_t *read_boot(const xmlNode *domain)
     return names;
 }
 
-/* In the order in which they are put: a card before what is said of it. */
+/* ---- what libvirt has no element for ---- */
+
+/* Which system is inside and what it is told stand in the definition's metadata, as JSON. So
+ * they go with every move, snapshot, clone and backup. */
+#define SYSTEM_URI "urn:gantry:system:1"
+
+static gboolean is_of_system(const char *name)
+{
+    return guest_field_is_inside(name) || strcmp(name, "ostype") == 0;
+}
+
+static xmlNode *find_system(xmlNode *domain)
+{
+    xmlNode *element = kvm_edit_find(domain, "metadata/system");
+    while (element && (!element->ns || !xmlStrEqual(element->ns->href, BAD_CAST SYSTEM_URI)))
+        element = kvm_edit_next(element);
+    return element;
+}
+
+static json_t *read_system(xmlNode *domain)
+{
+    const char *text = kvm_xml_text(find_system(domain));
+    g_autoptr(json_t) system = text ? json_loads(text, 0, NULL) : NULL;
+    return json_is_object(system) ? json_incref(system) : json_object();
+}
+
+/* Addresses stay with their cards, which move up. */
+static void remove_card_addresses(json_t *system, int removed)
+{
+    static const char *const bases[] = {"address", "gateway"};
+    for (int card = removed; card < GUEST_CARDS_MAX; card++)
+        for (size_t i = 0; i < G_N_ELEMENTS(bases); i++) {
+            json_t *next = json_object_get(system, guest_field_of_card(card + 1, bases[i]));
+            (void)json_object_del(system, guest_field_of_card(card, bases[i]));
+            if (next)
+                json_object_set(system, guest_field_of_card(card, bases[i]), next);
+        }
+}
+
+static void put_system(xmlNode *domain, const json_t *changes)
+{
+    g_autoptr(json_t) system = read_system(domain);
+    const char *name;
+    json_t *value;
+    void *next;
+    guest_fields_merge(system, changes);
+    json_object_foreach_safe(system, next, name, value)
+    {
+        if (!is_of_system(name))
+            (void)json_object_del(system, name);
+    }
+    for (int card = GUEST_CARDS_MAX - 1; card >= 0; card--)
+        if (guest_fields_remove_card(changes, card))
+            remove_card_addresses(system, card);
+    kvm_edit_drop(find_system(domain));
+    if (json_object_size(system) == 0)
+        return;
+    g_autofree char *text = json_dumps(system, JSON_SORT_KEYS);
+    xmlNode *element = kvm_edit_add(kvm_edit_element(domain, "metadata"), "system", NULL);
+    xmlSetNs(element, xmlNewNs(element, BAD_CAST SYSTEM_URI, BAD_CAST "inside"));
+    xmlNodeAddContent(element, BAD_CAST text);
+}
+
+static json_t *read_ostype(const xmlNode *domain)
+{
+    g_autoptr(json_t) system = read_system((xmlNode *)(gintptr)domain);
+    return json_incref(json_object_get(system, "ostype"));
+}
+
+/* In the order in which they are put. */
 static const KvmField rows[] = {
     {"memory", put_memory, read_memory},
     {"balloon", put_balloon, read_balloon},
@@ -606,6 +584,8 @@ static const KvmField rows[] = {
     {"cpu", put_cpu, read_cpu},
     {"cpulimit", put_cpulimit, read_cpulimit},
     {"cpuunits", put_cpuunits, read_cpuunits},
+    {"ostype", put_ostype, read_ostype},
+    {"iothread", put_iothread, read_iothread},
     {"machine", put_machine, read_machine},
     {"bios", put_bios, read_bios},
     {"tpm", put_tpm, read_tpm},
@@ -614,20 +594,14 @@ static const KvmField rows[] = {
     {"serial", put_serial, read_serial},
     {"agent", put_agent, read_agent},
     {"rng", put_rng, read_rng},
-    {"bridge", put_bridge, read_bridge},
-    {"model", put_model, read_model},
-    {"mac", put_mac, read_mac},
-    {"vlan", put_vlan, read_vlan},
-    {"mtu", put_mtu, read_mtu},
-    {"rate", put_rate, read_rate},
-    {"cache", put_cache, read_cache},
-    {"discard", put_discard, read_discard},
     {"boot", put_boot, read_boot},
 };
 
 void kvm_fields_put(KvmXml *xml, const json_t *fields)
 {
     xmlNode *domain = kvm_edit_root(xml);
+    kvm_devices_put(domain, fields);
+    put_system(domain, fields);
     for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
         const json_t *value = json_object_get(fields, rows[i].name);
         if (value)
@@ -640,10 +614,11 @@ gboolean kvm_field_known(const char *name)
     for (size_t i = 0; i < G_N_ELEMENTS(rows); i++)
         if (strcmp(rows[i].name, name) == 0)
             return TRUE;
-    return FALSE;
+    return is_of_system(name) || kvm_card_has_field(guest_field_base(name)) ||
+           kvm_disk_has_field(guest_field_base(name));
 }
 
-json_t *kvm_fields_read(const KvmXml *xml)
+json_t *kvm_fields_read(KvmXml *xml)
 {
     json_t *fields = json_object();
     for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
@@ -651,5 +626,7 @@ json_t *kvm_fields_read(const KvmXml *xml)
         if (value)
             json_object_set_new(fields, rows[i].name, value);
     }
+    kvm_devices_read(kvm_edit_root(xml), fields);
+    (void)json_object_update_missing_new(fields, read_system(kvm_edit_root(xml)));
     return fields;
 }

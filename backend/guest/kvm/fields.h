@@ -15,8 +15,6 @@
 /* Puts those of the fields that are a VM's definition into it, in the order of the rows. */
 void kvm_fields_put(KvmXml *xml, const json_t *fields);
 /* What the definition says of all of them: a new object. */
-json_t *kvm_fields_read(const KvmXml *xml);
-/* A disk ("sda") or network card ("net0") as the field `boot` names it; NULL: there is none. */
-xmlNode *kvm_boot_device(xmlNode *domain, const char *name);
+json_t *kvm_fields_read(KvmXml *xml);
 /* Whether the definition has a place for a field of that name. */
 gboolean kvm_field_known(const char *name);

@@ -1,6 +1,7 @@
 #include "backend/guest/kvm/image_server.h"
 
 #include "backend/wire/error.h"
+#include "backend/wire/message.h"
 
 #include <errno.h>
 #include <glib/gstdio.h>
@@ -57,8 +58,34 @@ static gboolean wait_for(const ImageServer *server, const char *image, GError **
     return TRUE;
 }
 
-gboolean image_server_start(ImageServer *server, const char *image, const char *format,
-                            gboolean read_only, GError **error)
+/* QEMU reads two commas as one that belongs to the value. */
+static void add_option(GString *options, const char *name, const char *value)
+{
+    g_autoptr(GString) escaped = g_string_new(value);
+    (void)g_string_replace(escaped, ",", ",,", 0);
+    if (value)
+        g_string_append_printf(options, ",%s=%s", name, escaped->str);
+}
+
+static char *options_of(const StorageAddress *image, const char *format, gboolean read_only)
+{
+    GString *options =
+        g_string_new(read_only ? "force-share=on,read-only=on" : "discard=unmap");
+    g_auto(GStrv) name = g_strsplit(wire_get_string(image->network, "name", ""), "/", 2);
+    add_option(options, "driver", format);
+    add_option(options, "file.filename", image->path);
+    if (name[0]) {
+        add_option(options, "file.driver", wire_get_string(image->network, "protocol", NULL));
+        add_option(options, "file.pool", name[0]);
+        add_option(options, "file.image", name[1]);
+        add_option(options, "file.user", wire_get_string(image->network, "user", NULL));
+        add_option(options, "file.conf", wire_get_string(image->network, "config", NULL));
+    }
+    return g_string_free(options, FALSE);
+}
+
+gboolean image_server_start(ImageServer *server, const StorageAddress *image,
+                            const char *format, gboolean read_only, GError **error)
 {
     g_autoptr(GError) failure = NULL;
     server->place = g_strdup("/run/gantry-backup-XXXXXX");
@@ -69,17 +96,11 @@ gboolean image_server_start(ImageServer *server, const char *image, const char *
         return FALSE;
     }
     server->socket = g_build_filename(server->place, "nbd", NULL);
-    g_autofree char *options =
-        g_strdup_printf("driver=%s,file.filename=%s%s", format, image,
-                        read_only ? ",force-share=on,read-only=on" : ",discard=unmap");
-    const char *words[] = {"qemu-nbd", "--persistent", "--shared=8",
-                           "--socket", server->socket, "--image-opts",
-                           options,    NULL,           NULL};
-    if (read_only) {
-        words[7] = words[6];
-        words[6] = words[5];
-        words[5] = "--read-only";
-    }
+    g_autofree char *options = options_of(image, format, read_only);
+    const char *words[] = {
+        "qemu-nbd",     "--persistent", "--shared=8",
+        "--socket",     server->socket, read_only ? "--read-only" : "--cache=writeback",
+        "--image-opts", options,        NULL};
     if (!g_spawn_async("/", (char **)(gintptr)words, NULL,
                        G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD, follow_parent, NULL,
                        &server->process, &failure)) {
@@ -88,7 +109,7 @@ gboolean image_server_start(ImageServer *server, const char *image, const char *
         remove_place(server);
         return FALSE;
     }
-    if (wait_for(server, image, error))
+    if (wait_for(server, wire_get_string(image->network, "name", image->path), error))
         return TRUE;
     remove_place(server);
     return FALSE;

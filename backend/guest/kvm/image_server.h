@@ -3,7 +3,7 @@
  */
 #pragma once
 
-#include "backend/job/job.h"
+#include "backend/storage/driver.h"
 
 typedef struct {
     GPid process;
@@ -11,9 +11,9 @@ typedef struct {
     char *socket; /* in it */
 } ImageServer;
 
-/* Shows the image (a path or an URL of QEMU's) until image_server_stop(). Read-only, a VM may
+/* Shows the image until image_server_stop(). Read-only, a VM may
  * start meanwhile and use the image. */
-gboolean image_server_start(ImageServer *server, const char *image, const char *format,
-                            gboolean read_only, GError **error);
+gboolean image_server_start(ImageServer *server, const StorageAddress *image,
+                            const char *format, gboolean read_only, GError **error);
 /* Ends it. FALSE when what was written may not be on the disk. */
 gboolean image_server_stop(ImageServer *server, GError **error);

@@ -97,3 +97,5 @@ gboolean kvm_clone(const GuestSettings *settings, const char *source, const Gues
                    const Job *job, GError **error);
 gboolean kvm_stream(const GuestSettings *settings, const char *native,
                     const GuestStreamRequest *request, int *exit_status, GError **error);
+json_t *kvm_ask_agent(const GuestSettings *settings, const char *native, const char *command,
+                      const json_t *arguments, GError **error);

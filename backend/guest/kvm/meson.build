@@ -10,6 +10,7 @@ guest_sources += files(
   'define.c',
   'delete.c',
   'describe.c',
+  'devices.c',
   'differ.c',
   'disk.c',
   'disks.c',

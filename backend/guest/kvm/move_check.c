@@ -11,21 +11,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-enum { TOKEN_MAX = 128 };
-
 /* ---- disks ---- */
-
-static gboolean is_shared(const MoveDisk *disk)
-{
-    char text[TOKEN_MAX + 1];
-    int file = disk->probe ? open(disk->probe, O_RDONLY | O_NOFOLLOW | O_CLOEXEC) : -1;
-    if (file < 0)
-        return FALSE;
-    ssize_t got = read(file, text, TOKEN_MAX);
-    (void)close(file);
-    return got > 0 && (size_t)got == strlen(disk->token) &&
-           memcmp(text, disk->token, (size_t)got) == 0;
-}
 
 static char *place_of(const KvmMoveCheck *check, const MoveDisk *disk)
 {
@@ -40,6 +26,9 @@ static void check_copy(const KvmMoveCheck *check, const MoveDisk *disk, const ch
     const char *from = check->offer->from;
     struct stat status;
     g_autofree char *directory = g_path_get_dirname(path);
+    /* A storage gets its folder for disks with the first of them. */
+    if (g_str_has_suffix(directory, "/images") && lstat(directory, &status) < 0)
+        *strrchr(directory, '/') = '\0';
     if (move_target_goes_along(disk->target))
         return;
     if (!check->offer->with_disks)
@@ -59,7 +48,7 @@ static void check_copy(const KvmMoveCheck *check, const MoveDisk *disk, const ch
 static void check_disk(const KvmMoveCheck *check, const MoveDisk *disk)
 {
     struct stat status;
-    if (is_shared(disk)) {
+    if (move_disk_is_shared(disk)) {
         move_verdict_place(check->verdict, disk->target, FALSE, disk->path);
         return;
     }

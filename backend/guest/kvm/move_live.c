@@ -55,7 +55,7 @@ static gboolean fill(Work *work, GError **error)
     g_autofree char *live = kvm_move_xml(move->offer->live, move->verdict, error);
     g_autofree char *saved =
         live ? kvm_move_xml(move->offer->definition, move->verdict, error) : NULL;
-    gboolean copies = !move_verdict_is_shared(move->verdict);
+    gboolean copies = FALSE;
     if (!saved)
         return FALSE;
     gboolean good =
@@ -63,15 +63,18 @@ static gboolean fill(Work *work, GError **error)
         add_text(work, &room, VIR_MIGRATE_PARAM_DEST_XML, live) &&
         add_text(work, &room, VIR_MIGRATE_PARAM_PERSIST_XML,
                  move->offer->persistent ? saved : NULL) &&
-        add_text(work, &room, VIR_MIGRATE_PARAM_DISKS_URI, copies ? disks : NULL) &&
         (!move->bandwidth ||
          virTypedParamsAddULLong(&work->params, &work->count, &room,
                                  VIR_MIGRATE_PARAM_BANDWIDTH, move->bandwidth) == 0);
     for (guint i = 0; good && i < move->verdict->places->len; i++) {
         const MovePlace *place = move->verdict->places->pdata[i];
-        if (place->copy)
-            good = add_text(work, &room, VIR_MIGRATE_PARAM_MIGRATE_DISKS, place->target);
+        const MoveDisk *disk = move_offer_find(move->offer, place->target);
+        if (!place->copy || !disk || disk->seed)
+            continue;
+        copies = TRUE;
+        good = add_text(work, &room, VIR_MIGRATE_PARAM_MIGRATE_DISKS, place->target);
     }
+    good = good && add_text(work, &room, VIR_MIGRATE_PARAM_DISKS_URI, copies ? disks : NULL);
     if (!good)
         wire_error_set(error, WIRE_ERROR_INTERNAL, "libvirt takes no parameters");
     /* Paused there: it runs when both sides have said so, see move.h. libvirt can't know

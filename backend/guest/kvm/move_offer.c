@@ -42,8 +42,8 @@ static void add_sizes(const Offering *work, MoveDisk *disk)
     }
 }
 
-static void offer_file(const Offering *work, const char *target, const char *path,
-                       const char *format, gboolean readonly)
+static MoveDisk *offer_file(const Offering *work, const char *target, const char *path,
+                            const char *format, gboolean readonly)
 {
     MoveDisk *disk = move_offer_add_disk(work->offer);
     disk->target = g_strdup(target);
@@ -51,6 +51,7 @@ static void offer_file(const Offering *work, const char *target, const char *pat
     disk->format = g_strdup(format ? format : "raw");
     disk->readonly = readonly;
     add_sizes(work, disk);
+    return disk;
 }
 
 static void look_at_disk(const Offering *work, const KvmXmlDisk *disk)
@@ -69,7 +70,8 @@ static void look_at_disk(const Offering *work, const KvmXmlDisk *disk)
                          disk->type ? disk->type : "?");
         return;
     }
-    offer_file(work, disk->target, path, disk->format, readonly);
+    offer_file(work, disk->target, path, disk->format, readonly && !disk->seed)->seed =
+        disk->seed;
     g_autofree char *below = NULL;
     g_autofree char *backing = work->offer->mode != MOVE_LIVE && !readonly
                                    ? kvm_image_backing(path, disk->format, &below)

@@ -1,18 +1,21 @@
-/* Bringing a VM back: its disks as qcow2 files and what else there is of it under passing
- * names, then its definition, then the files get their names. Beside the old one it has another
- * name, UUID and other MACs. In the place of the old one it has the same, and the old disks
- * stay as they are, used by nobody: who has restored the wrong backup can go back.
+/* Bringing a VM back: its disks into new volumes, its firmware's and its TPM's state under
+ * passing names, then its definition; then these files get their names. Beside the old one it
+ * has another name, UUID and other MACs. In the place of the old one it has the same, and the
+ * old disks stay as they are, used by nobody: who has restored the wrong backup can go back.
  *
- * The note: {"uuid", "files": [{"from", "to", "kept"}]}; kept: the second name of what was
- * there. Where the definition names the files, a crash is rolled forward; else the files, which
- * nobody can know yet, are removed.
+ * The note gets {"uuid", "mark", "files": [{"from", "to", "kept"}]}. kept is the second name of
+ * what was there, and mark is a text that only the restored definition has. Where that
+ * definition is there, a crash is rolled forward; else the files, which nobody can know yet,
+ * are removed.
  */
 #include "backend/guest/kvm/restore.h"
 
 #include "backend/backup/disk.h"
 #include "backend/guest/file.h"
+#include "backend/guest/kvm/disk.h"
 #include "backend/guest/kvm/image_server.h"
 #include "backend/guest/kvm/kvm.h"
+#include "backend/guest/kvm/needs.h"
 #include "backend/guest/kvm/xml.h"
 #include "backend/wire/message.h"
 
@@ -21,70 +24,47 @@
 #include <glib/gstdio.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 typedef struct {
     const GuestRestore *restore;
     KvmXml *xml;
     const KvmXml *present; /* of the VM whose place it takes; NULL: it is a new one */
-    char *uuid;
+    const char *uuid;
     char id[9];       /* part of the names of its files, which nobody else has */
     json_t *archives; /* target -> file of the backup */
-    json_t *files;    /* of the note: disks with "archive" and "target", others with "blob" */
+    json_t *files;    /* of the note: each with its "blob" */
     guint64 done, all;
 } Restoring;
 
-static void remove_child(xmlNode *node, const char *name)
-{
-    xmlNode *child = (xmlNode *)(gintptr)kvm_xml_child(node, name);
-    if (!child)
-        return;
-    xmlUnlinkNode(child);
-    xmlFreeNode(child);
-}
-
-static void set_text(const xmlNode *node, const char *name, const char *text)
-{
-    xmlNode *child = (xmlNode *)(gintptr)kvm_xml_child(node, name);
-    if (child)
-        xmlNodeSetContent(child, NULL);
-    else
-        child = xmlNewChild((xmlNode *)(gintptr)node, NULL, BAD_CAST name, NULL);
-    xmlNodeAddContent(child, BAD_CAST text);
-}
-
 /* ---- the definition ---- */
 
-/* Each network card gets the address that the present VM has in its place. */
-static void keep_addresses(const Restoring *restoring, const KvmXml *present)
+/* Each network card gets the address that the present VM has in its place. libvirt makes new
+ * ones of those that are missing. */
+static void choose_addresses(xmlNode *domain, const KvmXml *present)
 {
     const xmlNode *old =
-        kvm_xml_child(kvm_xml_child(kvm_xml_root(present), "devices"), "interface");
-    const xmlNode *nic =
-        kvm_xml_child(kvm_xml_child(kvm_xml_root(restoring->xml), "devices"), "interface");
-    for (; nic; nic = kvm_xml_next(nic), old = old ? kvm_xml_next(old) : NULL) {
+        present ? kvm_xml_child(kvm_xml_child(kvm_xml_root(present), "devices"), "interface")
+                : NULL;
+    xmlNode *card = kvm_edit_find(domain, "devices/interface");
+    for (; card; card = kvm_edit_next(card), old = kvm_xml_next(old)) {
         const char *address = kvm_xml_attribute(kvm_xml_child(old, "mac"), "address");
-        remove_child((xmlNode *)(gintptr)nic, "mac");
+        kvm_edit_remove(card, "mac", NULL, NULL);
         if (address)
-            (void)xmlSetProp(xmlNewChild((xmlNode *)(gintptr)nic, NULL, BAD_CAST "mac", NULL),
-                             BAD_CAST "address", BAD_CAST address);
+            (void)kvm_edit_add(card, "mac", "address", address, NULL);
     }
 }
 
-/* What must not be there twice. libvirt makes new ones of what is missing. */
+/* What must not be there twice. Its snapshots have stayed in the old disks. */
 static void make_its_own(const Restoring *restoring)
 {
-    const xmlNode *root = kvm_xml_root(restoring->xml);
-    const xmlNode *devices = kvm_xml_child(root, "devices");
-    const xmlNode *nic = kvm_xml_child(devices, "interface");
-    set_text(root, "name", restoring->restore->name);
-    set_text(root, "uuid", restoring->uuid);
-    if (restoring->present)
-        keep_addresses(restoring, restoring->present);
-    gboolean same = restoring->restore->same_macs || restoring->present;
-    for (; nic && !same; nic = kvm_xml_next(nic))
-        remove_child((xmlNode *)(gintptr)nic, "mac");
+    xmlNode *domain = kvm_edit_root(restoring->xml);
+    kvm_edit_text(domain, "name", "%s", restoring->restore->name);
+    kvm_edit_text(domain, "uuid", "%s", restoring->uuid);
+    kvm_edit_remove(kvm_edit_find(domain, "sysinfo/system"), "entry", "name", "uuid");
+    kvm_edit_drop(kvm_edit_find(domain, "metadata/snapshots"));
+    if (restoring->present || !restoring->restore->same_macs)
+        choose_addresses(domain, restoring->present);
 }
 
 /* ---- small files ---- */
@@ -104,16 +84,18 @@ static void plan_small(const Restoring *restoring, const char *name, const char 
 static void plan_firmware(const Restoring *restoring)
 {
     const json_t *manifest = restoring->restore->manifest;
-    const xmlNode *os = kvm_xml_child(kvm_xml_root(restoring->xml), "os");
+    xmlNode *os = kvm_edit_element(kvm_edit_root(restoring->xml), "os");
     const char *old = kvm_xml_text(kvm_xml_child(os, "nvram"));
     g_autofree char *tpm = kvm_xml_tpm(restoring->xml);
-    if (backup_file_find(manifest, "nvram.blob")) {
+    gboolean saved = backup_file_find(manifest, "nvram.blob") != NULL;
+    if (saved || old) {
         g_autofree char *directory =
             old ? g_path_get_dirname(old) : g_strdup("/var/lib/libvirt/qemu/nvram");
         g_autofree char *path = g_strdup_printf("%s/%s_VARS-%s.fd", directory,
                                                 restoring->restore->name, restoring->id);
-        plan_small(restoring, "nvram.blob", path);
-        set_text(os, "nvram", path);
+        if (saved)
+            plan_small(restoring, "nvram.blob", path);
+        kvm_edit_text(os, "nvram", "%s", path);
     }
     if (tpm && backup_file_find(manifest, "tpm.blob")) {
         plan_small(restoring, "tpm.blob", tpm);
@@ -159,18 +141,6 @@ static gboolean define(const Restoring *restoring, KvmConnection *connection, GE
 
 /* ---- the disks ---- */
 
-static char *directory_for(const Restoring *restoring, const xmlNode *source, GError **error)
-{
-    const char *old = kvm_xml_attribute(source, "file");
-    if (restoring->restore->directory)
-        return g_strdup(restoring->restore->directory);
-    if (old)
-        return g_path_get_dirname(old);
-    wire_error_set_field(error, WIRE_ERROR_PARAMS, "to",
-                         "its disks were no files: name the storage that they shall go to");
-    return NULL;
-}
-
 static gboolean is_wanted(const json_t *wanted, const char *target)
 {
     size_t index;
@@ -183,109 +153,63 @@ static gboolean is_wanted(const json_t *wanted, const char *target)
     return !json_array_size(wanted);
 }
 
-/* Points the disk to its new file, and notes it. */
-static gboolean plan_disk(Restoring *restoring, xmlNode *disk, GError **error)
+static gboolean check_wanted(const Restoring *restoring, GError **error)
 {
-    const char *target = kvm_xml_attribute(kvm_xml_child(disk, "target"), "dev");
-    const char *archive = wire_get_string(restoring->archives, target ? target : "", "");
-    const json_t *file = backup_file_find(restoring->restore->manifest, archive);
-    xmlNode *source = (xmlNode *)(gintptr)kvm_xml_child(disk, "source");
-    if (!file || !is_wanted(restoring->restore->disks, target))
-        return TRUE;
-    g_autofree char *directory = directory_for(restoring, source, error);
-    if (!directory)
-        return FALSE;
-    const GuestRestore *restore = restoring->restore;
-    g_autofree char *to =
-        restore->over ? g_strdup_printf("%s/%s-%s-%s.qcow2", directory, restore->name, target,
-                                        restoring->id)
-                      : g_strdup_printf("%s/%s-%s.qcow2", directory, restore->name, target);
-    g_autofree char *from =
-        g_strdup_printf("%s/.gantry-restore-%s-%s", directory, restoring->id, target);
-    if (g_file_test(to, G_FILE_TEST_EXISTS)) {
-        wire_error_set_field(error, WIRE_ERROR_CONFLICT, "name",
-                             "%s exists: choose another name for the VM", to);
-        return FALSE;
-    }
-    remove_child(disk, "source");
-    remove_child(disk, "backingStore");
-    source = xmlNewChild(disk, NULL, BAD_CAST "source", NULL);
-    xmlNode *driver = (xmlNode *)(gintptr)kvm_xml_child(disk, "driver");
-    if (!driver)
-        driver = xmlNewChild(disk, NULL, BAD_CAST "driver", NULL);
-    (void)xmlSetProp(disk, BAD_CAST "type", BAD_CAST "file");
-    (void)xmlSetProp(source, BAD_CAST "file", BAD_CAST to);
-    (void)xmlSetProp(driver, BAD_CAST "name", BAD_CAST "qemu");
-    (void)xmlSetProp(driver, BAD_CAST "type", BAD_CAST "qcow2");
-    restoring->all += (guint64)wire_get_integer(file, "size", 0);
-    json_array_append_new(restoring->files,
-                          json_pack("{s:s,s:s,s:s,s:s}", "from", from, "to", to, "archive",
-                                    archive, "target", target));
-    return TRUE;
-}
-
-/* A new VM has none of the disks that nobody asked for; one that was there keeps its own. */
-static gboolean choose_disks(const Restoring *restoring, const xmlNode *devices, GError **error)
-{
-    const json_t *wanted = restoring->restore->disks, *word;
+    const json_t *word;
     size_t index;
-    json_array_foreach(wanted, index, word)
+    json_array_foreach(restoring->restore->disks, index, word)
     {
-        if (json_object_get(restoring->archives, json_string_value(word)))
+        const char *wanted = json_string_value(word), *target;
+        if (json_object_get(restoring->archives, wanted) &&
+            kvm_disk_find(restoring->xml, wanted))
             continue;
         g_autoptr(GString) there = g_string_new(NULL);
-        const char *target;
         json_t *archive;
-        json_object_foreach((json_t *)(gintptr)restoring->archives, target, archive)
+        json_object_foreach(restoring->archives, target, archive)
+        {
             g_string_append_printf(there, " %s", target);
-        wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "disks",
-                             "the backup has no disk %s; it has%s", json_string_value(word),
-                             there->str);
+        }
+        wire_error_set_field(
+            error, WIRE_ERROR_NOT_FOUND, "disks", "the %s has no disk %s; the backup has%s",
+            json_object_get(restoring->archives, wanted) ? "VM" : "backup", wanted, there->str);
         return FALSE;
-    }
-    for (const xmlNode *disk = kvm_xml_child(devices, "disk"), *next; disk; disk = next) {
-        next = kvm_xml_next(disk);
-        if (restoring->restore->over ||
-            is_wanted(wanted, kvm_xml_attribute(kvm_xml_child(disk, "target"), "dev")))
-            continue;
-        xmlUnlinkNode((xmlNode *)(gintptr)disk);
-        xmlFreeNode((xmlNode *)(gintptr)disk);
     }
     return TRUE;
 }
 
-static gboolean make_image(const char *path, guint64 size, GError **error)
+/* The manifest's entry of a disk that comes back, else NULL. */
+static const json_t *saved_file(const Restoring *restoring, const KvmXmlDisk *disk)
 {
-    g_autofree char *bytes = g_strdup_printf("%" G_GUINT64_FORMAT, size);
-    const char *words[] = {"qemu-img", "create",          "-q", "-f",  "qcow2",
-                           "-o",       "cluster_size=1M", path, bytes, NULL};
-    g_autofree char *said = NULL;
-    g_autoptr(GError) failure = NULL;
-    int status = 0;
-    if (g_spawn_sync("/", (char **)(gintptr)words, NULL,
-                     G_SPAWN_SEARCH_PATH | G_SPAWN_STDOUT_TO_DEV_NULL, NULL, NULL, NULL, &said,
-                     &status, &failure) &&
-        g_spawn_check_wait_status(status, &failure))
-        return TRUE;
-    wire_error_set(error, WIRE_ERROR_STORAGE, "the image %s can't be made: %s", path,
-                   said && *said ? g_strchomp(said) : failure->message);
-    return FALSE;
+    const char *archive =
+        wire_get_string(restoring->archives, disk->target ? disk->target : "", "");
+    return is_wanted(restoring->restore->disks, disk->target)
+               ? backup_file_find(restoring->restore->manifest, archive)
+               : NULL;
 }
 
-static gboolean fill_disk(Restoring *restoring, const json_t *file, GError **error)
+static gboolean restore_disk(Restoring *restoring, const KvmXmlDisk *disk, GError **error)
 {
     const GuestRestore *restore = restoring->restore;
-    const char *from = wire_get_string(file, "from", "");
     g_autoptr(BackupIndex) index =
         backup_index_load(restore->store, restore->backup, restore->manifest,
-                          wire_get_string(file, "archive", ""), error);
+                          wire_get_string(restoring->archives, disk->target, ""), error);
+    g_auto(StorageAddress) address = {0};
     ImageServer images = {0};
-    if (!index || !make_image(from, index->size, error) ||
-        !image_server_start(&images, from, "qcow2", FALSE, error))
+    if (!index)
         return FALSE;
+    const StorageWish wish = {.format = disk->seed ? STORAGE_RAW : STORAGE_QCOW2,
+                              .size = index->size};
+    if (!restore->make(restore, disk->seed ? GUEST_VOLUME_SEED : GUEST_VOLUME_DISK,
+                       disk->network ? disk->network : disk->path, wish, &address, error) ||
+        !image_server_start(&images, &address, storage_format_name(address.format), FALSE,
+                            error))
+        return FALSE;
+    kvm_disk_replace_source(kvm_disk_find(restoring->xml, disk->target), &address);
+    json_object_set_new(restore->note, "mark",
+                        wire_string(wire_get_string(address.network, "name", address.path)));
     DiskServer server = {.socket = images.socket,
                          .name = "",
-                         .what = wire_get_string(file, "target", ""),
+                         .what = disk->target,
                          .job = restore->job,
                          .from = 98.0 * (double)restoring->done / (double)restoring->all,
                          .to = 98.0 * (double)(restoring->done + index->size) /
@@ -295,14 +219,52 @@ static gboolean fill_disk(Restoring *restoring, const json_t *file, GError **err
     return image_server_stop(&images, good ? error : NULL) && good;
 }
 
+/* The restored VM must neither write to another's disk, nor fail to start for want of a CD. */
+static void leave_out(const Restoring *restoring, const KvmXmlDisk *disk)
+{
+    xmlNode *element = kvm_disk_find(restoring->xml, disk->target);
+    if (kvm_disk_is_own(disk)) {
+        job_log(restoring->restore->job, "it comes back without its disk %s", disk->target);
+        kvm_edit_drop(element);
+    } else if (g_strcmp0(disk->device, "cdrom") == 0 && disk->path &&
+               access(disk->path, F_OK) != 0) {
+        job_log(restoring->restore->job, "its drive %s is empty: %s is not on this node",
+                disk->target, disk->path);
+        kvm_disk_replace_source(element, NULL);
+    }
+}
+
+static gboolean restore_disks(Restoring *restoring, GError **error)
+{
+    const GuestRestore *restore = restoring->restore;
+    g_autoptr(GPtrArray) disks = kvm_xml_disks(restoring->xml);
+    for (guint i = 0; i < disks->len; i++)
+        restoring->all +=
+            (guint64)wire_get_integer(saved_file(restoring, disks->pdata[i]), "size", 0);
+    for (guint i = 0; i < disks->len; i++) {
+        const KvmXmlDisk *disk = disks->pdata[i];
+        gboolean saved = disk->target && saved_file(restoring, disk);
+        if (saved && !restore_disk(restoring, disk, error))
+            return FALSE;
+        if (!saved && disk->target && !(restore->over && json_array_size(restore->disks)))
+            leave_out(restoring, disk);
+        if (saved && disk->seed && !restore->over && !restore->same_macs)
+            job_log(restore->job,
+                    "cloud-init knows its network cards by their old MACs, so it has no "
+                    "network until you "
+                    "give it an address of its own: gantry guest set %s --address=...",
+                    restore->name);
+    }
+    return TRUE;
+}
+
 static gboolean fill_all(Restoring *restoring, GError **error)
 {
     size_t index;
     const json_t *file;
     json_array_foreach(restoring->files, index, file)
     {
-        if (!(json_object_get(file, "blob") ? fill_small(restoring, file, error)
-                                            : fill_disk(restoring, file, error)))
+        if (!fill_small(restoring, file, error))
             return FALSE;
     }
     return TRUE;
@@ -345,29 +307,27 @@ static gboolean name_all(const json_t *files, GError **error)
 
 static gboolean restore_all(Restoring *restoring, KvmConnection *connection, GError **error)
 {
-    const xmlNode *devices = kvm_xml_child(kvm_xml_root(restoring->xml), "devices");
-    if (!choose_disks(restoring, devices, error))
+    json_t *note = restoring->restore->note;
+    if (!check_wanted(restoring, error) || !restore_disks(restoring, error))
         return FALSE;
-    for (const xmlNode *disk = kvm_xml_child(devices, "disk"); disk; disk = kvm_xml_next(disk))
-        if (!plan_disk(restoring, (xmlNode *)(gintptr)disk, error))
-            return FALSE;
     make_its_own(restoring);
     if (!restoring->restore->over || !json_array_size(restoring->restore->disks))
         plan_firmware(restoring);
-    g_autoptr(json_t) note =
-        json_pack("{s:s,s:O}", "uuid", restoring->uuid, "files", restoring->files);
+    json_object_set_new(note, "uuid", wire_string(restoring->uuid));
+    json_object_set(note, "files", restoring->files);
     return job_note(restoring->restore->job, note, error) && fill_all(restoring, error) &&
            define(restoring, connection, error) && name_all(restoring->files, error);
 }
 
 /* ---- in the place of the old one ---- */
 
-static gboolean may_replace(KvmDomain *domain, GError **error)
+static gboolean may_replace(KvmDomain *domain, KvmXml *xml, GError **error)
 {
     const char *name = virDomainGetName(domain);
     if (virDomainIsActive(domain) == 1 || virDomainHasManagedSaveImage(domain, 0) == 1)
         wire_error_set(error, WIRE_ERROR_STATE, "vm %s is not off: shut it down first", name);
-    else if (virDomainSnapshotNum(domain, 0) > 0)
+    else if (virDomainSnapshotNum(domain, 0) > 0 ||
+             kvm_edit_find(kvm_edit_root(xml), "metadata/snapshots"))
         wire_error_set(
             error, WIRE_ERROR_STATE,
             "vm %s has snapshots, which belong to its disks as they are: delete them "
@@ -385,16 +345,12 @@ static void log_old_disks(const Restoring *restoring)
     g_autoptr(GPtrArray) disks = kvm_xml_disks(restoring->present);
     for (guint i = 0; i < disks->len; i++) {
         const KvmXmlDisk *disk = disks->pdata[i];
-        size_t index;
-        const json_t *file;
-        json_array_foreach(restoring->files, index, file)
-        {
-            if (disk->path && disk->target &&
-                g_strcmp0(wire_get_string(file, "target", NULL), disk->target) == 0)
-                job_log(restoring->restore->job,
-                        "the old disk %s stays in %s, unused: remove it when you are sure",
-                        disk->target, disk->path);
-        }
+        const char *where = disk->network ? disk->network : disk->path;
+        if (where && kvm_disk_is_own(disk) &&
+            is_wanted(restoring->restore->disks, disk->target))
+            job_log(restoring->restore->job,
+                    "the old disk %s stays in %s, unused: remove it when you are sure",
+                    disk->target, where);
     }
     if (nvram && !json_array_size(restoring->restore->disks))
         job_log(restoring->restore->job, "its old UEFI variables stay in %s", nvram);
@@ -413,20 +369,18 @@ static KvmXml *read_definition(const GuestRestore *restore, KvmXml *present, GEr
 }
 
 static gboolean restore_as(const GuestRestore *restore, KvmConnection *connection,
-                           KvmXml *present, char **native, GError **error)
+                           KvmXml *present, GError **error)
 {
     g_autoptr(KvmXml) xml = read_definition(restore, present, error);
     if (!xml)
         return FALSE;
-    const json_t *words =
-        json_object_get(json_object_get(restore->manifest, "unprotected"), "gantry");
+    const json_t *words = backup_words(restore->manifest);
     g_autofree char *random = g_uuid_string_random();
-    g_autofree char *uuid = g_strdup(restore->over ? restore->over : random);
     g_autoptr(json_t) files = json_array();
     Restoring restoring = {.restore = restore,
                            .xml = xml,
                            .present = present,
-                           .uuid = uuid,
+                           .uuid = restore->native,
                            .archives = json_object_get(words, "disks"),
                            .files = files};
     g_strlcpy(restoring.id, random, sizeof restoring.id);
@@ -434,38 +388,35 @@ static gboolean restore_as(const GuestRestore *restore, KvmConnection *connectio
         return FALSE;
     if (present)
         log_old_disks(&restoring);
-    *native = g_steal_pointer(&uuid);
     return TRUE;
 }
 
-gboolean kvm_restore(const GuestSettings *settings, const GuestRestore *restore, char **native,
-                     GError **error)
+gboolean kvm_restore(const GuestSettings *settings, const GuestRestore *restore, GError **error)
 {
     g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
     if (!connection)
         return FALSE;
     if (restore->over) {
-        g_autoptr(KvmDomain) old = kvm_domain_find(connection, restore->over, error);
+        g_autoptr(KvmDomain) old = kvm_domain_find(connection, restore->native, error);
         g_autoptr(KvmXml) present =
-            old && may_replace(old, error)
-                ? kvm_domain_xml(old, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, error)
+            old ? kvm_domain_xml(old, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, error)
                 : NULL;
-        return present && restore_as(restore, connection, present, native, error);
+        return present && may_replace(old, present, error) &&
+               restore_as(restore, connection, present, error);
     }
     g_autoptr(KvmDomain) present = virDomainLookupByName(connection, restore->name);
     if (!present)
-        return restore_as(restore, connection, NULL, native, error);
+        return restore_as(restore, connection, NULL, error);
     wire_error_set_field(error, WIRE_ERROR_CONFLICT, "name",
                          "there is a VM %s on this node: choose another name", restore->name);
     return FALSE;
 }
 
-/* Whether the definition is the restored one, which names its files. */
-static gboolean is_defined(KvmDomain *domain, const json_t *files)
+/* Whether the definition is the restored one. */
+static gboolean is_defined(KvmDomain *domain, const char *mark)
 {
-    const char *first = wire_get_string(json_array_get(files, 0), "to", NULL);
     char *text = virDomainGetXMLDesc(domain, VIR_DOMAIN_XML_INACTIVE);
-    gboolean named = text && (!first || strstr(text, first));
+    gboolean named = text && strstr(text, mark);
     free(text);
     return named;
 }
@@ -475,13 +426,15 @@ gboolean kvm_restore_recover(const GuestSettings *settings, const json_t *note, 
 {
     size_t index;
     const json_t *file, *files = json_object_get(note, "files");
+    if (!json_array_size(files))
+        return TRUE;
     g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
     g_autoptr(GError) failure = NULL;
     if (!connection)
         return FALSE;
     g_autoptr(KvmDomain) domain =
         kvm_domain_find(connection, wire_get_string(note, "uuid", ""), &failure);
-    if (domain && is_defined(domain, files))
+    if (domain && is_defined(domain, wire_get_string(note, "mark", "")))
         return name_all(files, error);
     if (!domain && wire_error_code(failure) != WIRE_ERROR_NOT_FOUND) {
         g_propagate_error(error, g_steal_pointer(&failure));

@@ -3,7 +3,7 @@
 
 #include "backend/guest/backup.h"
 
-gboolean kvm_restore(const GuestSettings *settings, const GuestRestore *restore, char **native,
+gboolean kvm_restore(const GuestSettings *settings, const GuestRestore *restore,
                      GError **error);
 gboolean kvm_restore_recover(const GuestSettings *settings, const json_t *note, const Job *job,
                              GError **error);

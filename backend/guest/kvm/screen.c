@@ -11,9 +11,8 @@ gboolean kvm_screen(KvmDomain *domain, const GuestStreamRequest *request, GError
 {
     int screen = virDomainOpenGraphicsFD(domain, 0, VIR_DOMAIN_OPEN_GRAPHICS_SKIPAUTH);
     if (screen < 0) {
-        kvm_domain_error_set(
-            error, domain, "the screen of ",
-            "can't be opened; it needs a VNC display, see guest configure --vga");
+        kvm_domain_error_set(error, domain, "the screen of ",
+                             "can't be opened; it needs a VNC display, see guest set --vga");
         return FALSE;
     }
     gboolean done =

@@ -157,7 +157,7 @@ static void keep_passwords(xmlNode *domain, const KvmXml *now)
 {
     static const char *const keys[] = {"passwd", "passwdValidTo"};
     xmlNode *old = kvm_edit_find(domain, "devices/graphics");
-    for (; old; old = (xmlNode *)(gintptr)kvm_xml_next(old)) {
+    for (; old; old = kvm_edit_next(old)) {
         const xmlNode *new =
             kvm_xml_child(kvm_xml_child(kvm_xml_root(now), "devices"), "graphics");
         while (new &&g_strcmp0(kvm_xml_attribute(new, "type"),
@@ -303,7 +303,7 @@ static void remove_entry(Work *work)
     xmlNode *root = kvm_edit_root(work->record);
     const char *parent = kvm_xml_attribute(work->entry, "parent");
     xmlNode *other = kvm_edit_find(root, "snapshot");
-    for (; other; other = (xmlNode *)(gintptr)kvm_xml_next(other))
+    for (; other; other = kvm_edit_next(other))
         if (g_strcmp0(kvm_xml_attribute(other, "parent"), work->name) == 0)
             kvm_edit_attribute(other, "parent", parent);
     if (g_strcmp0(kvm_xml_attribute(root, "current"), work->name) == 0)
@@ -528,8 +528,9 @@ static gboolean is_alone(const Work *work, GError **error)
 gboolean kvm_act_rollback(const KvmAct *act, GError **error)
 {
     g_auto(Work) work = {0};
-    gboolean runs =
-        virDomainIsActive(act->domain) == 1 || wire_get_boolean(act->params, "runs", FALSE);
+    gboolean runs = virDomainIsActive(act->domain) == 1 ||
+                    wire_get_boolean(act->params, "runs", FALSE) ||
+                    wire_get_boolean(act->params, "start", FALSE);
     if (!work_open(&work, act, wire_get_string(act->params, "snapshot", ""), error))
         return FALSE;
     g_autoptr(KvmXml) then = work.entry ? definition_of(&work) : NULL;

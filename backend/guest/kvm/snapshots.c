@@ -61,7 +61,7 @@ xmlNode *kvm_snapshot_find(KvmXml *record, const char *name)
 {
     xmlNode *one = kvm_edit_find(kvm_edit_root(record), "snapshot");
     while (one && g_strcmp0(kvm_xml_attribute(one, "name"), name) != 0)
-        one = (xmlNode *)(gintptr)kvm_xml_next(one);
+        one = kvm_edit_next(one);
     return one;
 }
 

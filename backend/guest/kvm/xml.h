@@ -51,7 +51,9 @@ gboolean kvm_xml_cpu_is_exact(const KvmXml *saved);
 gboolean kvm_xml_cpu_differs(const KvmXml *migratable, const KvmXml *saved);
 
 /* By this name of a device a definition says which CD is the VM's own seed. */
-#define KVM_SEED_ALIAS "ua-cloudinit"
+#define KVM_SEED_ALIAS KVM_ALIAS_PREFIX "cloudinit"
+/* libvirt keeps the names that people give to devices if they begin so. */
+#define KVM_ALIAS_PREFIX "ua-"
 
 /* A disk as far as deleting it is concerned. Strings may be NULL. */
 typedef struct {

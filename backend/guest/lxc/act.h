@@ -100,3 +100,6 @@ gboolean lxc_act_thaw(LxcHandle *handle);
 /* Why liblxc failed, from its log of this process: to be called right after. Adds
  * to *error "container NAME could not be WHAT: REASON". */
 void lxc_act_fail(LxcHandle *handle, const char *what, GError **error);
+/* Puts changed fields into the text of a configuration, and into the files of the root that it
+ * names. */
+gboolean lxc_change(const char *name, GString *config, const json_t *changes, GError **error);

@@ -1,88 +1,138 @@
 /* Saving a container's files, and bringing them back beside the old one.
  *
- * One that runs is read twice: first while it works, then, frozen for a moment, only what has
- * changed since. So the backup is as of one moment, and the pause is short: after half a minute
- * the container goes on in any case.
+ * Where its volumes are subvolumes of btrfs, one that runs is read from snapshots of them. Else
+ * it is read twice: first while it works, then, frozen for a moment, only what has changed
+ * since. So the backup is as of one moment, and the pause is short: after half a minute the
+ * container goes on in any case.
  */
 #include "backend/guest/backup.h"
 #include "backend/backup/archive.h"
+#include "backend/guest/fields.h"
 #include "backend/guest/guard.h"
 #include "backend/guest/lxc/act.h"
 #include "backend/guest/lxc/config.h"
-#include "backend/guest/lxc/move.h"
+#include "backend/guest/lxc/mounts.h"
+#include "backend/storage/subvolume.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <glib/gstdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define METADATA "root.mpxar.didx"
-#define PAYLOAD  "root.ppxar.didx"
+#define METADATA ".mpxar.didx"
+#define PAYLOAD  ".ppxar.didx"
 
+enum { SUBVOLUME_INODE = 256 };
 static const gint64 PAUSE_MAX_US = 30000000;
+
+/* The file of the mount in that place of lxc_mounts_read(). */
+static char *file_name(guint place, const char *ending)
+{
+    return place ? g_strdup_printf("mp%u%s", place - 1, ending)
+                 : g_strconcat("root", ending, NULL);
+}
 
 /* ---- saving ---- */
 
+/* A volume, and how it was when it was read last: by the backup before, or by a first pass. */
 typedef struct {
+    const LxcMount *mount;
+    char *metadata_name, *payload_name;
+    int directory;
     BackupIndex *metadata, *payload;
     ArchiveFigures figures;
-    gint64 begun;
-} Pass;
+} Tree;
 
-static void pass_clear(Pass *pass)
+static void tree_free(gpointer data)
 {
-    g_clear_pointer(&pass->metadata, backup_index_free);
-    g_clear_pointer(&pass->payload, backup_index_free);
+    Tree *tree = data;
+    g_clear_pointer(&tree->metadata, backup_index_free);
+    g_clear_pointer(&tree->payload, backup_index_free);
+    g_free(tree->metadata_name);
+    g_free(tree->payload_name);
+    if (tree->directory >= 0)
+        (void)close(tree->directory);
+    g_free(tree);
 }
 
-static gboolean read_files(GuestBackup *backup, int directory, const ArchiveBefore *before,
-                           double from, double to, Pass *pass, GError **error)
+typedef struct {
+    GuestBackup *backup;
+    LxcHandle *handle;
+    GPtrArray *trees;
+    gint64 begun; /* when the trees were as their indexes say, in seconds since 1970 */
+} Saving;
+
+static gboolean open_tree_at(Tree *tree, const char *path, GError **error)
 {
-    const ArchiveSource source = {.directory = directory,
-                                  .before = before,
-                                  .store = backup->store,
-                                  .packer = backup->packer,
-                                  .job = backup->job,
-                                  .from = from,
-                                  .to = to,
-                                  .expected = before ? before->payload->size : 0};
-    pass->begun = g_get_real_time() / G_USEC_PER_SEC;
-    pass->metadata = backup_index_new_dynamic();
-    pass->payload = backup_index_new_dynamic();
-    gboolean good =
-        archive_write(&source, pass->metadata, pass->payload, &pass->figures, error);
-    return packer_wait(backup->packer, good ? error : NULL) && good;
+    if (tree->directory >= 0)
+        (void)close(tree->directory);
+    tree->directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (tree->directory < 0)
+        wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "%s can't be read: %s", path,
+                       g_strerror(errno));
+    return tree->directory >= 0;
 }
 
-/* The root file system as a directory; -1: it is none. */
-static int open_files(LxcHandle *handle, GError **error)
+/* The last backup tells which files are unchanged only if it was of this very directory. */
+static gboolean open_trees(Saving *saving, const GPtrArray *mounts, GError **error)
 {
-    g_autofree char *path = lxc_handle_item(handle, "lxc.rootfs.path");
-    const char *plain = path ? path : "";
-    if (g_str_has_prefix(plain, "dir:") || g_str_has_prefix(plain, "btrfs:"))
-        plain = strchr(plain, ':') + 1;
-    int directory = *plain == '/' ? open(plain, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
-    if (directory < 0)
-        wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
-                       "only containers whose root file system is a directory can be saved so "
-                       "far: this one's is %s",
-                       path ? path : "not known");
-    return directory;
+    GuestBackup *backup = saving->backup;
+    const json_t *words = backup_words(backup->before ? backup->before->manifest : NULL);
+    json_t *sources = json_array();
+    json_object_set_new(backup->words, "sources", sources);
+    saving->begun = wire_get_integer(words, "begun", 0);
+    for (guint i = 0; i < mounts->len; i++) {
+        const LxcMount *mount = mounts->pdata[i];
+        json_array_append_new(sources, wire_string(mount->source));
+        if (!mount->own) {
+            job_log(backup->job, "%s is not saved: it is the node's directory %s",
+                    mount->inside, mount->source);
+            continue;
+        }
+        Tree *tree = g_new(Tree, 1);
+        *tree = (Tree){mount, file_name(i, METADATA), file_name(i, PAYLOAD), -1};
+        g_ptr_array_add(saving->trees, tree);
+        if (!open_tree_at(tree, mount->source, error))
+            return FALSE;
+        if (json_equal(json_array_get(sources, i),
+                       json_array_get(json_object_get(words, "sources"), i)))
+            tree->metadata = guest_backup_known(backup, tree->metadata_name);
+        tree->payload = tree->metadata ? guest_backup_known(backup, tree->payload_name) : NULL;
+    }
+    return TRUE;
 }
 
-static gboolean add_config(const GuestBackup *backup, const char *path, const char *name,
-                           GError **error)
+/* One pass over all of them, which are as they were at `now` or later. from, to: percent. */
+static gboolean read_trees(Saving *saving, gint64 now, double from, double to, GError **error)
 {
-    int directory = lxc_directory_open(path, name, error);
-    g_autofree char *text = directory < 0 ? NULL : lxc_config_read(directory, error);
-    if (directory >= 0)
-        (void)close(directory);
-    return text &&
-           backup_writer_add_blob(backup->writer, "lxc.conf.blob", text, strlen(text), error);
+    GuestBackup *backup = saving->backup;
+    double share = (to - from) / saving->trees->len;
+    for (guint i = 0; i < saving->trees->len; i++) {
+        Tree *tree = saving->trees->pdata[i];
+        g_autoptr(BackupIndex) metadata = tree->metadata, payload = tree->payload;
+        const ArchiveBefore before = {metadata, payload, saving->begun, from > 0};
+        const ArchiveSource source = {.directory = tree->directory,
+                                      .before = payload ? &before : NULL,
+                                      .store = backup->store,
+                                      .packer = backup->packer,
+                                      .job = backup->job,
+                                      .from = from + share * i,
+                                      .to = from + share * (i + 1),
+                                      .expected = payload ? payload->size : 0};
+        tree->metadata = backup_index_new_dynamic();
+        tree->payload = backup_index_new_dynamic();
+        tree->figures = (ArchiveFigures){0};
+        gboolean good =
+            archive_write(&source, tree->metadata, tree->payload, &tree->figures, error);
+        if (!packer_wait(backup->packer, good ? error : NULL) || !good)
+            return FALSE;
+        backup->read += tree->figures.read;
+    }
+    saving->begun = now / G_USEC_PER_SEC;
+    return TRUE;
 }
 
 typedef struct {
@@ -106,143 +156,221 @@ static void let_go(gpointer user)
                             "container goes on before all that changed is read");
 }
 
-/* The second pass over a container at rest. It goes on whatever happens. */
-static gboolean read_frozen(GuestBackup *backup, LxcHandle *handle, int directory,
-                            const Pass *first, Pass *second, GError **error)
+/* Does the work while the container stands still. The container goes on whatever happens. */
+static gboolean while_frozen(Saving *saving, gboolean (*work)(Saving *saving, GError **error),
+                             GError **error)
 {
-    const ArchiveBefore before = {first->metadata, first->payload, first->begun, TRUE};
-    if (!guest_backup_note(backup, json_pack("{s:b}", "frozen", 1), error))
+    LxcHandle *handle = saving->handle;
+    const Job *job = saving->backup->job;
+    if (!guest_backup_note(saving->backup, json_pack("{s:b}", "frozen", 1), error))
         return FALSE;
     if (!handle->freeze(handle)) {
         lxc_act_fail(handle, "frozen for a moment", error);
         return FALSE;
     }
-    Pause pause = {handle, backup->job, g_get_monotonic_time()};
+    Pause pause = {handle, job, g_get_monotonic_time()};
     GuestGuard *guard = guest_guard_start(has_to_end, let_go, &pause);
-    gboolean good = read_files(backup, directory, &before, 90, 97, second, error);
+    gboolean good = work(saving, error);
     gboolean thawed = guest_guard_stop(guard) || lxc_act_thaw(handle);
-    job_log(backup->job, "it stood still for %.1f s",
+    job_log(job, "it stood still for %.1f s",
             (double)(g_get_monotonic_time() - pause.start) / G_USEC_PER_SEC);
     if (!thawed && good)
         lxc_act_fail(handle, "resumed", error);
     return good && thawed;
 }
 
-static gboolean save_files(GuestBackup *backup, LxcHandle *handle, int directory,
-                           Pass passes[2], GError **error)
+static gboolean read_again(Saving *saving, GError **error)
 {
-    g_autoptr(BackupIndex) metadata = guest_backup_known(backup, METADATA);
-    g_autoptr(BackupIndex) payload = metadata ? guest_backup_known(backup, PAYLOAD) : NULL;
-    const json_t *words =
-        backup->before ? json_object_get(
-                             json_object_get(backup->before->manifest, "unprotected"), "gantry")
-                       : NULL;
-    const ArchiveBefore before = {metadata, payload, wire_get_integer(words, "begun", 0),
-                                  FALSE};
-    gboolean runs = g_strcmp0(handle->state(handle), "RUNNING") == 0;
-    Pass *last = &passes[runs ? 1 : 0];
-    if (!read_files(backup, directory, payload ? &before : NULL, 0, runs ? 90 : 97, &passes[0],
-                    error) ||
-        (runs && !read_frozen(backup, handle, directory, &passes[0], last, error)))
-        return FALSE;
-    json_object_set_new(backup->words, "begun", json_integer(last->begun));
-    backup->size = last->figures.bytes;
-    backup->read = passes[0].figures.read + (runs ? last->figures.read : 0);
-    if (last->figures.torn > 0)
-        job_log(backup->job, "%u files changed while they were read", last->figures.torn);
-    return backup_writer_add_index(backup->writer, METADATA, last->metadata, error) &&
-           backup_writer_add_index(backup->writer, PAYLOAD, last->payload, error) &&
-           guest_backup_finish(backup, error);
+    return read_trees(saving, g_get_real_time(), 90, 97, error);
+}
+
+/* ---- from snapshots ---- */
+
+static gboolean are_subvolumes(const Saving *saving)
+{
+    struct statx status;
+    for (guint i = 0; i < saving->trees->len; i++) {
+        int directory = ((const Tree *)saving->trees->pdata[i])->directory;
+        /* The snapshot lies beside it, which must be the same file system. */
+        if (!subvolume_is_here(directory) ||
+            statx(directory, "", AT_EMPTY_PATH, STATX_INO, &status) < 0 ||
+            status.stx_ino != SUBVOLUME_INODE || status.stx_attributes & STATX_ATTR_MOUNT_ROOT)
+            return FALSE;
+    }
+    return TRUE;
+}
+
+/* Removes the snapshot beside a volume, and takes a new one of `from` unless that is -1. The
+ * path of that one, or NULL with errno. */
+static char *renew_snapshot(const LxcMount *mount, int from)
+{
+    g_autofree char *above = g_path_get_dirname(mount->source),
+                    *base = g_path_get_basename(mount->source);
+    g_autofree char *name = g_strconcat(".gantry-backup-", base, NULL);
+    int folder = open(above, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (folder < 0)
+        return NULL;
+    if (subvolume_is_here(folder))
+        (void)subvolume_destroy(folder, name);
+    int problem = from < 0 ? ENOENT : subvolume_copy(folder, name, from, TRUE);
+    (void)close(folder);
+    errno = problem;
+    return problem ? NULL : g_build_filename(above, name, NULL);
+}
+
+static void remove_snapshots(const GPtrArray *mounts)
+{
+    for (guint i = 0; i < mounts->len; i++)
+        if (((const LxcMount *)mounts->pdata[i])->own)
+            g_free(renew_snapshot(mounts->pdata[i], -1));
+}
+
+static gboolean take_snapshots(Saving *saving, GError **error)
+{
+    for (guint i = 0; i < saving->trees->len; i++) {
+        Tree *tree = saving->trees->pdata[i];
+        g_autofree char *path = renew_snapshot(tree->mount, tree->directory);
+        if (!path)
+            wire_error_set(error, WIRE_ERROR_STORAGE, "btrfs takes no snapshot of %s: %s",
+                           tree->mount->source, g_strerror(errno));
+        if (!path || !open_tree_at(tree, path, error))
+            return FALSE;
+    }
+    job_log(saving->backup->job, "its files are read from a snapshot");
+    return TRUE;
+}
+
+/* ---- the whole ---- */
+
+static gboolean read_all(Saving *saving, GError **error)
+{
+    gint64 now = g_get_real_time();
+    if (g_strcmp0(saving->handle->state(saving->handle), "RUNNING") != 0)
+        return read_trees(saving, now, 0, 97, error);
+    if (are_subvolumes(saving))
+        return while_frozen(saving, take_snapshots, error) &&
+               read_trees(saving, now, 0, 97, error);
+    return read_trees(saving, now, 0, 90, error) && while_frozen(saving, read_again, error);
+}
+
+static gboolean finish(const Saving *saving, GError **error)
+{
+    GuestBackup *backup = saving->backup;
+    json_object_set_new(backup->words, "begun", json_integer(saving->begun));
+    for (guint i = 0; i < saving->trees->len; i++) {
+        const Tree *tree = saving->trees->pdata[i];
+        backup->size += tree->figures.bytes;
+        if (tree->figures.torn > 0)
+            job_log(backup->job, "%u files changed while they were read", tree->figures.torn);
+        if (!backup_writer_add_index(backup->writer, tree->metadata_name, tree->metadata,
+                                     error) ||
+            !backup_writer_add_index(backup->writer, tree->payload_name, tree->payload, error))
+            return FALSE;
+    }
+    return guest_backup_finish(backup, error);
+}
+
+static LxcHandle *open_container(const GuestSettings *settings, const char *native,
+                                 char **config, GError **error)
+{
+    const char *path;
+    g_autofree char *name = NULL;
+    int directory = lxc_native_split(settings, native, &path, &name, error)
+                        ? lxc_directory_open(path, name, error)
+                        : -1;
+    if (directory < 0)
+        return NULL;
+    *config = lxc_config_read(directory, error);
+    (void)close(directory);
+    return *config ? lxc_handle_open(path, name, error) : NULL;
+}
+
+/* A file that the configuration includes may name the root file system. */
+static char *with_root(LxcHandle *handle, const char *config)
+{
+    g_autofree char *own = lxc_config_find(config, "lxc.rootfs.path");
+    g_autofree char *root = own ? NULL : lxc_handle_item(handle, "lxc.rootfs.path");
+    return root ? lxc_config_set(config, "lxc.rootfs.path", root) : g_strdup(config);
 }
 
 static gboolean lxc_backup(const GuestSettings *settings, const char *native,
                            GuestBackup *backup, GError **error)
 {
-    const char *path;
-    g_autofree char *name = NULL;
-    if (!lxc_native_split(settings, native, &path, &name, error))
+    g_autofree char *written = NULL;
+    g_autoptr(LxcHandle) handle = open_container(settings, native, &written, error);
+    if (!handle)
         return FALSE;
-    g_autoptr(LxcHandle) handle = lxc_handle_open(path, name, error);
-    int directory = handle ? open_files(handle, error) : -1;
-    if (directory < 0)
+    g_autofree char *config = with_root(handle, written);
+    g_autoptr(GPtrArray) mounts = lxc_mounts_read(config);
+    g_autoptr(GPtrArray) trees = g_ptr_array_new_with_free_func(tree_free);
+    Saving saving = {backup, handle, trees};
+    if (!lxc_mounts_find(mounts, "/")) {
+        wire_error_set(
+            error, WIRE_ERROR_UNAVAILABLE,
+            "only containers whose root file system is a directory can be saved so far");
         return FALSE;
-    Pass passes[2] = {0};
-    gboolean good = add_config(backup, path, name, error) &&
-                    save_files(backup, handle, directory, passes, error);
-    (void)close(directory);
-    pass_clear(&passes[0]);
-    pass_clear(&passes[1]);
+    }
+    gboolean good = backup_writer_add_blob(backup->writer, "lxc.conf.blob", config,
+                                           strlen(config), error) &&
+                    open_trees(&saving, mounts, error) && read_all(&saving, error) &&
+                    finish(&saving, error);
+    remove_snapshots(mounts);
     return good;
 }
 
 static gboolean lxc_backup_recover(const GuestSettings *settings, const char *native,
                                    const json_t *note, const Job *job, GError **error)
 {
-    const char *path;
-    g_autofree char *name = NULL;
-    if (!wire_get_boolean(note, "frozen", FALSE) ||
-        !lxc_native_split(settings, native, &path, &name, NULL))
+    g_autofree char *config = NULL;
+    g_autoptr(LxcHandle) handle = wire_get_boolean(note, "frozen", FALSE)
+                                      ? open_container(settings, native, &config, NULL)
+                                      : NULL;
+    if (!handle)
         return TRUE;
-    g_autoptr(LxcHandle) handle = lxc_handle_open(path, name, NULL);
-    if (!handle || !handle->is_running(handle) || lxc_act_thaw(handle))
-        return TRUE;
-    lxc_act_fail(handle, "resumed", error);
-    return FALSE;
+    if (handle->is_running(handle) && !lxc_act_thaw(handle)) {
+        lxc_act_fail(handle, "resumed", error);
+        return FALSE;
+    }
+    g_autoptr(GPtrArray) mounts = lxc_mounts_read(config);
+    remove_snapshots(mounts);
+    return TRUE;
 }
 
 /* ---- bringing it back ---- */
 
-/* Wherever the old one had its files, the new ones are in its own directory. It gets other
- * MACs; one that takes another's place has that one's (present: its configuration, or NULL).
- * Fixed addresses stay, which is said. */
-static char *adapt(const GuestRestore *restore, const char *text, const char *native,
-                   const char *files, const char *present)
+/* It gets other MACs; one that takes another's place has that one's (present: its
+ * configuration, or NULL). Fixed addresses stay, which is said. */
+static void choose_addresses(const GuestRestore *restore, GString *config, const char *present)
 {
-    const json_t *words =
-        json_object_get(json_object_get(restore->manifest, "unprotected"), "gantry");
-    g_autofree char *moved =
-        lxc_config_move(text, wire_get_string(words, "native", ""), native);
-    g_autofree char *root = g_strconcat("dir:", files, NULL);
-    char *config = lxc_config_set(moved, "lxc.rootfs.path", root);
     if (restore->same_macs && !present)
-        return config;
-    for (guint i = 0; i < 16; i++) {
+        return;
+    for (guint i = 0; i < GUEST_CARDS_MAX; i++) {
         g_autofree char *key = g_strdup_printf("lxc.net.%u.hwaddr", i);
-        g_autofree char *saved = lxc_config_find(config, key);
+        g_autofree char *saved = lxc_config_find(config->str, key), *fresh = guest_mac_new();
         g_autofree char *own = present ? lxc_config_find(present, key) : NULL;
-        if (!saved)
-            continue;
-        guint32 random = g_random_int();
-        g_autofree char *fresh = g_strdup_printf("00:16:3e:%02x:%02x:%02x", random & 255,
-                                                 random >> 8 & 255, random >> 16 & 255);
-        char *changed = lxc_config_set(config, key, own ? own : fresh);
-        g_free(config);
-        config = changed;
+        g_autofree char *changed =
+            saved ? lxc_config_set(config->str, key, own ? own : fresh) : NULL;
+        if (changed)
+            g_string_assign(config, changed);
     }
-    if (!present && (strstr(config, ".ipv4.address") || strstr(config, ".ipv6.address")))
+    if (!present && g_regex_match_simple("address.*/[0-9]", config->str, 0, 0))
         job_log(restore->job,
-                "it has the same fixed addresses as the old one: change them before "
-                "both run");
-    return config;
+                "it has the same fixed addresses as the old one: change them before both run");
 }
 
-/* Before the note that names it, so that what the note names is nobody else's. */
-static gboolean make_files(const char *files, GError **error)
+static BackupIndex *load_index(const GuestRestore *restore, guint place, const char *ending,
+                               GError **error)
 {
-    if (g_mkdir(files, 0755) == 0)
-        return TRUE;
-    wire_error_set(error, WIRE_ERROR_STORAGE, "%s can't be made: %s", files, g_strerror(errno));
-    return FALSE;
+    g_autofree char *name = file_name(place, ending);
+    return backup_index_load(restore->store, restore->backup, restore->manifest, name, error);
 }
 
-static gboolean unpack(const GuestRestore *restore, const char *files, GError **error)
+static gboolean unpack(const GuestRestore *restore, guint place, const char *files,
+                       GError **error)
 {
-    g_autoptr(BackupIndex) metadata =
-        backup_index_load(restore->store, restore->backup, restore->manifest, METADATA, error);
-    g_autoptr(BackupIndex) payload = metadata
-                                         ? backup_index_load(restore->store, restore->backup,
-                                                             restore->manifest, PAYLOAD, error)
-                                         : NULL;
+    g_autoptr(BackupIndex) metadata = load_index(restore, place, METADATA, error);
+    g_autoptr(BackupIndex) payload =
+        metadata ? load_index(restore, place, PAYLOAD, error) : NULL;
     if (!payload)
         return FALSE;
     g_autoptr(ChunkReader) first = chunk_reader_new(restore->store, metadata);
@@ -259,68 +387,67 @@ static gboolean unpack(const GuestRestore *restore, const char *files, GError **
     return good;
 }
 
-static char *read_config(const GuestRestore *restore, GError **error)
+/* Who the container's root is on the node. */
+static unsigned root_user(const char *config)
 {
-    g_autoptr(GBytes) config = backup_blob_read(restore->store, restore->backup,
-                                                restore->manifest, "lxc.conf.blob", error);
-    return config ? g_strndup(g_bytes_get_data(config, NULL), g_bytes_get_size(config)) : NULL;
+    g_auto(GStrv) maps = lxc_config_all(config, "lxc.idmap");
+    for (char **map = maps; *map; map++)
+        if (g_str_has_prefix(*map, "u 0 "))
+            return (unsigned)g_ascii_strtoull(*map + strlen("u 0 "), NULL, 10);
+    return 0;
 }
 
-static gboolean restore_beside(const GuestSettings *settings, const GuestRestore *restore,
-                               const char *text, char **native, GError **error)
+/* Fills new volumes; the configuration that names them. */
+static GString *restore_files(const GuestRestore *restore, const char *present, GError **error)
 {
-    if (!lxc_name_valid(restore->name) || !settings->lxc_paths[0]) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "name", "%s can't be a container's name",
-                             restore->name);
-        return FALSE;
+    g_autoptr(GBytes) blob = backup_blob_read(restore->store, restore->backup,
+                                              restore->manifest, "lxc.conf.blob", error);
+    if (!blob)
+        return NULL;
+    g_autofree char *text = g_strndup(g_bytes_get_data(blob, NULL), g_bytes_get_size(blob));
+    g_autoptr(GString) config = g_string_new(text);
+    g_autoptr(GPtrArray) mounts = lxc_mounts_read(config->str);
+    const StorageWish wish = {
+        .format = STORAGE_TREE, .uid = root_user(config->str), .gid = root_user(config->str)};
+    for (guint i = 0; i < mounts->len; i++) {
+        const LxcMount *mount = mounts->pdata[i];
+        g_auto(StorageAddress) address = {0};
+        if (!mount->own) {
+            job_log(restore->job, "%s is the node's directory %s, which no backup has",
+                    mount->inside, mount->source);
+            continue;
+        }
+        if (!restore->make(restore, GUEST_VOLUME_ROOT, mount->source, wish, &address, error) ||
+            !unpack(restore, i, address.path, error))
+            return NULL;
+        lxc_mounts_move(config, mount, address.path);
     }
-    g_autofree char *place = g_build_filename(settings->lxc_paths[0], restore->name, NULL);
-    g_autofree char *files = g_build_filename(place, "rootfs", NULL);
-    g_autofree char *adapted = adapt(restore, text, place, files, NULL);
-    if (g_file_test(place, G_FILE_TEST_EXISTS)) {
+    choose_addresses(restore, config, present);
+    const char *old = wire_get_string(backup_words(restore->manifest), "native", "");
+    g_autofree char *moved =
+        lxc_config_move(config->str, *old ? old : restore->native, restore->native);
+    return g_string_new(moved);
+}
+
+static gboolean restore_beside(const GuestRestore *restore, GError **error)
+{
+    if (!lxc_name_valid(restore->name) || (rmdir(restore->native) < 0 && errno != ENOENT)) {
         wire_error_set_field(error, WIRE_ERROR_CONFLICT, "name",
-                             "%s exists: choose another name for the container", place);
+                             "%s can't be a new container: choose another name",
+                             restore->native);
         return FALSE;
     }
-    g_autoptr(json_t) note = json_pack("{s:s}", "native", place);
-    if (!lxc_move_make(place, error) || !job_note(restore->job, note, error) ||
-        !make_files(files, error) || !unpack(restore, files, error) ||
-        !lxc_move_define(place, adapted, error))
-        return FALSE;
-    *native = g_steal_pointer(&place);
-    return TRUE;
+    g_autoptr(GString) config = restore_files(restore, NULL, error);
+    return config && lxc_config_create(restore->native, config->str, error);
 }
 
-/* In the place of the old one: its configuration names the new files from one moment to the
- * next, and the old ones stay. */
-static gboolean replace_files(const GuestRestore *restore, int directory, const char *text,
-                              GError **error)
-{
-    g_autoptr(GDateTime) now = g_date_time_new_now_local();
-    g_autofree char *name = g_date_time_format(now, "rootfs-%Y%m%d-%H%M%S");
-    g_autofree char *files = g_build_filename(restore->over, name, NULL);
-    g_autofree char *before = lxc_config_read(directory, error);
-    g_autofree char *adapted =
-        before ? adapt(restore, text, restore->over, files, before) : NULL;
-    g_autofree char *old = before ? lxc_config_find(before, "lxc.rootfs.path") : NULL;
-    g_autoptr(json_t) note = json_pack("{s:s,s:s}", "native", restore->over, "files", name);
-    if (!before || !make_files(files, error) || !job_note(restore->job, note, error) ||
-        !unpack(restore, files, error) || !lxc_config_write(directory, before, adapted, error))
-        return FALSE;
-    job_log(restore->job, "the old files stay in %s, unused: remove them when you are sure",
-            old ? old : "their place");
-    return TRUE;
-}
-
+/* Its configuration names the new files from one moment to the next, and the old ones stay. */
 static gboolean restore_over(const GuestSettings *settings, const GuestRestore *restore,
-                             const char *text, char **native, GError **error)
+                             GError **error)
 {
-    const char *path;
-    g_autofree char *name = NULL;
-    if (!lxc_native_split(settings, restore->over, &path, &name, error))
-        return FALSE;
-    g_autoptr(LxcHandle) handle = lxc_handle_open(path, name, error);
-    g_autoptr(GPtrArray) snapshots = lxc_snapshot_names(restore->over);
+    g_autofree char *before = NULL, *path = g_path_get_dirname(restore->native);
+    g_autoptr(LxcHandle) handle = open_container(settings, restore->native, &before, error);
+    g_autoptr(GPtrArray) snapshots = lxc_snapshot_names(restore->native);
     if (!handle)
         return FALSE;
     if (g_strcmp0(handle->state(handle), "STOPPED") != 0 || snapshots->len > 0) {
@@ -330,55 +457,35 @@ static gboolean restore_over(const GuestSettings *settings, const GuestRestore *
                 ? "container '%s' has snapshots, which belong to its files as they are: "
                   "delete them first, or restore the backup as a new container"
                 : "container '%s' is not off: shut it down first",
-            name);
+            restore->name);
         return FALSE;
     }
-    int directory = lxc_directory_open(path, name, error);
-    gboolean good = directory >= 0 && replace_files(restore, directory, text, error);
-    if (directory >= 0)
-        (void)close(directory);
-    if (good)
-        *native = g_strdup(restore->over);
+    g_autoptr(GString) config = restore_files(restore, before, error);
+    int directory = config ? lxc_directory_open(path, restore->name, error) : -1;
+    if (directory < 0)
+        return FALSE;
+    gboolean good = lxc_config_write(directory, before, config->str, error);
+    (void)close(directory);
+    g_autoptr(GPtrArray) old = lxc_mounts_read(before);
+    for (guint i = 0; good && i < old->len; i++) {
+        const LxcMount *mount = old->pdata[i];
+        if (mount->own)
+            job_log(restore->job,
+                    "the old files stay in %s, unused: remove them when you are sure",
+                    mount->source);
+    }
     return good;
 }
 
 static gboolean lxc_restore(const GuestSettings *settings, const GuestRestore *restore,
-                            char **native, GError **error)
+                            GError **error)
 {
-    g_autofree char *text = read_config(restore, error);
-    return text && (restore->over ? restore_over : restore_beside)(settings, restore, text,
-                                                                   native, error);
-}
-
-/* The files of one that was to take another's place, unless it has. */
-static gboolean remove_files(const char *path, const char *name, const char *native,
-                             const char *files, GError **error)
-{
-    int directory = lxc_directory_open(path, name, error);
-    g_autofree char *text = directory < 0 ? NULL : lxc_config_read(directory, error);
-    g_autofree char *root = text ? lxc_config_find(text, "lxc.rootfs.path") : NULL;
-    if (directory >= 0)
-        (void)close(directory);
-    return text &&
-           ((root && g_str_has_suffix(root, files)) || lxc_tree_remove(native, files, error));
-}
-
-static gboolean lxc_restore_recover(const GuestSettings *settings, const json_t *note,
-                                    const Job *job, GError **error)
-{
-    const char *path, *native = wire_get_string(note, "native", "");
-    const char *files = wire_get_string(note, "files", NULL);
-    g_autofree char *name = NULL;
-    if (!lxc_native_split(settings, native, &path, &name, NULL))
-        return TRUE;
-    if (files)
-        return remove_files(path, name, native, files, error);
-    return lxc_move_exists(settings, native, NULL) || lxc_move_remove(native, error);
+    return restore->over ? restore_over(settings, restore, error)
+                         : restore_beside(restore, error);
 }
 
 const GuestSaver guest_saver_lxc = {
     .save = lxc_backup,
     .save_recover = lxc_backup_recover,
     .restore = lxc_restore,
-    .restore_recover = lxc_restore_recover,
 };

@@ -4,6 +4,7 @@
 #include "backend/guest/lxc/config.h"
 #include "backend/guest/lxc/root.h"
 
+#include "backend/guest/lxc/mounts.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -27,8 +28,6 @@ gboolean lxc_volumes(const GuestSettings *settings, const char *native, GuestVol
                      gpointer user, GError **error)
 {
     g_autofree char *text = read_config(settings, native, error);
-    g_autofree char *value = text ? lxc_config_find(text, "lxc.rootfs.path") : NULL;
-    char *path = value && g_str_has_prefix(value, "dir:") ? value + strlen("dir:") : value;
     if (!text)
         return FALSE;
     g_autofree char *above = g_path_get_dirname(native), *name = g_path_get_basename(native);
@@ -37,46 +36,40 @@ gboolean lxc_volumes(const GuestSettings *settings, const char *native, GuestVol
                        "container '%s' can't be copied while it runs: shut it down", name);
         return FALSE;
     }
-    if (!path || *path != '/' || strchr(path, ':')) {
+    g_autoptr(GPtrArray) mounts = lxc_mounts_read(text);
+    if (!lxc_mounts_find(mounts, "/")) {
         wire_error_set(error, WIRE_ERROR_STATE,
-                       "%s can't be copied: its root file system, %s, is no directory", native,
-                       value ? value : "none");
+                       "container '%s' can't be copied: its root file system is no directory",
+                       name);
         return FALSE;
     }
-    const StorageAddress address = {STORAGE_AT_FILE, path, NULL, STORAGE_TREE};
-    found(&(GuestVolume){GUEST_VOLUME_ROOT, &address}, user);
-    return TRUE;
-}
-
-/* Each of its cards gets an address of its own, of those that nobody was given. */
-static char *renew_addresses(char *text)
-{
-    for (int card = 0; card < 16; card++) {
-        g_autofree char *key = g_strdup_printf("lxc.net.%d.hwaddr", card);
-        g_autofree char *old = lxc_config_find(text, key);
-        guint32 random = g_random_int();
-        g_autofree char *new = g_strdup_printf("52:54:00:%02x:%02x:%02x", random & 0xff,
-                                               random >> 8 & 0xff, random >> 16 & 0xff);
-        if (!old)
-            continue;
-        char *changed = lxc_config_set(text, key, new);
-        g_free(text);
-        text = changed;
+    for (guint i = 0; i < mounts->len; i++) {
+        const LxcMount *mount = mounts->pdata[i];
+        const StorageAddress address = {STORAGE_AT_FILE, mount->source, NULL, STORAGE_TREE};
+        if (mount->own)
+            found(&(GuestVolume){GUEST_VOLUME_ROOT, &address}, user);
     }
-    return text;
+    return TRUE;
 }
 
 gboolean lxc_clone(const GuestSettings *settings, const char *source, const GuestWish *wish,
                    const Job *job, GError **error)
 {
     g_autofree char *text = read_config(settings, source, error);
-    if (!text || wish->volume_count != 1)
+    if (!text)
         return FALSE;
-    const char *root = wish->volumes[0].address->path;
-    g_autofree char *value = g_strconcat("dir:", root, NULL);
-    g_autofree char *rooted = lxc_config_set(text, "lxc.rootfs.path", value);
-    g_autofree char *config =
-        renew_addresses(lxc_config_set(rooted, "lxc.uts.name", wish->name));
-    return lxc_root_renew(root, wish->name, job, error) &&
-           lxc_config_create(wish->native, config, error);
+    g_autofree char *named = lxc_config_set(text, "lxc.uts.name", wish->name);
+    g_autoptr(GString) config = g_string_new(named);
+    g_autoptr(GPtrArray) mounts = lxc_mounts_read(text);
+    for (guint i = 0, next = 0; i < mounts->len; i++) {
+        const LxcMount *mount = mounts->pdata[i];
+        if (mount->own && next < wish->volume_count)
+            lxc_mounts_move(config, mount, wish->volumes[next++].address->path);
+        else
+            job_log(job, "%s is the node's directory %s: both containers use it", mount->inside,
+                    mount->source);
+    }
+    return lxc_root_renew(wish->volumes[0].address->path, wish->name, job, error) &&
+           lxc_change(wish->name, config, wish->fields, error) &&
+           lxc_config_create(wish->native, config->str, error);
 }

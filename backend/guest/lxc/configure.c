@@ -4,11 +4,20 @@
 #include "backend/guest/lxc/config.h"
 #include "backend/guest/lxc/fields.h"
 
+#include "backend/guest/fields.h"
+#include "backend/guest/lxc/mounts.h"
+#include "backend/guest/lxc/root.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
 #include <unistd.h>
+
+static char *find_running(const char *key, gpointer user)
+{
+    LxcHandle *handle = user;
+    return handle->get_running_config_item(handle, key);
+}
 
 json_t *lxc_fields(const GuestSettings *settings, const char *native, gboolean saved,
                    GError **error)
@@ -22,20 +31,67 @@ json_t *lxc_fields(const GuestSettings *settings, const char *native, gboolean s
         return NULL;
     g_autofree char *text = lxc_config_read(directory, error);
     (void)close(directory);
-    return text ? lxc_fields_read(text) : NULL;
+    json_t *fields = text ? lxc_fields_read(text) : NULL;
+    g_autoptr(LxcHandle) handle = fields && !saved && lxc_monitor_listens(path, name)
+                                      ? lxc_handle_open(path, name, NULL)
+                                      : NULL;
+    if (handle)
+        lxc_fields_read_cards(find_running, handle, fields);
+    return fields;
 }
 
-static gboolean check_fields(const char *name, const json_t *changes, GError **error)
+/* A bridge makes the card. */
+static gboolean has_card(const json_t *before, const json_t *changes, int card)
+{
+    const char *bridge = guest_field_of_card(card, "bridge");
+    return card >= 0 && (strcmp(wire_get_string(before, bridge, "none"), "none") != 0 ||
+                         strcmp(wire_get_string(changes, bridge, "none"), "none") != 0);
+}
+
+static gboolean check_fields(const char *name, const json_t *before, const json_t *changes,
+                             GError **error)
 {
     const char *key;
     json_t *value;
-    json_object_foreach((json_t *)(gintptr)changes, key, value) if (!lxc_field_known(key))
+    json_object_foreach((json_t *)(gintptr)changes, key, value)
     {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, key, "container '%s' has no field '%s'",
-                             name, key);
+        if (!lxc_field_known(key))
+            wire_error_set_field(error, WIRE_ERROR_PARAMS, key,
+                                 "container '%s' has no field '%s'", name, key);
+        else if (lxc_field_is_of_card(key) && !has_card(before, changes, guest_field_card(key)))
+            wire_error_set_field(
+                error, WIRE_ERROR_PARAMS, key,
+                "container '%s' has no net%d: 'gantry guest fields' shows what it has", name,
+                guest_field_card(key));
+        else
+            continue;
         return FALSE;
     }
     return TRUE;
+}
+
+gboolean lxc_change(const char *name, GString *config, const json_t *changes, GError **error)
+{
+    g_autoptr(json_t) before = lxc_fields_read(config->str), all = json_copy(before);
+    g_autofree char *root = lxc_mounts_root(config->str);
+    if (!check_fields(name, before, changes, error))
+        return FALSE;
+    if (!root && guest_fields_tell_inside(changes)) {
+        wire_error_set(
+            error, WIRE_ERROR_STATE,
+            "the root file system of container '%s' is no directory: set that from inside",
+            name);
+        return FALSE;
+    }
+    guest_fields_merge(all, changes);
+    lxc_fields_put(config, changes, all);
+    g_autoptr(LxcHandle) tried = lxc_handle_try(config->str, error);
+    g_autoptr(json_t) after = lxc_fields_read(config->str);
+    const LxcInside inside = {.before = before,
+                              .after = after,
+                              .password = wire_get_string(changes, "password", NULL),
+                              .keys = json_object_get(changes, "sshkeys")};
+    return tried && (!root || lxc_root_write(root, &inside, config, error));
 }
 
 /* "lxc.cgroup.memory.limit_in_bytes" -> "memory.limit_in_bytes"; NULL: no control group's. */
@@ -67,9 +123,9 @@ static void apply_limits(LxcHandle *handle, const char *before, const char *afte
             gboolean now = group && handle->set_cgroup_item(handle, group, value);
             if (now)
                 g_hash_table_add(done, *line);
-            if (now || pass == 1)
-                job_log(job, "%s = %s: %s", key, value,
-                        now ? "holds now" : "from the next start on");
+            else if (group && pass == 1)
+                job_log(job, "the kernel refuses %s = %s now: it holds from the next start on",
+                        key, value);
         }
 }
 
@@ -77,8 +133,7 @@ gboolean lxc_configure(const char *path, const char *name, const json_t *params,
                        json_t **result, GError **error)
 {
     const json_t *changes = json_object_get(params, "changes");
-    int directory =
-        check_fields(name, changes, error) ? lxc_directory_open(path, name, error) : -1;
+    int directory = lxc_directory_open(path, name, error);
     if (directory < 0)
         return FALSE;
     g_autofree char *before = lxc_config_read(directory, error);
@@ -86,12 +141,9 @@ gboolean lxc_configure(const char *path, const char *name, const json_t *params,
         (void)close(directory);
         return FALSE;
     }
-    g_autoptr(json_t) all = lxc_fields_read(before);
     g_autoptr(GString) after = g_string_new(before);
-    (void)json_object_update(all, (json_t *)(gintptr)changes);
-    lxc_fields_put(after, changes, all);
-    g_autoptr(LxcHandle) tried = lxc_handle_try(after->str, error);
-    gboolean done = tried && lxc_config_write(directory, before, after->str, error);
+    gboolean done = lxc_change(name, after, changes, error) &&
+                    lxc_config_write(directory, before, after->str, error);
     (void)close(directory);
     g_autoptr(LxcHandle) handle =
         done && lxc_monitor_listens(path, name) ? lxc_handle_open(path, name, NULL) : NULL;

@@ -24,12 +24,10 @@ static void line(GString *config, const char *key, const char *format, ...)
 
 /* ---- the configuration ---- */
 
-static char *configuration(const GuestWish *wish, const char *root, const LxcMapping *mapping,
-                           gboolean networked)
+static GString *configuration(const GuestWish *wish, const char *root,
+                              const LxcMapping *mapping)
 {
     GString *config = g_string_new(NULL);
-    const char *address = wire_get_string(wish->fields, "address", "dhcp");
-    const char *gateway = wire_get_string(wish->fields, "gateway", NULL);
     line(config, "lxc.include", "/usr/share/lxc/config/common.conf");
     if (mapping->first) {
         line(config, "lxc.include", "/usr/share/lxc/config/userns.conf");
@@ -43,12 +41,7 @@ static char *configuration(const GuestWish *wish, const char *root, const LxcMap
         line(config, "lxc.signal.reboot", "SIGTERM");
     }
     lxc_fields_put(config, wish->fields, wish->fields);
-    if (!networked && strcmp(address, "dhcp") != 0) {
-        line(config, "lxc.net.0.ipv4.address", "%s", address);
-        if (gateway)
-            line(config, "lxc.net.0.ipv4.gateway", "%s", gateway);
-    }
-    return g_string_free(config, FALSE);
+    return config;
 }
 
 static gboolean storage_failure(const char *native, GError **error)
@@ -91,14 +84,7 @@ gboolean lxc_create(const GuestSettings *settings, const GuestWish *wish, const 
     const json_t *fields = wish->fields;
     const char *root = path_of(wish, GUEST_VOLUME_ROOT);
     const char *template = path_of(wish, GUEST_VOLUME_TEMPLATE);
-    const LxcInside inside = {.name = wish->name,
-                              .address = wire_get_string(fields, "address", "dhcp"),
-                              .gateway = wire_get_string(fields, "gateway", NULL),
-                              .nameserver = wire_get_string(fields, "nameserver", NULL),
-                              .password = wire_get_string(fields, "password", NULL),
-                              .keys = json_object_get(fields, "sshkeys")};
     LxcMapping mapping = {0};
-    gboolean networked = FALSE;
     if (!root || !template) {
         wire_error_set(error, WIRE_ERROR_PARAMS,
                        "a container needs a template and a directory on this node");
@@ -109,10 +95,16 @@ gboolean lxc_create(const GuestSettings *settings, const GuestWish *wish, const 
         return FALSE;
     if (chown(root, mapping.first, mapping.first) < 0)
         return storage_failure(root, error);
-    if (!lxc_root_unpack(root, template, &mapping, job, error) ||
-        !lxc_root_write(root, &mapping, &inside, &networked, error))
+    if (!lxc_root_unpack(root, template, &mapping, job, error))
         return FALSE;
-    g_autofree char *text = configuration(wish, root, &mapping, networked);
-    g_autoptr(LxcHandle) tried = lxc_handle_try(text, error);
-    return tried && lxc_config_create(wish->native, text, error);
+    g_autoptr(GString) config = configuration(wish, root, &mapping);
+    g_autoptr(json_t) after = lxc_fields_read(config->str);
+    const LxcInside inside = {.name = wish->name,
+                              .after = after,
+                              .password = wire_get_string(fields, "password", NULL),
+                              .keys = json_object_get(fields, "sshkeys")};
+    if (!lxc_root_write(root, &inside, config, error))
+        return FALSE;
+    g_autoptr(LxcHandle) tried = lxc_handle_try(config->str, error);
+    return tried && lxc_config_create(wish->native, config->str, error);
 }

@@ -6,6 +6,7 @@
 #include "backend/guest/lxc/config.h"
 #include "backend/guest/lxc/needs.h"
 
+#include "backend/guest/lxc/mounts.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -16,8 +17,6 @@
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
-
-#define ENTRY "lxc.mount.entry"
 
 typedef struct {
     const char *path; /* LXCPATH */
@@ -48,17 +47,6 @@ static gboolean subject_open(Subject *subject, const GuestSettings *settings,
 
 /* ---- what there is ---- */
 
-/* The directory that a line of fstab(5) mounts, and where it does (NULL: it mounts none). */
-static char *read_entry(const char *entry, char **source)
-{
-    g_auto(GStrv) words = g_strsplit_set(entry, " \t", -1);
-    if (g_strv_length(words) < 4 || *words[0] != '/' || !strstr(words[3], "bind"))
-        return NULL;
-    g_autofree char *inside = g_strcompress(words[1]);
-    *source = g_strcompress(words[0]);
-    return g_strconcat("/", inside + strspn(inside, "/"), NULL);
-}
-
 static void add_disk(json_t *list, const char *name, const char *where)
 {
     json_array_append_new(list, json_pack("{s:o,s:s,s:o,s:s,s:n,s:n}", "disk",
@@ -66,26 +54,13 @@ static void add_disk(json_t *list, const char *name, const char *where)
                                           wire_string(where), "format", "tree", "size", "bus"));
 }
 
-static char *root_of(const Subject *subject)
-{
-    g_autofree char *value = lxc_config_find(subject->config, "lxc.rootfs.path");
-    const char *path =
-        value && g_str_has_prefix(value, "dir:") ? value + strlen("dir:") : value;
-    return path && *path == '/' && !strchr(path, ':') ? g_strdup(path) : NULL;
-}
-
-/* All of its own configuration: what that includes is of all containers. */
 static json_t *list_disks(const Subject *subject)
 {
     json_t *list = json_array();
-    g_autofree char *root = root_of(subject);
-    g_auto(GStrv) entries = lxc_config_all(subject->config, ENTRY);
-    if (root)
-        add_disk(list, "/", root);
-    for (char **entry = entries; *entry; entry++) {
-        g_autofree char *source = NULL, *inside = read_entry(*entry, &source);
-        if (inside)
-            add_disk(list, inside, source);
+    g_autoptr(GPtrArray) mounts = lxc_mounts_read(subject->config);
+    for (guint i = 0; i < mounts->len; i++) {
+        const LxcMount *mount = mounts->pdata[i];
+        add_disk(list, mount->inside, mount->source);
     }
     return list;
 }
@@ -214,17 +189,6 @@ static gboolean change_mounts(const Subject *subject, const char *source, const 
 
 /* ---- one more, one less ---- */
 
-static char *escape(const char *path)
-{
-    GString *text = g_string_new(NULL);
-    for (const char *c = path; *c; c++)
-        if (*c == ' ' || *c == '\t' || *c == '\\' || *c == '#')
-            g_string_append_printf(text, "\\%03o", (unsigned char)*c);
-        else
-            g_string_append_c(text, *c);
-    return g_string_free(text, FALSE);
-}
-
 static gboolean check_place(const Subject *subject, const char *place, GError **error)
 {
     g_autofree char *clean = place ? g_canonicalize_filename(place, "/") : NULL;
@@ -262,9 +226,7 @@ static gboolean disks_attach(const GuestSettings *settings, const char *native,
                              volume->address->path);
         return FALSE;
     }
-    g_autofree char *source = escape(volume->address->path), *inside = escape(place + 1);
-    g_autofree char *entry = g_strdup_printf("%s %s none bind,create=dir 0 0", source, inside);
-    g_autofree char *config = lxc_config_add(subject.config, ENTRY, entry);
+    g_autofree char *config = lxc_mounts_add(subject.config, place, volume->address->path);
     if (!lxc_config_write(subject.directory, subject.config, config, error))
         return FALSE;
     if (lxc_monitor_listens(subject.path, subject.name) &&
@@ -276,32 +238,21 @@ static gboolean disks_attach(const GuestSettings *settings, const char *native,
     return TRUE;
 }
 
-/* The line that mounts something there. */
-static char *find_entry(const Subject *subject, const char *place)
-{
-    g_auto(GStrv) entries = lxc_config_all(subject->config, ENTRY);
-    for (char **entry = entries; *entry; entry++) {
-        g_autofree char *source = NULL, *inside = read_entry(*entry, &source);
-        if (g_strcmp0(inside, place) == 0)
-            return g_strdup(*entry);
-    }
-    return NULL;
-}
-
 static gboolean disks_detach(const GuestSettings *settings, const char *native,
                              const char *name, const Job *job, GError **error)
 {
     g_auto(Subject) subject = {0};
     if (!subject_open(&subject, settings, native, error))
         return FALSE;
-    g_autofree char *entry = find_entry(&subject, name);
-    if (!entry) {
+    g_autoptr(GPtrArray) mounts = lxc_mounts_read(subject.config);
+    const LxcMount *mount = lxc_mounts_find(mounts, name);
+    if (!mount || !mount->entry) {
         wire_error_set_field(error, WIRE_ERROR_PARAMS, "disk",
                              "container '%s' can't part with %s, its root file system",
                              subject.name, name);
         return FALSE;
     }
-    g_autofree char *config = lxc_config_drop(subject.config, ENTRY, entry);
+    g_autofree char *config = lxc_config_drop(subject.config, LXC_MOUNT_KEY, mount->entry);
     return (!lxc_monitor_listens(subject.path, subject.name) ||
             change_mounts(&subject, NULL, name, error)) &&
            lxc_config_write(subject.directory, subject.config, config, error);
@@ -343,17 +294,17 @@ static gboolean disks_move(const GuestSettings *settings, const char *native,
                        subject.name);
         return FALSE;
     }
-    if (strcmp(disk->name, "/") == 0) {
-        g_autofree char *root = g_strconcat("dir:", to->path, NULL);
-        g_autofree char *config = lxc_config_set(subject.config, "lxc.rootfs.path", root);
-        return lxc_config_write(subject.directory, subject.config, config, error);
+    g_autoptr(GPtrArray) mounts = lxc_mounts_read(subject.config);
+    g_autoptr(GString) config = g_string_new(subject.config);
+    const LxcMount *mount = lxc_mounts_find(mounts, disk->name);
+    if (!mount) {
+        wire_error_set(error, WIRE_ERROR_CONFLICT,
+                       "somebody has taken %s from container '%s' meanwhile", disk->name,
+                       subject.name);
+        return FALSE;
     }
-    g_autofree char *entry = find_entry(&subject, disk->name), *source = escape(to->path);
-    const char *rest = entry ? strpbrk(entry, " \t") : NULL;
-    g_autofree char *changed = g_strconcat(source, rest ? rest : "", NULL);
-    g_autofree char *less = entry ? lxc_config_drop(subject.config, ENTRY, entry) : NULL;
-    g_autofree char *config = less ? lxc_config_add(less, ENTRY, changed) : NULL;
-    return config && lxc_config_write(subject.directory, subject.config, config, error);
+    lxc_mounts_move(config, mount, to->path);
+    return lxc_config_write(subject.directory, subject.config, config->str, error);
 }
 
 static gboolean disks_settle(const GuestSettings *settings, const char *native,

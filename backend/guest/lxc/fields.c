@@ -1,5 +1,6 @@
 #include "backend/guest/lxc/fields.h"
 
+#include "backend/guest/fields.h"
 #include "backend/guest/lxc/cgroup.h"
 #include "backend/guest/lxc/config.h"
 #include "backend/wire/message.h"
@@ -128,35 +129,6 @@ static void put_nesting(GString *config, const json_t *fields, const json_t *val
     line(config, "lxc.apparmor.allow_nesting", "%d", json_is_true(value));
 }
 
-static void put_bridge(GString *config, const json_t *fields, const json_t *value)
-{
-    const char *bridge = json_string_value(value);
-    if (strcmp(bridge, "none") == 0) {
-        line(config, "lxc.net.0.type", "empty");
-        return;
-    }
-    line(config, "lxc.net.0.type", "veth");
-    line(config, "lxc.net.0.link", "%s", bridge);
-    line(config, "lxc.net.0.flags", "up");
-    line(config, "lxc.net.0.name", "eth0");
-}
-
-static void put_mac(GString *config, const json_t *fields, const json_t *value)
-{
-    if (strcmp(wire_get_string(fields, "bridge", "none"), "none") != 0)
-        line(config, "lxc.net.0.hwaddr", "%s", json_string_value(value));
-}
-
-static void put_mtu(GString *config, const json_t *fields, const json_t *value)
-{
-    line(config, "lxc.net.0.mtu", "%" G_GINT64_FORMAT, number_of(value));
-}
-
-static void put_vlan(GString *config, const json_t *fields, const json_t *value)
-{
-    line(config, "lxc.net.0.veth.vlan.id", "%" G_GINT64_FORMAT, number_of(value));
-}
-
 /* ---- what a configuration says ---- */
 
 static json_t *read_bytes(const char *value)
@@ -221,11 +193,134 @@ static const LxcField rows[] = {
     {"onboot", put_onboot, read_switch, "lxc.start.auto", "lxc.start.auto"},
     {"nesting", put_nesting, read_switch, "lxc.apparmor.allow_nesting",
      "lxc.apparmor.allow_nesting"},
-    {"bridge", put_bridge, read_text, "lxc.net.0.link", "lxc.net.0.link"},
-    {"mac", put_mac, read_text, "lxc.net.0.hwaddr", "lxc.net.0.hwaddr"},
-    {"mtu", put_mtu, read_number, "lxc.net.0.mtu", "lxc.net.0.mtu"},
-    {"vlan", put_vlan, read_number, "lxc.net.0.veth.vlan.id", "lxc.net.0.veth.vlan.id"},
 };
+
+/* ---- network cards ---- */
+
+/* The key stands behind lxc.net.NUMBER. */
+static const struct {
+    const char *name, *key;
+    json_t *(*read)(const char *value);
+} card_rows[] = {
+    {"bridge", "link", read_text},
+    {"mac", "hwaddr", read_text},
+    {"mtu", "mtu", read_number},
+    {"vlan", "veth.vlan.id", read_number},
+};
+
+static void drop_lines(GString *config, const char *prefix)
+{
+    g_auto(GStrv) lines = g_strsplit(config->str, "\n", -1);
+    g_string_truncate(config, 0);
+    for (char **one = lines; *one; one++)
+        if (!g_str_has_prefix(*one + strspn(*one, " \t"), prefix))
+            g_string_append_printf(config, one[1] ? "%s\n" : "%s", *one);
+}
+
+void lxc_fields_put_card(GString *config, int card, const char *key, const char *value)
+{
+    g_autofree char *whole = g_strdup_printf("lxc.net.%d.%s", card, key);
+    if (value)
+        line(config, whole, "%s", value);
+    else
+        drop_lines(config, whole);
+}
+
+static void make_card(GString *config, int card)
+{
+    g_autofree char *key = g_strdup_printf("lxc.net.%d.link", card);
+    g_autofree char *link = lxc_config_find(config->str, key);
+    g_autofree char *name = g_strdup_printf("eth%d", card), *mac = guest_mac_new();
+    if (link)
+        return;
+    lxc_fields_put_card(config, card, "type", "veth");
+    lxc_fields_put_card(config, card, "flags", "up");
+    lxc_fields_put_card(config, card, "name", name);
+    lxc_fields_put_card(config, card, "hwaddr", mac);
+}
+
+static void put_card(GString *config, int card, const json_t *changes)
+{
+    if (guest_fields_remove_card(changes, card)) {
+        lxc_fields_put_card(config, card, "", NULL);
+        if (card == 0)
+            lxc_fields_put_card(config, card, "type", "empty");
+        return;
+    }
+    if (json_object_get(changes, guest_field_of_card(card, "bridge")))
+        make_card(config, card);
+    for (size_t i = 0; i < G_N_ELEMENTS(card_rows); i++) {
+        const json_t *value =
+            json_object_get(changes, guest_field_of_card(card, card_rows[i].name));
+        g_autofree char *text = json_is_integer(value) ? json_dumps(value, JSON_ENCODE_ANY)
+                                                       : g_strdup(json_string_value(value));
+        if (value)
+            lxc_fields_put_card(config, card, card_rows[i].key, text);
+    }
+}
+
+void lxc_fields_read_cards(LxcFieldsFind find, gpointer user, json_t *fields)
+{
+    for (int card = 0; card < GUEST_CARDS_MAX; card++)
+        for (size_t i = 0; i < G_N_ELEMENTS(card_rows); i++) {
+            const char *name = guest_field_of_card(card, card_rows[i].name);
+            g_autofree char *key = g_strdup_printf("lxc.net.%d.%s", card, card_rows[i].key);
+            gboolean there =
+                i == 0 || json_object_get(fields, guest_field_of_card(card, "bridge"));
+            g_autofree char *value = there ? find(key, user) : NULL;
+            (void)json_object_del(fields, name);
+            if (value && *value && strcmp(value, "0") != 0)
+                json_object_set_new(fields, name, card_rows[i].read(value));
+        }
+    if (!json_object_get(fields, "bridge"))
+        json_object_set_new(fields, "bridge", json_string("none"));
+}
+
+/* ---- what the system inside was told ---- */
+
+/* LXC refuses keys that it does not know, so these stand in a comment, as JSON. */
+#define INSIDE "# gantry.inside: "
+
+static gboolean is_noted(const char *name)
+{
+    static const char *const bases[] = {"address", "gateway", "nameserver", "searchdomain",
+                                        NULL};
+    return g_strv_contains(bases, guest_field_base(name));
+}
+
+static json_t *read_inside(const char *config)
+{
+    const char *at = strstr(config, "\n" INSIDE);
+    g_autoptr(json_t) inside =
+        at ? json_loads(at + strlen("\n" INSIDE), JSON_DISABLE_EOF_CHECK, NULL) : NULL;
+    return json_is_object(inside) ? json_incref(inside) : json_object();
+}
+
+static void put_inside(GString *config, const json_t *changes)
+{
+    g_autoptr(json_t) inside = read_inside(config->str);
+    const char *name;
+    json_t *value;
+    void *next;
+    guest_fields_merge(inside, changes);
+    json_object_foreach_safe(inside, next, name, value)
+    {
+        if (!is_noted(name))
+            (void)json_object_del(inside, name);
+    }
+    for (int card = 0; card < GUEST_CARDS_MAX; card++)
+        if (guest_fields_remove_card(changes, card)) {
+            (void)json_object_del(inside, guest_field_of_card(card, "address"));
+            (void)json_object_del(inside, guest_field_of_card(card, "gateway"));
+        }
+    g_autofree char *text = json_dumps(inside, JSON_SORT_KEYS);
+    drop_lines(config, INSIDE);
+    if (json_object_size(inside) > 0)
+        g_string_append_printf(config, "%s" INSIDE "%s\n",
+                               g_str_has_suffix(config->str, "\n") ? "" : "\n", text);
+}
+
+/* ---- all of them ---- */
 
 void lxc_fields_put(GString *config, const json_t *changes, const json_t *all)
 {
@@ -234,6 +329,14 @@ void lxc_fields_put(GString *config, const json_t *changes, const json_t *all)
         if (value && rows[i].put)
             rows[i].put(config, all, value);
     }
+    for (int card = 0; card < GUEST_CARDS_MAX; card++)
+        put_card(config, card, changes);
+    put_inside(config, changes);
+}
+
+static char *find_in_text(const char *key, gpointer config)
+{
+    return lxc_config_find(config, key);
 }
 
 json_t *lxc_fields_read(const char *config)
@@ -246,7 +349,17 @@ json_t *lxc_fields_read(const char *config)
         if (read)
             json_object_set_new(fields, rows[i].name, read);
     }
+    lxc_fields_read_cards(find_in_text, (gpointer)(gintptr)config, fields);
+    (void)json_object_update_missing_new(fields, read_inside(config));
     return fields;
+}
+
+gboolean lxc_field_is_of_card(const char *name)
+{
+    for (size_t i = 0; i < G_N_ELEMENTS(card_rows); i++)
+        if (strcmp(card_rows[i].name, guest_field_base(name)) == 0)
+            return TRUE;
+    return g_str_has_suffix(name, "address") || g_str_has_suffix(name, "gateway");
 }
 
 gboolean lxc_field_known(const char *name)
@@ -254,5 +367,6 @@ gboolean lxc_field_known(const char *name)
     for (size_t i = 0; i < G_N_ELEMENTS(rows); i++)
         if (strcmp(rows[i].name, name) == 0)
             return TRUE;
-    return FALSE;
+    return lxc_field_is_of_card(name) || is_noted(name) || strcmp(name, "password") == 0 ||
+           strcmp(name, "sshkeys") == 0;
 }

@@ -14,3 +14,10 @@ void lxc_fields_put(GString *config, const json_t *changes, const json_t *all);
 /* Those that the configuration says: a new object. */
 json_t *lxc_fields_read(const char *config);
 gboolean lxc_field_known(const char *name);
+gboolean lxc_field_is_of_card(const char *name);
+
+/* Sets lxc.net.CARD.KEY; the value NULL takes it away. */
+void lxc_fields_put_card(GString *config, int card, const char *key, const char *value);
+/* Replaces the fields of the network cards by what find() says, whose texts it frees. */
+typedef char *(*LxcFieldsFind)(const char *key, gpointer user);
+void lxc_fields_read_cards(LxcFieldsFind find, gpointer user, json_t *fields);

@@ -14,6 +14,7 @@ guest_sources += files(
   'driver.c',
   'fields.c',
   'inspect.c',
+  'mounts.c',
   'move.c',
   'move_check.c',
   'mover.c',

@@ -3,6 +3,8 @@
 #include "backend/guest/lxc/act.h"
 #include "backend/guest/lxc/config.h"
 #include "backend/guest/lxc/inspect.h"
+#include "backend/guest/lxc/mounts.h"
+#include "backend/guest/lxc/root.h"
 #include "backend/wire/error.h"
 
 #include <errno.h>
@@ -26,16 +28,36 @@ static guint64 tree_bytes(const char *path)
     return said ? g_ascii_strtoull(said, NULL, 10) : 0;
 }
 
-static void look_at_tree(LxcHandle *handle, const char *native, MoveVerdict *verdict)
+static void offer_trees(LxcHandle *handle, MoveOffer *offer, MoveVerdict *verdict)
 {
+    /* A file that the configuration includes may name the root file system. */
     g_autofree char *rootfs = lxc_handle_item(handle, "lxc.rootfs.path");
-    g_autofree char *usual = g_build_filename(native, "rootfs", NULL);
-    const char *plain = rootfs && g_str_has_prefix(rootfs, "dir:") ? rootfs + 4 : rootfs;
-    g_autofree char *snapshots = g_build_filename(native, "snaps", NULL);
-    g_autofree char *clones = g_build_filename(native, "lxc_snapshots", NULL);
-    if (g_strcmp0(plain, usual) != 0)
+    g_autofree char *config =
+        lxc_config_set(offer->definition, "lxc.rootfs.path", rootfs ? rootfs : "");
+    g_autoptr(GPtrArray) mounts = lxc_mounts_read(config);
+    struct stat root = {0};
+    if (!lxc_mounts_find(mounts, "/"))
         move_verdict_add(verdict, "only containers on plain directories are moved so far",
                          "its root file system is %s", rootfs ? rootfs : "not known");
+    for (guint i = 0; i < mounts->len; i++) {
+        const LxcMount *mount = mounts->pdata[i];
+        if (!mount->own)
+            continue;
+        if (!mount->entry)
+            (void)stat(mount->source, &root);
+        MoveDisk *tree = move_offer_add_disk(offer);
+        tree->target = i ? g_strdup_printf("mp%u", i - 1) : g_strdup("rootfs");
+        tree->path = g_strdup(mount->source);
+        tree->format = g_strdup("tree");
+        tree->owner = root.st_uid;
+        tree->allocation = tree->size = tree_bytes(tree->path);
+    }
+}
+
+static void look_at_past(const char *native, MoveVerdict *verdict)
+{
+    g_autofree char *snapshots = g_build_filename(native, "snaps", NULL);
+    g_autofree char *clones = g_build_filename(native, "lxc_snapshots", NULL);
     if (g_file_test(snapshots, G_FILE_TEST_EXISTS) || g_file_test(clones, G_FILE_TEST_EXISTS))
         move_verdict_add(verdict, "delete them first",
                          "it has snapshots, or clones stand on it");
@@ -90,12 +112,8 @@ MoveOffer *lxc_move_offer(const GuestSettings *settings, const char *native,
                   : found->summary->state != GUEST_STATE_STOPPED ? MOVE_RESTART
                                                                  : MOVE_OFFLINE;
     look_at_state(found, offer, verdict);
-    look_at_tree(handle, native, verdict);
-    MoveDisk *tree = move_offer_add_disk(offer);
-    tree->target = g_strdup("rootfs");
-    tree->path = g_build_filename(native, "rootfs", NULL);
-    tree->format = g_strdup("tree");
-    tree->allocation = tree->size = tree_bytes(tree->path);
+    look_at_past(native, verdict);
+    offer_trees(handle, offer, verdict);
     return g_steal_pointer(&offer);
 }
 
@@ -129,12 +147,8 @@ gboolean lxc_move_make(const char *native, GError **error)
 /* Most often below the container's directory, but it may be anywhere. */
 static char *rootfs_of(const char *native, const char *config)
 {
-    g_autofree char *value = lxc_config_find(config, "lxc.rootfs.path");
-    const char *path =
-        value && g_str_has_prefix(value, "dir:") ? value + strlen("dir:") : value;
-    return path && *path == '/' && !strchr(path, ':')
-               ? g_strdup(path)
-               : g_build_filename(native, "rootfs", NULL);
+    char *root = lxc_mounts_root(config);
+    return root ? root : g_build_filename(native, "rootfs", NULL);
 }
 
 gboolean lxc_move_define(const char *native, const char *config, GError **error)
@@ -149,6 +163,10 @@ gboolean lxc_move_define(const char *native, const char *config, GError **error)
                        g_strerror(errno));
         return FALSE;
     }
+    /* A node that has made no container yet has no users for them. If it can't get any, the
+     * start says so. */
+    if (status.st_uid != 0)
+        (void)lxc_mapping_find(&(LxcMapping){0}, NULL, NULL);
     /* As liblxc makes it: for who is root in it, and nobody else. */
     if (chown(native, status.st_uid, status.st_gid) < 0 || chmod(native, 0770) < 0) {
         wire_error_set(error, WIRE_ERROR_STORAGE, "the owner of %s can't be set: %s", native,

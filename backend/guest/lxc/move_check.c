@@ -4,7 +4,9 @@
 
 #include "backend/guest/lxc/cgroup.h"
 #include "backend/guest/lxc/inspect.h"
+#include "backend/guest/lxc/mounts.h"
 #include "backend/guest/lxc/move.h"
+#include "backend/guest/lxc/root.h"
 
 #include <string.h>
 #include <sys/stat.h>
@@ -75,10 +77,13 @@ void lxc_check_idmap(const char *lines, const char *subuid, const char *subgid,
 static char *subids(const char *program, const char *path)
 {
     g_autofree char *found = g_find_program_in_path(program);
-    char *text = NULL;
+    g_autofree char *text = NULL;
     if (found && !g_file_get_contents(path, &text, NULL, NULL))
         text = g_strdup("");
-    return text;
+    LxcMapping next;
+    if (text && lxc_mapping_foresee(&next))
+        return g_strdup_printf("%s\nroot:%u:%u", text, next.first, next.count);
+    return g_steal_pointer(&text);
 }
 
 static void check_idmap(LxcHandle *handle, MoveVerdict *verdict)
@@ -169,11 +174,9 @@ static void check_config(const MoveOffer *offer, MoveVerdict *verdict)
 
 /* ---- room ---- */
 
-static void check_room(const MoveOffer *offer, const char *path, MoveVerdict *verdict)
+static void check_room(guint64 need, const char *path, MoveVerdict *verdict)
 {
     struct statvfs room;
-    guint64 need =
-        offer->disks->len ? ((const MoveDisk *)offer->disks->pdata[0])->allocation : 0;
     if (statvfs(path, &room) < 0 || (guint64)room.f_bavail * room.f_frsize >= need)
         return;
     g_autofree char *want = g_format_size_full(need, G_FORMAT_SIZE_IEC_UNITS);
@@ -181,6 +184,31 @@ static void check_room(const MoveOffer *offer, const char *path, MoveVerdict *ve
         g_format_size_full((guint64)room.f_bavail * room.f_frsize, G_FORMAT_SIZE_IEC_UNITS);
     move_verdict_add(verdict, "make room there", "it needs %s in %s, which has %s free", want,
                      path, have);
+}
+
+/* A tree keeps its path. containers: the directory of lxc.paths. */
+static void check_tree(const MoveOffer *offer, const MoveDisk *disk, const char *containers,
+                       MoveVerdict *verdict)
+{
+    struct stat status;
+    gboolean shared = move_disk_is_shared(disk);
+    g_autofree char *folder = g_path_get_dirname(disk->path),
+                    *storage = g_path_get_dirname(folder);
+    const char *home = g_str_has_suffix(folder, "/rootdir") ? storage : folder;
+    move_verdict_place(verdict, disk->target, !shared, disk->path);
+    if (shared)
+        return;
+    if (move_disk_is_within(offer, disk))
+        check_room(disk->allocation, containers, verdict);
+    else if (!lxc_mounts_is_volume(disk->path) || stat(home, &status) < 0)
+        move_verdict_add(verdict,
+                         "move it to one that both nodes have, with 'gantry guest disk-move'",
+                         "%s is in no storage that is there, too", disk->path);
+    else if (lstat(disk->path, &status) == 0)
+        move_verdict_add(verdict, "delete that volume there, if nobody needs it",
+                         "there is a %s there already", disk->path);
+    else
+        check_room(disk->allocation, home, verdict);
 }
 
 static void check_programs(MoveVerdict *verdict)
@@ -200,10 +228,6 @@ gboolean lxc_move_check(const GuestSettings *settings, const MoveOffer *offer,
     const char *path = NULL;
     g_autofree char *name = NULL;
     struct stat status;
-    for (guint i = 0; i < offer->disks->len; i++) {
-        const MoveDisk *disk = offer->disks->pdata[i];
-        move_verdict_place(verdict, disk->target, TRUE, disk->path);
-    }
     if (!lxc_native_split(settings, offer->native, &path, &name, NULL)) {
         move_verdict_add(verdict, "add it to lxc.paths in gantryd.yaml there",
                          "the directory of %s is no path of containers there", offer->native);
@@ -215,8 +239,9 @@ gboolean lxc_move_check(const GuestSettings *settings, const MoveOffer *offer,
     check_programs(verdict);
     if (offer->storage)
         move_verdict_add(verdict, "leave --storage out",
-                         "a container lies in its path of lxc.paths");
-    check_room(offer, path, verdict);
+                         "a container's files keep their paths");
+    for (guint i = 0; i < offer->disks->len; i++)
+        check_tree(offer, offer->disks->pdata[i], path, verdict);
     check_config(offer, verdict);
     return TRUE;
 }

@@ -1,7 +1,10 @@
 #include "backend/guest/lxc/root.h"
 
+#include "backend/guest/fields.h"
+#include "backend/guest/lxc/fields.h"
 #include "backend/proc/program.h"
 #include "backend/wire/error.h"
+#include "backend/wire/message.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -31,20 +34,27 @@ static int open_in(const Root *root, const char *path, int flags, mode_t mode)
     return (int)syscall(SYS_openat2, root->directory, path, &how, sizeof how);
 }
 
-/* A template of a privileged container may have a device of the node in a file's place. Nothing
- * runs in there yet that could change what was looked at. */
+/* A privileged container may put a device of the node in a file's place, at any moment. So
+ * the very file that was looked at is opened, or a new one that belongs to the container's
+ * root. */
 static int open_file_in(const Root *root, const char *path, int flags, mode_t mode)
 {
-    struct stat status = {.st_mode = S_IFREG};
-    int place = open_in(root, path, O_PATH, 0);
-    if (place >= 0) {
-        (void)fstat(place, &status);
-        (void)close(place);
+    struct stat status;
+    int file = -1, place = open_in(root, path, O_PATH, 0);
+    if (place < 0) {
+        file = flags & O_CREAT ? open_in(root, path, flags | O_EXCL, mode) : -1;
+        if (file < 0 ||
+            (fchown(file, root->owner, root->owner) == 0 && fchmod(file, mode) == 0))
+            return file;
+        (void)close(file);
+        return -1;
     }
-    if (S_ISREG(status.st_mode))
-        return open_in(root, path, flags, mode);
+    g_autofree char *same = g_strdup_printf("/proc/self/fd/%d", place);
     errno = EINVAL;
-    return -1;
+    if (fstat(place, &status) == 0 && S_ISREG(status.st_mode))
+        file = open(same, (flags & ~O_CREAT) | O_CLOEXEC | O_NONBLOCK);
+    (void)close(place);
+    return file;
 }
 
 static gboolean exists_in(const Root *root, const char *path)
@@ -55,7 +65,6 @@ static gboolean exists_in(const Root *root, const char *path)
     return file >= 0;
 }
 
-/* All of it must reach the disk: the definition that follows says that it is there. */
 static gboolean write_text(int file, const char *text)
 {
     size_t left = strlen(text);
@@ -72,9 +81,10 @@ static gboolean write_text(int file, const char *text)
 static gboolean write_in(const Root *root, const char *path, mode_t mode, const char *text,
                          GError **error)
 {
-    int file = open_file_in(root, path, O_WRONLY | O_CREAT | O_TRUNC, mode);
-    gboolean written = file >= 0 && fchown(file, root->owner, root->owner) == 0 &&
-                       fchmod(file, mode) == 0 && write_text(file, text);
+    /* The file is cut afterwards: a full disk must not leave it empty. */
+    int file = open_file_in(root, path, O_WRONLY | O_CREAT, mode);
+    gboolean written = file >= 0 && write_text(file, text) &&
+                       ftruncate(file, (off_t)strlen(text)) == 0 && fsync(file) == 0;
     int reason = errno;
     if (file >= 0)
         (void)close(file);
@@ -100,61 +110,151 @@ static char *read_in(const Root *root, const char *path)
 
 /* ---- the network, in the way of the distribution ---- */
 
+static const char *of_card(const json_t *fields, int card, const char *base)
+{
+    return wire_get_string(fields, guest_field_of_card(card, base), NULL);
+}
+
+static void add_line(GString *text, const char *before, const char *value)
+{
+    if (value)
+        g_string_append_printf(text, "%s%s\n", before, value);
+}
+
+static void networkd_files(const json_t *fields, json_t *files)
+{
+    for (int card = 0; card < GUEST_CARDS_MAX; card++) {
+        const char *address = of_card(fields, card, "address");
+        if (!address)
+            continue;
+        g_autofree char *path = g_strdup_printf("etc/systemd/network/10-eth%d.network", card);
+        g_autoptr(GString) text = g_string_new(NULL);
+        g_string_printf(text, "[Match]\nName=eth%d\n\n[Network]\n", card);
+        if (strcmp(address, "dhcp") == 0)
+            add_line(text, "DHCP=", "ipv4");
+        else
+            add_line(text, "Address=", address);
+        add_line(text, "Gateway=", of_card(fields, card, "gateway"));
+        add_line(text, "DNS=", wire_get_string(fields, "nameserver", NULL));
+        add_line(text, "Domains=", wire_get_string(fields, "searchdomain", NULL));
+        json_object_set_new(files, path, wire_string(text->str));
+    }
+}
+
+static void ifupdown_files(const json_t *fields, json_t *files)
+{
+    g_autoptr(GString) text = g_string_new("auto lo\niface lo inet loopback\n");
+    for (int card = 0; card < GUEST_CARDS_MAX; card++) {
+        const char *address = of_card(fields, card, "address");
+        gboolean dhcp = g_strcmp0(address, "dhcp") == 0;
+        if (address)
+            g_string_append_printf(text, "\nauto eth%d\niface eth%d inet %s\n", card, card,
+                                   dhcp ? "dhcp" : "static");
+        if (!address || dhcp)
+            continue;
+        add_line(text, "    address ", address);
+        add_line(text, "    gateway ", of_card(fields, card, "gateway"));
+    }
+    json_object_set_new(files, "etc/network/interfaces", wire_string(text->str));
+}
+
 typedef struct {
-    const char *sign; /* what is there when this is the way */
-    const char *path;
-    char *(*text)(const LxcInside *inside);
+    const char *sign, *directory;                       /* what is there when this is the way */
+    void (*files)(const json_t *fields, json_t *files); /* adds texts by their paths */
 } Way;
 
-static char *networkd_text(const LxcInside *inside)
-{
-    GString *text = g_string_new("[Match]\nName=eth0\n\n[Network]\n");
-    if (strcmp(inside->address, "dhcp") == 0)
-        g_string_append(text, "DHCP=ipv4\n");
-    else
-        g_string_append_printf(text, "Address=%s\n", inside->address);
-    if (inside->gateway)
-        g_string_append_printf(text, "Gateway=%s\n", inside->gateway);
-    if (inside->nameserver)
-        g_string_append_printf(text, "DNS=%s\n", inside->nameserver);
-    return g_string_free(text, FALSE);
-}
-
-static char *interfaces_text(const LxcInside *inside)
-{
-    gboolean dhcp = strcmp(inside->address, "dhcp") == 0;
-    GString *text = g_string_new("auto lo\niface lo inet loopback\n\nauto eth0\n");
-    g_string_append_printf(text, "iface eth0 inet %s\n", dhcp ? "dhcp" : "static");
-    if (!dhcp)
-        g_string_append_printf(text, "    address %s\n", inside->address);
-    if (!dhcp && inside->gateway)
-        g_string_append_printf(text, "    gateway %s\n", inside->gateway);
-    return g_string_free(text, FALSE);
-}
-
 static const Way ways[] = {
-    {"sbin/ifup", "etc/network/interfaces", interfaces_text},
+    {"sbin/ifup", "etc/network", ifupdown_files},
     {"etc/systemd/system/multi-user.target.wants/systemd-networkd.service",
-     "etc/systemd/network/10-eth0.network", networkd_text},
+     "etc/systemd/network", networkd_files},
 };
 
-static gboolean write_network(const Root *root, const LxcInside *inside, gboolean *networked,
+/* What somebody has written by hand stays. */
+static gboolean may_write(const Root *root, const char *path, const char *old, const char *new,
+                          GError **error)
+{
+    g_autofree char *now = read_in(root, path);
+    if (!now || !*now || strcmp(now, old) == 0 || strcmp(now, new) == 0)
+        return TRUE;
+    wire_error_set(error, WIRE_ERROR_CONFLICT,
+                   "somebody has written /%s of the container by hand: change the address "
+                   "there, or remove that file",
+                   path);
+    return FALSE;
+}
+
+static gboolean write_way(const Root *root, const Way *way, const LxcInside *inside,
+                          GError **error)
+{
+    g_autoptr(json_t) old = json_object(), new = json_object(), both = json_object();
+    const char *path;
+    json_t *unused;
+    if (inside->before)
+        way->files(inside->before, old);
+    way->files(inside->after, new);
+    (void)json_object_update(both, old);
+    (void)json_object_update(both, new);
+    json_object_foreach(both, path, unused)
+    {
+        const char *was = wire_get_string(old, path, ""),
+                   *text = wire_get_string(new, path, "");
+        if (strcmp(was, text) != 0 &&
+            ((inside->before && !may_write(root, path, was, text, error)) ||
+             !write_in(root, path, 0644, text, error)))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+static gboolean differs(const LxcInside *inside, const char *name)
+{
+    return g_strcmp0(wire_get_string(inside->before, name, NULL),
+                     wire_get_string(inside->after, name, NULL)) != 0;
+}
+
+/* Where the system has no way of its own, LXC gives the cards their addresses. */
+static gboolean write_network(const Root *root, const LxcInside *inside, GString *config,
                               GError **error)
 {
-    *networked = FALSE;
-    for (size_t i = 0; i < G_N_ELEMENTS(ways) && !*networked; i++) {
-        g_autofree char *directory = g_path_get_dirname(ways[i].path);
-        if (!exists_in(root, ways[i].sign) || !exists_in(root, directory))
-            continue;
-        g_autofree char *text = ways[i].text(inside);
-        if (!write_in(root, ways[i].path, 0644, text, error))
-            return FALSE;
-        *networked = TRUE;
+    for (size_t i = 0; i < G_N_ELEMENTS(ways); i++)
+        if (exists_in(root, ways[i].sign) && exists_in(root, ways[i].directory))
+            return write_way(root, &ways[i], inside, error);
+    for (int card = 0; card < GUEST_CARDS_MAX; card++) {
+        const char *address = of_card(inside->after, card, "address");
+        gboolean dhcp = g_strcmp0(address, "dhcp") == 0;
+        gboolean moved = differs(inside, guest_field_of_card(card, "address"));
+        if (moved)
+            lxc_fields_put_card(config, card, "ipv4.address", dhcp ? NULL : address);
+        if (differs(inside, guest_field_of_card(card, "gateway")) || (moved && dhcp))
+            lxc_fields_put_card(config, card, "ipv4.gateway",
+                                dhcp ? NULL : of_card(inside->after, card, "gateway"));
     }
-    if (!inside->nameserver)
+    return TRUE;
+}
+
+/* Only the lines that change. A link that leads nowhere yet is systemd-resolved's. */
+static gboolean write_resolver(const Root *root, const LxcInside *inside, GError **error)
+{
+    static const char path[] = "etc/resolv.conf";
+    gboolean servers = differs(inside, "nameserver"), search = differs(inside, "searchdomain");
+    int link = open_in(root, path, O_PATH | O_NOFOLLOW, 0);
+    if (link >= 0)
+        (void)close(link);
+    if ((!servers && !search) || (link >= 0 && !exists_in(root, path)))
         return TRUE;
-    g_autofree char *resolver = g_strdup_printf("nameserver %s\n", inside->nameserver);
-    return write_in(root, "etc/resolv.conf", 0644, resolver, error);
+    g_autofree char *old = read_in(root, path);
+    g_auto(GStrv) lines = g_strsplit(old ? old : "", "\n", -1);
+    g_auto(GStrv) words = g_strsplit(wire_get_string(inside->after, "nameserver", ""), " ", -1);
+    g_autoptr(GString) text = g_string_new(NULL);
+    for (char **line = lines; *line; line++)
+        if (**line && !(servers && g_str_has_prefix(*line, "nameserver")) &&
+            !(search && g_str_has_prefix(*line, "search")))
+            add_line(text, "", *line);
+    for (char **word = words; servers && *word; word++)
+        add_line(text, "nameserver ", *word);
+    if (search)
+        add_line(text, "search ", wire_get_string(inside->after, "searchdomain", NULL));
+    return write_in(root, path, 0644, text->str, error);
 }
 
 /* ---- who may log in ---- */
@@ -175,13 +275,20 @@ static gboolean write_password(const Root *root, const char *hash, GError **erro
     return write_in(root, "etc/shadow", 0600, after, error);
 }
 
+/* Keys that root has already stay. */
 static gboolean write_keys(const Root *root, const json_t *keys, GError **error)
 {
-    g_autoptr(GString) text = g_string_new(NULL);
+    g_autofree char *before = read_in(root, "root/.ssh/authorized_keys");
+    g_autoptr(GString) text = g_string_new(before);
     size_t index;
     const json_t *key;
+    if (text->len > 0 && !g_str_has_suffix(text->str, "\n"))
+        g_string_append_c(text, '\n');
     json_array_foreach(keys, index, key)
-        g_string_append_printf(text, "%s\n", json_string_value(key));
+    {
+        if (!strstr(text->str, json_string_value(key)))
+            add_line(text, "", json_string_value(key));
+    }
     int home = open_in(root, "root", O_RDONLY | O_DIRECTORY, 0);
     gboolean made = home >= 0 && (mkdirat(home, ".ssh", 0700) == 0 || errno == EEXIST) &&
                     fchownat(home, ".ssh", root->owner, root->owner, AT_SYMLINK_NOFOLLOW) == 0;
@@ -195,21 +302,24 @@ static gboolean write_keys(const Root *root, const json_t *keys, GError **error)
     return FALSE;
 }
 
-static gboolean write_all(const Root *root, const LxcInside *inside, gboolean *networked,
+static gboolean write_all(const Root *root, const LxcInside *inside, GString *config,
                           GError **error)
 {
     g_autofree char *name = g_strconcat(inside->name, "\n", NULL);
-    return (!exists_in(root, "etc") || write_in(root, "etc/hostname", 0644, name, error)) &&
-           write_network(root, inside, networked, error) &&
+    return (!name || !exists_in(root, "etc") ||
+            write_in(root, "etc/hostname", 0644, name, error)) &&
+           write_network(root, inside, config, error) && write_resolver(root, inside, error) &&
            (!inside->password || write_password(root, inside->password, error)) &&
            (!json_array_size(inside->keys) || write_keys(root, inside->keys, error));
 }
 
-static gboolean open_root(const char *path, const LxcMapping *mapping, Root *root,
-                          GError **error)
+/* The directory belongs to the container's root. */
+static gboolean open_root(const char *path, Root *root, GError **error)
 {
-    *root =
-        (Root){open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC), mapping ? mapping->first : 0};
+    struct stat status;
+    root->directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    root->owner =
+        root->directory >= 0 && fstat(root->directory, &status) == 0 ? status.st_uid : 0;
     if (root->directory >= 0)
         return TRUE;
     wire_error_set(error, WIRE_ERROR_STORAGE, "%s can't be opened: %s", path,
@@ -217,13 +327,13 @@ static gboolean open_root(const char *path, const LxcMapping *mapping, Root *roo
     return FALSE;
 }
 
-gboolean lxc_root_write(const char *path, const LxcMapping *mapping, const LxcInside *inside,
-                        gboolean *networked, GError **error)
+gboolean lxc_root_write(const char *path, const LxcInside *inside, GString *config,
+                        GError **error)
 {
     Root root;
-    if (!open_root(path, mapping, &root, error))
+    if (!open_root(path, &root, error))
         return FALSE;
-    gboolean written = write_all(&root, inside, networked, error);
+    gboolean written = write_all(&root, inside, config, error);
     (void)close(root.directory);
     return written;
 }
@@ -232,7 +342,7 @@ gboolean lxc_root_has_busybox(const char *path)
 {
     Root root;
     char target[256] = "";
-    if (!open_root(path, NULL, &root, NULL))
+    if (!open_root(path, &root, NULL))
         return FALSE;
     int init = open_in(&root, "sbin/init", O_PATH, 0);
     g_autofree char *link = g_strdup_printf("/proc/self/fd/%d", init);
@@ -270,12 +380,10 @@ static gboolean renew_key(const Root *root, const char *type, const char *name,
 gboolean lxc_root_renew(const char *path, const char *name, const Job *job, GError **error)
 {
     static const char *const types[] = {"rsa", "ecdsa", "ed25519"};
-    struct stat status;
     Root root;
     g_autofree char *directory = g_dir_make_tmp("gantry-keys-XXXXXX", error);
-    if (!directory || !open_root(path, NULL, &root, error))
+    if (!directory || !open_root(path, &root, error))
         return FALSE;
-    root.owner = fstat(root.directory, &status) == 0 ? status.st_uid : 0;
     g_autofree char *text = g_strconcat(name, "\n", NULL);
     gboolean done =
         (!exists_in(&root, "etc") || write_in(&root, "etc/hostname", 0644, text, error)) &&

@@ -19,6 +19,8 @@ typedef struct {
 
 /* What /etc/subuid and /etc/subgid give to root; gives it a part when it has none. */
 gboolean lxc_mapping_find(LxcMapping *mapping, const Job *job, GError **error);
+/* Whether root has none yet; then this is the part that it would get. */
+gboolean lxc_mapping_foresee(LxcMapping *mapping);
 
 /* The first of them: the container's root. */
 gboolean lxc_root_user(const Job *job, uid_t *user, GError **error);
@@ -27,15 +29,18 @@ gboolean lxc_root_unpack(const char *root, const char *archive, const LxcMapping
                          const Job *job, GError **error);
 
 typedef struct {
-    const char *name;
-    const char *address, *gateway, *nameserver; /* address: 192.0.2.5/24 or "dhcp" */
-    const char *password;                       /* root's, a hash; NULL: as it is */
-    const json_t *keys;                         /* root's, of SSH; may be NULL */
+    const char *name;     /* its host name; NULL: as it is */
+    const json_t *before; /* its fields until now; NULL: the container is new */
+    const json_t *after;
+    const char *password; /* root's, a hash; NULL: as it is */
+    const json_t *keys;   /* of SSH, that root gets; may be NULL */
 } LxcInside;
 
-/* *networked: the system inside sets its network up by itself; else LXC must. */
-gboolean lxc_root_write(const char *root, const LxcMapping *mapping, const LxcInside *inside,
-                        gboolean *networked, GError **error);
+/* Writes what changes, also while the container runs. Where the system inside can't set its
+ * network up, the addresses go into config. WIRE_ERROR_CONFLICT when somebody has written the
+ * network's file by hand. */
+gboolean lxc_root_write(const char *root, const LxcInside *inside, GString *config,
+                        GError **error);
 /* After a copy: its host name, no machine's identity, and SSH host keys of its own. */
 gboolean lxc_root_renew(const char *root, const char *name, const Job *job, GError **error);
 /* Whether init is busybox's, which has signals of its own. */

@@ -2,7 +2,8 @@
  *
  *   LXCPATH/NAME/snaps/SNAPSHOT/config   the configuration, which names the copy of its files
  *                              /ts       when, /comment: why
- *   ROOT.SNAPSHOT                        the copy, beside its root file system
+ *                              /volumes  the copies of its further volumes, one a line
+ *   ROOT.SNAPSHOT, VOLUME.SNAPSHOT       each copy lies beside its original
  *
  * liblxc takes them of containers that do not run only, and reads every file for it. Here the
  * copy shares all blocks where the file system can (btrfs, XFS), and the container stands still
@@ -14,7 +15,9 @@
 #include "backend/guest/lxc/act.h"
 #include "backend/guest/lxc/config.h"
 
+#include "backend/guest/lxc/mounts.h"
 #include "backend/proc/program.h"
+#include "backend/storage/copy.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -51,15 +54,6 @@ static void work_clear(Work *work)
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Work, work_clear)
 
-/* The directory that a configuration names as root file system; NULL: it is of another kind. */
-static char *root_of(const char *config)
-{
-    g_autofree char *value = lxc_config_find(config, "lxc.rootfs.path");
-    const char *path =
-        value && g_str_has_prefix(value, "dir:") ? value + strlen("dir:") : value;
-    return path && *path == '/' && !strchr(path, ':') ? g_strdup(path) : NULL;
-}
-
 static char *snapshot_config(const Work *work)
 {
     g_autofree char *file = g_build_filename(work->place, "config", NULL);
@@ -73,11 +67,12 @@ static gboolean work_open(Work *work, GError **error)
     work->config = work->directory < 0 ? NULL : lxc_config_read(work->directory, error);
     if (!work->config)
         return FALSE;
-    work->root = root_of(work->config);
+    work->root = lxc_mounts_root(work->config);
     work->place = g_build_filename(work->native, "snaps", work->snapshot, NULL);
     g_autofree char *old = snapshot_config(work);
     if (work->root)
-        work->copy = old ? root_of(old) : g_strconcat(work->root, ".", work->snapshot, NULL);
+        work->copy =
+            old ? lxc_mounts_root(old) : g_strconcat(work->root, ".", work->snapshot, NULL);
     if (work->root && work->copy)
         return TRUE;
     wire_error_set(error, WIRE_ERROR_STATE,
@@ -111,7 +106,13 @@ static gboolean copy_tree(const Work *work, const char *from, const char *to, GE
     const char *words[] = {
         "cp", "--archive", "--reflink=auto", "--one-file-system", "--no-target-directory", from,
         to,   NULL};
-    return program_work(words, work->job, "copying its files", error);
+    if (!program_work(words, work->job, "copying its files", error))
+        return FALSE;
+    int problem = storage_copy_settle(to);
+    if (problem)
+        wire_error_set(error, WIRE_ERROR_STORAGE, "%s can't be brought to the disk: %s", to,
+                       g_strerror(problem));
+    return !problem;
 }
 
 static gboolean remove_tree(const char *path, GError **error)
@@ -133,6 +134,28 @@ static gboolean shares_blocks(const char *root)
     if (other >= 0)
         (void)close(other);
     return can;
+}
+
+/* Its root file system and its further volumes, as LxcMount. */
+static GPtrArray *own_mounts(const char *config)
+{
+    GPtrArray *mounts = lxc_mounts_read(config);
+    for (guint i = mounts->len; i-- > 0;)
+        if (!((const LxcMount *)mounts->pdata[i])->own)
+            g_ptr_array_remove_index(mounts, i);
+    return mounts;
+}
+
+static char *copy_of(const Work *work, const LxcMount *mount)
+{
+    return mount->entry ? g_strconcat(mount->source, ".", work->snapshot, NULL)
+                        : g_strdup(work->copy);
+}
+
+static GStrv read_volumes(const Work *work)
+{
+    g_autofree char *file = g_build_filename(work->place, "volumes", NULL), *text = NULL;
+    return g_strsplit(g_file_get_contents(file, &text, NULL, NULL) ? text : "", "\n", -1);
 }
 
 /* ---- taking one ---- */
@@ -159,6 +182,22 @@ static gboolean make_place(const Work *work, GError **error)
     return FALSE;
 }
 
+static gboolean copy_trees(const Work *work, GError **error)
+{
+    g_autoptr(GPtrArray) mounts = own_mounts(work->config);
+    g_autoptr(GString) list = g_string_new(NULL);
+    for (guint i = 0; i < mounts->len; i++) {
+        const LxcMount *mount = mounts->pdata[i];
+        g_autofree char *copy = copy_of(work, mount);
+        if (mount->entry)
+            g_string_append_printf(list, "%s\n", copy);
+        if ((mount->entry && !write_text(work, "volumes", list->str, error)) ||
+            !copy_tree(work, mount->source, copy, error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
 static gboolean write_record(const Work *work, const char *description, GError **error)
 {
     g_autoptr(GDateTime) now = g_date_time_new_now_local();
@@ -180,6 +219,10 @@ static gboolean release(const Work *work, GError **error)
         return FALSE;
     }
     job_progress(work->job, -1, "deleting its files");
+    g_auto(GStrv) volumes = read_volumes(work);
+    for (char **copy = volumes; *copy; copy++)
+        if (**copy == '/' && !remove_tree(*copy, error))
+            return FALSE;
     if ((work->copy && !remove_tree(work->copy, error)) || !remove_tree(work->place, error))
         return FALSE;
     (void)rmdir(above);
@@ -205,8 +248,9 @@ char *lxc_snapshot_files(const char *native, const char *snapshot)
     const Work work = {.place = place};
     g_autofree char *config = snapshot_config(&work);
     if (config)
-        return root_of(config);
-    g_autofree char *root = g_file_get_contents(file, &text, NULL, NULL) ? root_of(text) : NULL;
+        return lxc_mounts_root(config);
+    g_autofree char *root =
+        g_file_get_contents(file, &text, NULL, NULL) ? lxc_mounts_root(text) : NULL;
     return root ? g_strconcat(root, ".", snapshot, NULL) : NULL;
 }
 
@@ -227,11 +271,19 @@ gboolean lxc_snapshots_remove(const char *native, const Job *job, GError **error
 static gboolean check_taking(const Work *work, gboolean runs, GError **error)
 {
     const char *why = NULL;
+    gboolean taken = access(work->place, F_OK) == 0, quick = TRUE;
+    g_autoptr(GPtrArray) mounts = own_mounts(work->config);
+    for (guint i = 0; i < mounts->len; i++) {
+        const LxcMount *mount = mounts->pdata[i];
+        g_autofree char *copy = copy_of(work, mount);
+        taken = taken || access(copy, F_OK) == 0;
+        quick = quick && shares_blocks(mount->source);
+    }
     if (!lxc_name_valid(work->snapshot) || strlen(work->snapshot) > 40)
         why = "a name has letters, digits, '-', '_' and '.', 40 at the most";
-    else if (access(work->place, F_OK) == 0 || access(work->copy, F_OK) == 0)
+    else if (taken)
         why = "there is one of that name already";
-    else if (runs && !shares_blocks(work->root))
+    else if (runs && !quick)
         why =
             "it runs, and its file system can't copy files at once (btrfs and XFS can), so it "
             "would stand still for long; stop it first";
@@ -254,7 +306,7 @@ static gboolean take(const Work *work, const json_t *params, GError **error)
         !make_place(work, error))
         return FALSE;
     gboolean still = runs && act(work, GUEST_ACT_PAUSE, NULL);
-    gboolean taken = copy_tree(work, work->root, work->copy, error);
+    gboolean taken = copy_trees(work, error);
     if (still && !act(work, GUEST_ACT_RESUME, taken ? error : NULL))
         taken = FALSE;
     if (taken && write_record(work, wire_get_string(params, "description", NULL), error))
@@ -267,10 +319,8 @@ static gboolean take(const Work *work, const json_t *params, GError **error)
 /* ---- back to one ---- */
 
 /* Another container may live in the same files, or a disk be among them. */
-static gboolean is_alone(const Work *work, GError **error)
+static gboolean is_alone(const Work *work, GPtrArray *paths, GError **error)
 {
-    g_autoptr(GPtrArray) paths = g_ptr_array_new();
-    g_ptr_array_add(paths, work->root);
     const GuestNeedsQuestion question = {
         .paths = paths, .kind = GUEST_KIND_CT, .native = work->native};
     if (guest_needs_allow(work->settings, &question, error))
@@ -279,25 +329,50 @@ static gboolean is_alone(const Work *work, GError **error)
     return FALSE;
 }
 
-/* The files change places in one step, so there is always a whole root file system. */
-static gboolean put_files_back(const Work *work, GError **error)
+/* The files change places in one step, so there is always a whole tree. A volume that was
+ * deleted since is there again. */
+static gboolean put_files_back(const Work *work, const GPtrArray *copies,
+                               const GPtrArray *places, GError **error)
 {
-    g_autofree char *new = g_strconcat(work->root, ".gantry-rollback", NULL);
-    if (!remove_tree(new, error) || !copy_tree(work, work->copy, new, error))
-        return FALSE;
-    if (renameat2(AT_FDCWD, new, AT_FDCWD, work->root, RENAME_EXCHANGE) < 0) {
-        wire_error_set(error, WIRE_ERROR_STORAGE, "%s can't take the place of %s: %s", new,
-                       work->root, g_strerror(errno));
-        return FALSE;
+    for (guint i = 0; i < copies->len; i++) {
+        const char *place = places->pdata[i];
+        g_autofree char *new = g_strconcat(place, ".gantry-rollback", NULL);
+        if (!remove_tree(new, error) || !copy_tree(work, copies->pdata[i], new, error))
+            return FALSE;
+        if (renameat2(AT_FDCWD, new, AT_FDCWD, place,
+                      access(place, F_OK) ? RENAME_NOREPLACE : RENAME_EXCHANGE) < 0) {
+            wire_error_set(error, WIRE_ERROR_STORAGE, "%s can't take the place of %s: %s", new,
+                           place, g_strerror(errno));
+            return FALSE;
+        }
+        if (!remove_tree(new, error))
+            return FALSE;
     }
-    return remove_tree(new, error);
+    return TRUE;
+}
+
+/* Which copy goes where, by the configuration of then. */
+static void plan_way_back(const Work *work, const char *config, GPtrArray *copies,
+                          GPtrArray *places)
+{
+    g_autoptr(GPtrArray) mounts = own_mounts(config);
+    g_auto(GStrv) volumes = read_volumes(work);
+    for (guint i = 0; i < mounts->len; i++) {
+        const LxcMount *mount = mounts->pdata[i];
+        g_autofree char *copy = copy_of(work, mount);
+        if (mount->entry && !g_strv_contains((const char *const *)volumes, copy))
+            continue;
+        g_ptr_array_add(copies, g_steal_pointer(&copy));
+        g_ptr_array_add(places, g_strdup(mount->source));
+    }
 }
 
 static gboolean roll_back(const Work *work, const json_t *params, GError **error)
 {
     g_autofree char *old = snapshot_config(work);
     gboolean runs = lxc_monitor_listens(work->path, work->name);
-    gboolean wanted = runs || wire_get_boolean(params, "runs", FALSE);
+    gboolean wanted = runs || wire_get_boolean(params, "runs", FALSE) ||
+                      wire_get_boolean(params, "start", FALSE);
     if (!old || access(work->copy, F_OK) != 0) {
         wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "snapshot",
                              "container '%s' has no snapshot '%s'; 'gantry guest snapshots' "
@@ -307,8 +382,12 @@ static gboolean roll_back(const Work *work, const json_t *params, GError **error
     }
     g_autofree char *root = lxc_config_find(work->config, "lxc.rootfs.path");
     g_autofree char *config = lxc_config_set(old, "lxc.rootfs.path", root);
-    return is_alone(work, error) && leave_note(work, wanted, error) &&
-           (!runs || act(work, GUEST_ACT_STOP, error)) && put_files_back(work, error) &&
+    g_autoptr(GPtrArray) copies = g_ptr_array_new_with_free_func(g_free);
+    g_autoptr(GPtrArray) places = g_ptr_array_new_with_free_func(g_free);
+    plan_way_back(work, config, copies, places);
+    return is_alone(work, places, error) && leave_note(work, wanted, error) &&
+           (!runs || act(work, GUEST_ACT_STOP, error)) &&
+           put_files_back(work, copies, places, error) &&
            lxc_config_write(work->directory, work->config, config, error) &&
            (!wanted || act(work, GUEST_ACT_START, error)) && job_note(work->job, NULL, error);
 }

@@ -40,6 +40,14 @@ static guint64 read_parts(const char *path, guint64 *free)
     return own;
 }
 
+gboolean lxc_mapping_foresee(LxcMapping *mapping)
+{
+    guint64 free = FIRST_MIN;
+    guint64 users = read_parts("/etc/subuid", &free), groups = read_parts("/etc/subgid", &free);
+    *mapping = (LxcMapping){(uid_t)free, MAPPED};
+    return !users && !groups;
+}
+
 gboolean lxc_mapping_find(LxcMapping *mapping, const Job *job, GError **error)
 {
     guint64 free = FIRST_MIN;

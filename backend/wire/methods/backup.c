@@ -4,7 +4,7 @@
 #define STORAGE                                                                                \
     {                                                                                          \
         "storage", WIRE_TYPE_STRING, false, 1, 256,                                            \
-            .help = "the storage with the backups; when absent the one named backup, or the "  \
+            .help = "the storage with the backups; when absent the one for backups, or the "   \
                     "only one"                                                                 \
     }
 #define BACKUP                                                                                 \
@@ -13,9 +13,18 @@
             .label = "Backup", .help = "the backup, as vm/100/2026-12-17T20:00:00Z"            \
     }
 
+#define NAMESPACE                                                                              \
+    {                                                                                          \
+        "namespace", WIRE_TYPE_STRING, false, 0, 256,                                          \
+            .label = "Namespace",                                                              \
+            .help =                                                                            \
+                "keeps the backups apart from those of other clusters in the storage: berlin"  \
+    }
+
 static const WireParameter run_parameters[] = {
     GUEST,
     STORAGE,
+    NAMESPACE,
     {"notes", WIRE_TYPE_STRING, false, 0, 4096, .help = "free text"},
     END_OF_PARAMETERS};
 
@@ -42,6 +51,13 @@ static const WireParameter run_parameters[] = {
          100,                                                                                  \
          .label = "Only with a tag of",                                                        \
          .help = "only guests that have one of these tags"},                                   \
+        {"pools",                                                                              \
+         WIRE_TYPE_STRINGS,                                                                    \
+         false,                                                                                \
+         0,                                                                                    \
+         100,                                                                                  \
+         .label = "Only in a pool of",                                                         \
+         .help = "only guests that are in one of these pools"},                                \
         {"storage",                                                                            \
          WIRE_TYPE_STRING,                                                                     \
          false,                                                                                \
@@ -50,6 +66,7 @@ static const WireParameter run_parameters[] = {
          .label = "Storage",                                                                   \
          .help =                                                                               \
              "where the backups go; when absent the storage for backups, or the only one"},    \
+        NAMESPACE,                                                                             \
         {"parallel",                                                                           \
          WIRE_TYPE_INTEGER,                                                                    \
          false,                                                                                \
@@ -98,11 +115,14 @@ static const WireParameter list_parameters[] = {
 static const WireParameter restore_parameters[] = {
     BACKUP,
     {"name", WIRE_TYPE_STRING, false, 1, 128, .label = "Name",
-     .help = "the new guest's name; the old one's with -restored when absent"},
+     .help =
+         "the new guest's name; when absent the old one's, with -restored if that is taken"},
+    {"number", WIRE_TYPE_INTEGER, false, GUEST_NUMBER_MIN, GUEST_NUMBER_MAX, .label = "Number",
+     .help = "the new guest's number; the lowest free one when absent"},
     {"over", WIRE_TYPE_GUEST, false, .label = "In the place of",
      .help = "a guest that is off: it gets this state, and its old disks stay, unused"},
     {"to", WIRE_TYPE_STRING, false, 1, 256, .label = "Disks go to",
-     .help = "the storage for a VM's disks; where they were when absent"},
+     .help = "the storage for its disks, of any kind; where they were when absent"},
     {"disks", WIRE_TYPE_STRINGS, false, 1, 64, .label = "Only the disks",
      .help = "only these disks of a VM, as vda,vdb: the new one has no others"},
     {"same_macs", WIRE_TYPE_BOOLEAN, false, .label = "Same MACs",

@@ -27,6 +27,12 @@
                                            .help = "only qcow2 files have snapshots; what "    \
                                                    "suits the storage when absent"             \
     }
+#define LABEL                                                                                  \
+    {                                                                                          \
+        "label", WIRE_TYPE_STRING, false, 1, 32,                                               \
+            .label = "Label",                                                                  \
+            .help = "of a VM: a name of your own, by which the boot order knows the device"    \
+    }
 #define DRIVE                                                                                  \
     {                                                                                          \
         "drive", WIRE_TYPE_STRING, false, 1, 64,                                               \
@@ -45,6 +51,25 @@ static const WireParameter add_parameters[] = {
     FORMAT,
     BUS,
     PATH,
+    LABEL,
+    END_OF_PARAMETERS};
+
+static const WireParameter import_parameters[] = {
+    GUEST,
+    {"image", WIRE_TYPE_STRING, true, 1, 1024, .label = "Disk image",
+     .help = "what the disk is a copy of, as STORAGE:VOLUME"},
+    {"storage", WIRE_TYPE_STRING, false, 1, 64, .label = "Storage",
+     .help = "where it is made; the first that may hold it when absent"},
+    FORMAT,
+    BUS,
+    LABEL,
+    END_OF_PARAMETERS};
+
+static const WireParameter drive_parameters[] = {
+    GUEST,
+    {"iso", WIRE_TYPE_STRING, false, 1, 1024, .label = "ISO image",
+     .help = "what is in the drive; nothing when absent"},
+    LABEL,
     END_OF_PARAMETERS};
 
 static const WireParameter attach_parameters[] = {
@@ -53,6 +78,7 @@ static const WireParameter attach_parameters[] = {
      .help = "STORAGE:VOLUME, one that no guest uses"},
     BUS,
     PATH,
+    LABEL,
     END_OF_PARAMETERS};
 
 static const WireParameter detach_parameters[] = {GUEST, DISK, END_OF_PARAMETERS};
@@ -87,6 +113,10 @@ const WireMethod wire_methods_disk[] = {
          "disks, and offers: words by parameter of the methods that change them"),
     TASK_COMMAND("guest.disk_add", ADMIN, add_parameters,
                  "makes a disk and gives it to a guest, also while that runs"),
+    TASK_COMMAND("guest.disk_import", ADMIN, import_parameters,
+                 "gives a VM a disk that is a copy of an image"),
+    TASK_COMMAND("guest.drive_add", ADMIN, drive_parameters,
+                 "gives a VM one more CD drive, as for the drivers of Windows"),
     TASK_COMMAND("guest.disk_attach", ADMIN, attach_parameters,
                  "gives a guest a disk that is there already, as one that was detached"),
     TASK_COMMAND("guest.disk_detach", ADMIN, detach_parameters,

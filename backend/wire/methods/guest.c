@@ -86,11 +86,19 @@ static const WireParameter snapshot_parameters[] = {
      .help = "what it is for"},
     END_OF_PARAMETERS};
 
-static const WireParameter one_snapshot_parameters[] = {
-    GUEST,
-    {"snapshot", WIRE_TYPE_STRING, true, 1, 128, .label = "Snapshot",
-     .help = "its name, as guest.snapshots lists it"},
-    END_OF_PARAMETERS};
+#define SNAPSHOT                                                                               \
+    {                                                                                          \
+        "snapshot", WIRE_TYPE_STRING, true, 1, 128,                                            \
+            .label = "Snapshot", .help = "its name, as guest.snapshots lists it"               \
+    }
+static const WireParameter one_snapshot_parameters[] = {GUEST, SNAPSHOT, END_OF_PARAMETERS};
+
+static const WireParameter rollback_parameters[] = {GUEST,
+                                                    SNAPSHOT,
+                                                    {"start", WIRE_TYPE_BOOLEAN, false,
+                                                     .label = "Start afterwards",
+                                                     .help = "start it also if it is off now"},
+                                                    END_OF_PARAMETERS};
 
 static const WireParameter set_parameters[] = {
     GUEST,
@@ -101,6 +109,7 @@ static const WireParameter set_parameters[] = {
     {"notes", WIRE_TYPE_STRING, false, 0, WIRE_STRING_MAX, .help = "free text; or notes=TEXT"},
     {"description", WIRE_TYPE_STRING, false, 0, 256,
      .help = "what it is, in a line; or description=TEXT"},
+    {"pool", WIRE_TYPE_STRING, false, 0, 64, .help = "the pool that it is in; empty for none"},
     REVISION,
     END_OF_PARAMETERS};
 
@@ -123,6 +132,22 @@ static const WireParameter exec_parameters[] = {
      .verbatim = true},
     {"timeout", WIRE_TYPE_INTEGER, false, 1, SECONDS_MAX,
      .help = "seconds it may take, 60 when absent"},
+    END_OF_PARAMETERS};
+
+static const WireParameter agent_info_parameters[] = {
+    GUEST,
+    {"command", WIRE_TYPE_STRING, true,
+     .choices = "ping|info|get-osinfo|get-host-name|get-fsinfo|get-time|network-get-interfaces",
+     .help = "what QEMU's guest agent is asked"},
+    END_OF_PARAMETERS};
+
+static const WireParameter agent_parameters[] = {
+    GUEST,
+    {"command", WIRE_TYPE_STRING, true,
+     .choices = "exec|exec-status|file-open|file-read|file-write|file-close|set-user-password",
+     .help = "what QEMU's guest agent shall do"},
+    {"arguments", WIRE_TYPE_STRING, false, 2, 1 << 20, .secret = true,
+     .help = "a JSON object, as qemu-ga-ref(7) has it"},
     END_OF_PARAMETERS};
 
 static const WireParameter stream_resize_parameters[] = {
@@ -172,24 +197,28 @@ const WireMethod wire_methods_guest[] = {
                  "presses keys on a VM's keyboard"),
     TASK_COMMAND("guest.snapshot", OPERATOR, snapshot_parameters,
                  "keeps a guest's disks and definition as they are now, and a VM's memory"),
-    TASK_COMMAND("guest.rollback", OPERATOR, one_snapshot_parameters,
+    TASK_COMMAND("guest.rollback", OPERATOR, rollback_parameters,
                  "puts a guest back to a snapshot: what was written since is lost"),
     TASK_COMMAND("guest.snapshot_delete", OPERATOR, one_snapshot_parameters,
                  "deletes a snapshot; the guest and its other snapshots stay as they are"),
     READ("guest.snapshots", guest_parameters, "a guest's snapshots", "snapshots"),
     TASK_COMMAND("guest.nmi", OPERATOR, guest_parameters, "sends an NMI to a VM"),
-    STORED_COMMAND("guest.set", OPERATOR, set_parameters, "sets tags, notes and description",
-                   "an empty object"),
+    STORED_COMMAND("guest.set", OPERATOR, set_parameters,
+                   "sets tags, notes, description and pool", "an empty object"),
     CHANGE("guest.console", OPERATOR, console_parameters,
            "opens a guest's console, which may ask who is there", "stream"),
     CHANGE("guest.display", OPERATOR, guest_parameters,
            "opens a VM's screen, in the protocol of VNC", "stream"),
     CHANGE("guest.screenshot", OPERATOR, guest_parameters,
            "tells what a VM's screen shows now, as a picture", "stream"),
-    /* Both are root in the guest without being asked: one privilege. */
+    /* These are root in the guest without being asked: one privilege. */
     CHANGE("guest.shell", ADMIN, shell_parameters, "opens a shell of root in a container",
            "stream"),
     CHANGE("guest.exec", ADMIN, exec_parameters, "runs a program in a guest", "stream"),
+    CHANGE("guest.agent", ADMIN, agent_parameters,
+           "has the agent in a VM do something, as root", "result, what it returns"),
+    READ("guest.agent_info", agent_info_parameters, "what the agent in a VM says of its system",
+         "result, what it returns"),
     READ("stream.resize", stream_resize_parameters, "tells a stream its terminal's size",
          "an empty object"),
     READ("stream.wait", stream_parameters, "waits for the end of a stream",

@@ -10,6 +10,7 @@ method_sources = files(
   'net.c',
   'node.c',
   'notify.c',
+  'pool.c',
   'record.c',
   'role.c',
   'schedule.c',

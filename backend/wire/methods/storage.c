@@ -59,19 +59,22 @@ static const WireParameter storage_remove_parameters[] = {
     END_OF_PARAMETERS};
 
 static const WireParameter image_get_parameters[] = {
-    {"image", WIRE_TYPE_STRING, true, 1, 64,
+    {"image", WIRE_TYPE_STRING, true, 1, 128,
      .help = "its name, as 'gantry image ls' shows it; or the name it gets, with url"},
     {"storage", WIRE_TYPE_STRING, false, 1, 64,
      .help = "where it is kept; the first that may hold it when absent"},
     {"url", WIRE_TYPE_STRING, false, 8, 2048, .help = "where it is, when no list has it"},
     {"checksum", WIRE_TYPE_STRING, false, 64, 128, .help = "and its SHA-256 or SHA-512 sum"},
+    {"unchecked", WIRE_TYPE_BOOLEAN, false,
+     .help = "take it without a sum; what was cut begins anew"},
     END_OF_PARAMETERS};
 
 static const WireParameter image_put_parameters[] = {
     {"image", WIRE_TYPE_STRING, true, 1, 128, .help = "the name it gets, with its ending"},
     {"storage", WIRE_TYPE_STRING, true, 1, 64, .help = "where it is kept"},
     {"size", WIRE_TYPE_BYTES, true, 1, G_GINT64_CONSTANT(1) << 50, .help = "its size"},
-    {"checksum", WIRE_TYPE_STRING, true, 64, 64, .help = "its SHA-256 sum"},
+    {"checksum", WIRE_TYPE_STRING, false, 64, 128,
+     .help = "its SHA-256 or SHA-512 sum; without one, what was cut begins anew"},
     END_OF_PARAMETERS};
 
 const WireMethod wire_methods_storage[] = {

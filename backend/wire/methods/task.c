@@ -18,6 +18,13 @@ static const WireParameter task_wait_parameters[] = {
      .help = "seconds to wait, without limit when absent"},
     END_OF_PARAMETERS};
 
+static const WireParameter sequence_parameters[] = {
+    {"title", WIRE_TYPE_STRING, true, 1, 128,
+     .help = "what the steps are for, as lists of tasks show it"},
+    {"steps", WIRE_TYPE_STRING, true, 2, 1 << 20, .secret = true,
+     .help = "JSON: an array of objects with method, params and perhaps undo"},
+    END_OF_PARAMETERS};
+
 const WireMethod wire_methods_task[] = {
     READ("task.list", list_parameters, "the newest tasks", "tasks"),
     READ("task.show", task_parameters, "a task",
@@ -28,5 +35,7 @@ const WireMethod wire_methods_task[] = {
      "cancels a task; who may not start such a one may not cancel it", "an empty object",
      .command = true},
     READ("task.wait", task_wait_parameters, "waits for the end of a task", "the task's fields"),
+    TASK_ROW("task.sequence", OPERATOR, sequence_parameters,
+             "calls methods one after the other, each as you may, until one fails"),
     {.name = NULL},
 };

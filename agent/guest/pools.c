@@ -1,0 +1,108 @@
+#include "agent/guest/pools.h"
+
+#include "agent/cluster/document.h"
+#include "agent/guest/guests.h"
+#include "agent/rpc/audit.h"
+#include "agent/rpc/handlers.h"
+#include "backend/wire/error.h"
+#include "conf/schema.h"
+
+#include <string.h>
+
+#define FOLDER "pool"
+
+gboolean pools_check(const Store *store, const char *name, GError **error)
+{
+    g_autofree char *path = g_strconcat(FOLDER "/", name, NULL);
+    if (!*name || store_get(store, path))
+        return TRUE;
+    wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "pool",
+                         "pool '%s' does not exist: 'gantry pool add' makes one", name);
+    return FALSE;
+}
+
+static json_t *members_of(const json_t *guests, const char *name)
+{
+    json_t *members = json_array();
+    for (size_t i = 0; i < json_array_size(guests); i++)
+        if (strcmp(wire_get_string(json_array_get(guests, i), "pool", ""), name) == 0)
+            json_array_append(members, json_object_get(json_array_get(guests, i), "id"));
+    return members;
+}
+
+static gboolean add_pool(const StoreDocument *document, gpointer pools)
+{
+    g_autoptr(json_t) pool = document_parse(document->content);
+    json_array_append_new(pools,
+                          json_pack("{s:s,s:s}", "pool", document->path + strlen(FOLDER "/"),
+                                    "comment", wire_get_string(pool, "comment", "")));
+    return TRUE;
+}
+
+static void serve_list(Request *request)
+{
+    g_autoptr(json_t) guests = guest_table_all(request->agent->guests, NULL);
+    json_t *pools = json_array();
+    store_each(request->agent->store, FOLDER, add_pool, pools);
+    for (size_t i = 0; i < json_array_size(pools); i++) {
+        json_t *pool = json_array_get(pools, i);
+        json_object_set_new(pool, "guests",
+                            members_of(guests, wire_get_string(pool, "pool", "")));
+    }
+    request_answer(request, json_pack("{s:o}", "pools", pools));
+}
+
+static StoreTransaction *build_add(const Store *store, gpointer user, GError **error)
+{
+    const Request *request = user;
+    g_autofree char *path = g_strconcat(FOLDER "/", request->object, NULL);
+    g_autoptr(json_t) old = document_read(store, path, NULL);
+    g_autoptr(json_t) pool = json_pack(
+        "{s:s}", "comment",
+        wire_get_string(request->params, "comment", wire_get_string(old, "comment", "")));
+    if (conf_check_name(request->object))
+        return document_replace(store, path, pool);
+    wire_error_set_field(error, WIRE_ERROR_PARAMS, "pool",
+                         "a pool's name has letters, digits, '.', '-' and '_'");
+    return NULL;
+}
+
+static StoreTransaction *build_remove(const Store *store, gpointer user, GError **error)
+{
+    const Request *request = user;
+    g_autofree char *path = g_strconcat(FOLDER "/", request->object, NULL);
+    g_autoptr(json_t) guests = guest_table_all(request->agent->guests, NULL);
+    g_autoptr(json_t) members = members_of(guests, request->object);
+    if (!pools_check(store, request->object, error))
+        return NULL;
+    if (json_array_size(members) == 0)
+        return document_replace(store, path, NULL);
+    wire_error_set(error, WIRE_ERROR_STATE,
+                   "pool '%s' is not empty: 'gantry guest set %s pool=' takes a guest out",
+                   request->object, json_string_value(json_array_get(members, 0)));
+    return NULL;
+}
+
+static void on_written(guint64 revision, const GError *error, gpointer user)
+{
+    request_finish(user, error ? NULL : json_object(), error ? g_error_copy(error) : NULL);
+}
+
+static void serve_add(Request *request)
+{
+    request->object = g_strdup(wire_get_string(request->params, "pool", ""));
+    audit_change(request, build_add, on_written);
+}
+
+static void serve_remove(Request *request)
+{
+    request->object = g_strdup(wire_get_string(request->params, "pool", ""));
+    audit_change(request, build_remove, on_written);
+}
+
+const HandlerRow handlers_pool[] = {
+    {"pool.list", serve_list},
+    {"pool.add", serve_add},
+    {"pool.remove", serve_remove},
+    {NULL, NULL},
+};

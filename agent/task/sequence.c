@@ -1,0 +1,128 @@
+#include "agent/task/sequence.h"
+
+#include "agent/task/ask.h"
+#include "agent/task/start.h"
+#include "backend/wire/error.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+
+enum { STEPS_MAX = 256, LOOK_SECONDS = 2 };
+
+static json_t *read_steps(const json_t *params, GError **error)
+{
+    g_autoptr(json_t) steps =
+        json_loads(wire_get_string(params, "steps", ""), JSON_REJECT_DUPLICATES, NULL);
+    if (json_is_array(steps) && json_array_size(steps) <= STEPS_MAX)
+        return json_incref(steps);
+    wire_error_set_field(error, WIRE_ERROR_PARAMS, "steps",
+                         "steps must be a JSON array of at most %d calls", STEPS_MAX);
+    return NULL;
+}
+
+/* A task asks with an administrator's rights, so a step is one whose row says all about who may
+ * call it: an act on a guest, or waiting. */
+static gboolean may_be_step(const WireMethod *method)
+{
+    return g_str_has_suffix(method->name, ".wait") ||
+           (g_str_has_prefix(method->name, "guest.") && (method->task || method->stored));
+}
+
+static gboolean check_step(const Request *request, const json_t *step, GError **error)
+{
+    const char *name = wire_get_string(step, "method", "");
+    const WireMethod *method = wire_method_find(name);
+    const json_t *params = json_object_get(step, "params");
+    if (!method || !may_be_step(method) || !json_is_object(params))
+        wire_error_set_field(error, WIRE_ERROR_PARAMS, "steps",
+                             "'%s' is no step: a step changes a guest or waits, and has params",
+                             name);
+    else if (!wire_role_permits(request->role, method->role))
+        wire_error_set(error, WIRE_ERROR_NOT_ALLOWED, "%s needs the role %s, %s is %s", name,
+                       wire_role_name(method->role), request->user,
+                       wire_role_name(request->role));
+    else
+        return wire_method_check(method, params, error);
+    return FALSE;
+}
+
+static gboolean check(TaskStart *start, GError **error)
+{
+    g_autoptr(json_t) steps = read_steps(start->params, error);
+    for (size_t i = 0; i < json_array_size(steps); i++) {
+        const json_t *step = json_array_get(steps, i), *undo = json_object_get(step, "undo");
+        if (!check_step(start->request, step, error) ||
+            (undo && !check_step(start->request, undo, error)))
+            return FALSE;
+    }
+    task_start_set_object(start, "", wire_get_string(start->params, "title", ""), "");
+    return steps != NULL;
+}
+
+/* own: the sequence has begun that task, and may cancel it. */
+static gboolean await_task(const TaskRequest *request, const char *id, gboolean own,
+                           const Job *job, GError **error)
+{
+    while (job_continue(job, error)) {
+        g_autoptr(GError) failure = NULL;
+        g_autoptr(json_t) task =
+            task_ask(request, "task.wait",
+                     json_pack("{s:s,s:i}", "task", id, "timeout", LOOK_SECONDS), &failure);
+        const char *state = wire_get_string(task, "state", "running");
+        if (failure && wire_error_code(failure) == WIRE_ERROR_NOT_FOUND) {
+            g_propagate_error(error, g_steal_pointer(&failure));
+            return FALSE;
+        }
+        if (failure && wire_error_code(failure) != WIRE_ERROR_TIMEOUT)
+            g_usleep(G_USEC_PER_SEC); /* the agent restarts, and the task goes on */
+        if (strcmp(state, "running") == 0 || strcmp(state, "queued") == 0)
+            continue;
+        if (strcmp(state, "done") == 0)
+            return TRUE;
+        wire_error_set(error, WIRE_ERROR_FAILED, "%s", wire_get_string(task, "error", state));
+        return FALSE;
+    }
+    if (own)
+        json_decref(task_ask(request, "task.cancel", json_pack("{s:s}", "task", id), NULL));
+    return FALSE;
+}
+
+static gboolean run_step(const TaskRequest *request, const json_t *step, const Job *job,
+                         GError **error)
+{
+    const char *method = wire_get_string(step, "method", "");
+    json_t *params = json_object_get(step, "params");
+    const char *awaited = wire_get_string(params, "task", NULL);
+    g_autoptr(json_t) answer =
+        awaited ? json_object() : task_ask(request, method, json_incref(params), error);
+    const char *task = wire_get_string(answer, "task", awaited);
+    job_log(job, "%s %s", method, task ? task : "");
+    const char *why = wire_get_string(answer, "error", NULL); /* of a stream that has failed */
+    if (why)
+        wire_error_set(error, WIRE_ERROR_FAILED, "%s", why);
+    return answer && !why && (!task || await_task(request, task, !awaited, job, error));
+}
+
+static gboolean run(const TaskRequest *request, const Job *job, json_t **result, GError **error)
+{
+    g_autoptr(json_t) steps = read_steps(request->params, error);
+    size_t count = json_array_size(steps);
+    for (size_t i = 0; i < count; i++) {
+        const json_t *step = json_array_get(steps, i);
+        job_progress(job, 100.0 * (double)i / (double)count,
+                     wire_get_string(step, "method", ""));
+        if (job_continue(job, error) && run_step(request, step, job, error))
+            continue;
+        const json_t *undo = json_object_get(step, "undo");
+        if (i > 0 && !(undo && job_continue(job, NULL) && run_step(request, undo, job, NULL)))
+            g_prefix_error(error, "%zu of %zu steps are done, then %s failed: ", i, count,
+                           wire_get_string(step, "method", ""));
+        return FALSE;
+    }
+    return steps != NULL;
+}
+
+const TaskKind sequence_task_kinds[] = {
+    {.method = "task.sequence", .lane = TASK_LANE_FREE, .check = check, .run = run},
+    {.method = NULL},
+};

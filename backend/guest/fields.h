@@ -1,0 +1,38 @@
+/* guest/fields - what all drivers agree on about the fields of a guest.
+ *
+ * Fields are a JSON object. Their names are those of the parameters of guest.create and
+ * guest.configure (backend/wire/methods/guest_fields.inc). A field of one device has the
+ * device's name in front: "net1.bridge", "sdb.cache". The first network card needs no name:
+ * "bridge". In a change, null takes a field away.
+ *
+ * Most fields are hardware. The others are for the system inside: its addresses, and who may
+ * log in. A VM reads those from cloud-init's seed, and a container has them in its own files.
+ */
+#pragma once
+
+#include <glib.h>
+#include <jansson.h>
+
+#define GUEST_CARDS_MAX 32
+
+/* "bridge" of "net1.bridge". Borrowed from the name. */
+const char *guest_field_base(const char *name);
+/* "net1" of "net1.bridge", or NULL. The caller frees it. */
+char *guest_field_device(const char *name);
+/* 1 of "net1.bridge", 0 of "bridge", -1 of a device that is no network card. */
+int guest_field_card(const char *name);
+/* The way back. The name is interned. */
+const char *guest_field_of_card(int card, const char *base);
+gboolean guest_field_is_inside(const char *name);
+
+/* Whether any of them is for the system inside. */
+gboolean guest_fields_tell_inside(const json_t *fields);
+/* Whether the change takes that card out, which it says by the bridge "none". */
+gboolean guest_fields_remove_card(const json_t *changes, int card);
+/* Puts a change into fields. */
+void guest_fields_merge(json_t *fields, const json_t *changes);
+/* WIRE_ERROR_PARAMS names the field whose address makes no sense. */
+gboolean guest_fields_check_addresses(const json_t *fields, GError **error);
+
+/* A random address with QEMU's prefix. The caller frees it. */
+char *guest_mac_new(void);

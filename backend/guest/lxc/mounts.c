@@ -1,0 +1,97 @@
+#include "backend/guest/lxc/mounts.h"
+
+#include "backend/guest/lxc/config.h"
+
+#include <string.h>
+
+/* The directory that a line of fstab(5) mounts, and where it does (NULL: it mounts none). */
+static char *read_entry(const char *entry, char **source)
+{
+    g_auto(GStrv) words = g_strsplit_set(entry, " \t", -1);
+    if (g_strv_length(words) < 4 || *words[0] != '/' || !strstr(words[3], "bind"))
+        return NULL;
+    g_autofree char *inside = g_strcompress(words[1]);
+    *source = g_strcompress(words[0]);
+    return g_strconcat("/", inside + strspn(inside, "/"), NULL);
+}
+
+char *lxc_mounts_root(const char *config)
+{
+    g_autofree char *value = lxc_config_find(config, "lxc.rootfs.path");
+    const char *path = value ? value : "";
+    if (g_str_has_prefix(path, "dir:") || g_str_has_prefix(path, "btrfs:"))
+        path = strchr(path, ':') + 1;
+    return *path == '/' && !strchr(path, ':') ? g_strdup(path) : NULL;
+}
+
+gboolean lxc_mounts_is_volume(const char *source)
+{
+    return g_regex_match_simple("/(rootdir/[^/]+|ct-[0-9]+-disk-[0-9]+)$", source, 0, 0);
+}
+
+static void mount_free(gpointer data)
+{
+    LxcMount *mount = data;
+    g_free(mount->inside);
+    g_free(mount->source);
+    g_free(mount->entry);
+    g_free(mount);
+}
+
+GPtrArray *lxc_mounts_read(const char *config)
+{
+    GPtrArray *mounts = g_ptr_array_new_with_free_func(mount_free);
+    g_auto(GStrv) entries = lxc_config_all(config, LXC_MOUNT_KEY);
+    LxcMount mount = {.source = lxc_mounts_root(config), .own = TRUE};
+    if (mount.source) {
+        mount.inside = g_strdup("/");
+        g_ptr_array_add(mounts, g_memdup2(&mount, sizeof mount));
+    }
+    for (char **entry = entries; *entry; entry++) {
+        if (!(mount.inside = read_entry(*entry, &mount.source)))
+            continue;
+        mount.entry = g_strdup(*entry);
+        mount.own = lxc_mounts_is_volume(mount.source);
+        g_ptr_array_add(mounts, g_memdup2(&mount, sizeof mount));
+    }
+    return mounts;
+}
+
+const LxcMount *lxc_mounts_find(const GPtrArray *mounts, const char *inside)
+{
+    for (guint i = 0; i < mounts->len; i++)
+        if (strcmp(((const LxcMount *)mounts->pdata[i])->inside, inside) == 0)
+            return mounts->pdata[i];
+    return NULL;
+}
+
+static char *escape(const char *path)
+{
+    GString *text = g_string_new(NULL);
+    for (const char *c = path; *c; c++)
+        if (*c == ' ' || *c == '\t' || *c == '\\' || *c == '#')
+            g_string_append_printf(text, "\\%03o", (unsigned char)*c);
+        else
+            g_string_append_c(text, *c);
+    return g_string_free(text, FALSE);
+}
+
+char *lxc_mounts_add(const char *config, const char *inside, const char *source)
+{
+    g_autofree char *from = escape(source), *to = escape(inside + 1);
+    g_autofree char *entry = g_strdup_printf("%s %s none bind,create=dir 0 0", from, to);
+    return lxc_config_add(config, LXC_MOUNT_KEY, entry);
+}
+
+void lxc_mounts_move(GString *config, const LxcMount *mount, const char *source)
+{
+    if (mount->entry) {
+        g_autofree char *from = escape(source);
+        g_autofree char *entry = g_strconcat(from, strpbrk(mount->entry, " \t"), NULL);
+        (void)g_string_replace(config, mount->entry, entry, 0);
+        return;
+    }
+    g_autofree char *root = g_strconcat("dir:", source, NULL);
+    g_autofree char *text = lxc_config_set(config->str, "lxc.rootfs.path", root);
+    g_string_assign(config, text);
+}

@@ -1,0 +1,9 @@
+/* The fields of a VM's disk: rows of WireParameter. See guest_fields.inc. */
+    {"cache", WIRE_TYPE_STRING, false,
+     .choices = "none|writethrough|writeback|directsync|unsafe", .page = "Disks",
+     .label = "Cache", .when = "type=vm", .initial = "none",
+     .help = "how the node caches what the guest writes"},
+    {"discard", WIRE_TYPE_BOOLEAN, false, .label = "Discard", .when = "type=vm",
+     .initial = "true", .help = "give room back that the guest frees"},
+    {"ssd", WIRE_TYPE_BOOLEAN, false, .label = "SSD emulation", .when = "type=vm",
+     .help = "tell the guest that nothing rotates; on scsi and sata"},
