@@ -90,6 +90,17 @@ static gboolean send_line(const Session *session, char *line)
     return good;
 }
 
+static json_t *hello_of(const ApiAgents *agents, const char *node)
+{
+    json_t *hello = json_pack("{s:i,s:i,s:s}", "major", WIRE_PROTOCOL_MAJOR, "minor",
+                              WIRE_PROTOCOL_MINOR, "client", agents->client);
+    if (agents->login)
+        json_object_update(hello, agents->login);
+    if (node)
+        json_object_set_new(hello, "node", wire_string(node));
+    return hello;
+}
+
 static Session *open_session(ApiAgents *agents, const char *node, GError **error)
 {
     int descriptor = connect_agent(agents->socket, error);
@@ -101,15 +112,9 @@ static Session *open_session(ApiAgents *agents, const char *node, GError **error
                          .opened = g_get_monotonic_time(),
                          .received = g_string_new(NULL),
                          .calls = HELLO};
-    json_t *hello = json_pack("{s:i,s:i,s:s}", "major", WIRE_PROTOCOL_MAJOR, "minor",
-                              WIRE_PROTOCOL_MINOR, "client", agents->client);
-    if (agents->login)
-        json_object_update(hello, agents->login);
-    if (node)
-        json_object_set_new(hello, "node", wire_string(node));
     g_ptr_array_add(agents->sessions, session);
     /* An agent that hangs up at once has said why: that is read next. */
-    (void)send_line(session, wire_message_request(HELLO, "hello", hello));
+    (void)send_line(session, wire_message_request(HELLO, "hello", hello_of(agents, node)));
     return session;
 }
 
@@ -416,4 +421,40 @@ void api_agents_hurry(ApiAgents *agents, gboolean hurry)
 const ProxmoxAgents *api_agents_way(ApiAgents *agents)
 {
     return &agents->way;
+}
+
+/* ---- streams ---- */
+
+char *api_stream_read_line(int stream)
+{
+    g_autoptr(GString) line = g_string_new(NULL);
+    char byte;
+    while (line->len < WIRE_MESSAGE_MAX && read(stream, &byte, 1) == 1) {
+        if (byte == '\n')
+            return g_strdup(line->str);
+        g_string_append_c(line, byte);
+    }
+    return NULL;
+}
+
+int api_agents_open_stream(ApiAgents *agents, const char *node, const char *stream,
+                           GError **error)
+{
+    const struct timeval patience = {.tv_sec = API_STREAM_SECONDS};
+    const Session session = {.descriptor = connect_agent(agents->socket, error)};
+    if (session.descriptor < 0)
+        return -1;
+    (void)setsockopt(session.descriptor, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
+    (void)setsockopt(session.descriptor, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
+    json_t *hello = hello_of(agents, node);
+    json_object_set_new(hello, "stream", json_string(stream));
+    (void)send_line(&session, wire_message_request(HELLO, "hello", hello));
+    g_autofree char *line = api_stream_read_line(session.descriptor);
+    g_autoptr(WireMessage) message = line ? wire_message_parse(line, strlen(line), NULL) : NULL;
+    if (message && message->kind == WIRE_RESPONSE)
+        return session.descriptor;
+    (void)close(session.descriptor);
+    wire_error_set(error, WIRE_ERROR_UNREACHABLE, "%s takes no stream: %s", node,
+                   message && message->error ? message->error->message : "its agent hung up");
+    return -1;
 }

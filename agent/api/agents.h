@@ -13,6 +13,7 @@
 #define API_GREETING_SECONDS 2  /* for another node's hello */
 #define API_LIST_SECONDS     4  /* for each of many questions: clients wait 5 s */
 #define API_CALL_SECONDS     25 /* for a single one */
+#define API_STREAM_SECONDS   120
 
 typedef struct ApiAgents ApiAgents;
 
@@ -27,3 +28,10 @@ void api_agents_hurry(ApiAgents *agents, gboolean hurry);
 
 /* Borrowed. */
 const ProxmoxAgents *api_agents_way(ApiAgents *agents);
+
+/* A session that has turned into a stream of that node: its descriptor, or -1. Reading and
+ * writing fail when they stand still for API_STREAM_SECONDS. */
+int api_agents_open_stream(ApiAgents *agents, const char *node, const char *stream,
+                           GError **error);
+/* One line of it, and not a byte more; NULL at its end. The caller frees it. */
+char *api_stream_read_line(int stream);

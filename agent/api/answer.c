@@ -1,6 +1,7 @@
 #include "agent/api/answer.h"
 
 #include "agent/api/kept.h"
+#include "agent/api/upload.h"
 #include "backend/proxmox/upid.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
@@ -23,6 +24,7 @@ void api_request_free(ApiRequest *request)
     g_free(request->csrf);
     g_free(request->address);
     g_free(request->question);
+    g_free(request->boundary);
     g_free(request);
 }
 
@@ -198,6 +200,25 @@ static gboolean check_shown(const ApiRequest *request, ProxmoxAnswer *answer)
     return FALSE;
 }
 
+/* Nothing of the body is read for a stranger. */
+static void call_with_file(const ApiRequest *request, ApiAgents *agents, ProxmoxAnswer *answer)
+{
+    const ProxmoxAgents *way = api_agents_way(agents);
+    ApiUpload upload = {.agents = agents, .body = request->body, .boundary = request->boundary};
+    g_autoptr(GError) error = NULL;
+    g_autoptr(json_t) greeting = way->greeting(way->user, &error);
+    if (!greeting)
+        refuse(answer, wire_error_code(error) == WIRE_ERROR_AUTH ? 401 : 595, error->message);
+    else if (strcmp(wire_get_string(greeting, "role", ""), "admin") != 0)
+        refuse(answer, 403, "Permission check failed (only admins upload)");
+    else if (!api_upload_begin(&upload, request->length, request->params, &error))
+        refuse(answer, 400, error->message);
+    else
+        proxmox_api_answer(&(ProxmoxRequest){request->verb, request->path, request->params,
+                                             .file = &upload.file},
+                           way, answer);
+}
+
 static void call_as_person(ApiPool *pool, const ApiRequest *request, ProxmoxAnswer *answer)
 {
     const ApiCredentials *shown = &request->credentials;
@@ -205,7 +226,10 @@ static void call_as_person(ApiPool *pool, const ApiRequest *request, ProxmoxAnsw
         return;
     ApiAgents *agents = api_pool_take(pool, shown);
     api_agents_hurry(agents, strcmp(request->verb, "GET") == 0);
-    call(request, api_agents_way(agents), answer);
+    if (request->boundary)
+        call_with_file(request, agents, answer);
+    else
+        call(request, api_agents_way(agents), answer);
     /* One that is refused may have been taken back: the next request shows it anew. */
     api_pool_give(pool, shown, agents, answer->status != 401 && answer->status != 403);
     if (answer->status == 401) {

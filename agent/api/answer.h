@@ -15,6 +15,10 @@ typedef struct {
     /* All that the answer depends on, of a request that only reads; NULL: it may change
      * something, and is like no other. */
     char *question;
+    /* Of an upload, else NULL. Its body is read from a descriptor while it comes. */
+    char *boundary;
+    int body; /* borrowed */
+    guint64 length;
 } ApiRequest;
 
 typedef struct {

@@ -1,6 +1,7 @@
 #include "agent/api/connection.h"
 
 #include "agent/api/http.h"
+#include "agent/api/upload.h"
 #include "backend/wire/message.h"
 
 #include <event2/buffer.h>
@@ -9,6 +10,7 @@
 #include <openssl/ssl.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 enum {
     IDLE_SECONDS = 120,
@@ -29,6 +31,9 @@ struct ApiConnection {
     gint64 begun; /* the request's first byte; 0: none yet */
     ApiHead head;
     char *body;
+    struct bufferevent *pipe; /* takes the body of an upload to the worker, */
+    int upload;               /* who reads it here */
+    guint64 left;             /* bytes of it that are still to come */
     struct event *linger;
     guint64 thrown;
     gint gone; /* atomic */
@@ -37,6 +42,7 @@ struct ApiConnection {
 static void end(ApiConnection *connection)
 {
     g_atomic_int_set(&connection->gone, 1);
+    g_clear_pointer(&connection->pipe, bufferevent_free);
     if (connection->linger)
         event_free(connection->linger);
     connection->linger = NULL;
@@ -116,6 +122,54 @@ static void refuse(ApiConnection *connection, guint status, const char *why)
     api_reply_clear(&reply);
 }
 
+/* ---- uploads ---- */
+
+static gboolean is_upload(const ApiHead *head)
+{
+    g_autofree char *boundary = api_upload_boundary(api_head_field(head, "content-type"));
+    return boundary && strcmp(head->verb, "POST") == 0;
+}
+
+/* The client is read no faster than the worker reads. */
+static void pump(struct bufferevent *unused, void *user)
+{
+    ApiConnection *connection = user;
+    struct evbuffer *input = bufferevent_get_input(connection->channel),
+                    *output = bufferevent_get_output(connection->pipe);
+    size_t length = MIN(evbuffer_get_length(input), connection->left);
+    if (evbuffer_get_length(output) < API_BODY_MAX) {
+        connection->left -= length;
+        (void)evbuffer_remove_buffer(input, output, length);
+        (void)bufferevent_enable(connection->channel, EV_READ);
+    } else {
+        (void)bufferevent_disable(connection->channel, EV_READ);
+    }
+}
+
+static void begin_upload(ApiConnection *connection)
+{
+    int ends[2];
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0) {
+        refuse(connection, 503, "too many requests");
+        return;
+    }
+    (void)evutil_make_socket_nonblocking(ends[0]);
+    connection->pipe = bufferevent_socket_new(bufferevent_get_base(connection->channel),
+                                              ends[0], BEV_OPT_CLOSE_ON_FREE);
+    bufferevent_setcb(connection->pipe, NULL, pump, NULL, connection);
+    connection->upload = ends[1];
+    connection->left = connection->head.length;
+    connection->head.keep = FALSE;
+    connection->stage = WORK;
+    pump(NULL, connection);
+    connection->request(connection, &connection->head, "", 0, connection->user);
+}
+
+int api_connection_upload(const ApiConnection *connection)
+{
+    return connection->upload;
+}
+
 /* ---- requests ---- */
 
 /* FALSE: more has to come, or it was refused. */
@@ -135,7 +189,7 @@ static gboolean read_head(ApiConnection *connection)
     const char *text = (const char *)evbuffer_pullup(input, (ev_ssize_t)length + 4);
     guint status = api_head_read(text, length, &connection->head, &why);
     (void)evbuffer_drain(input, length + 4);
-    if (!status && connection->head.length > API_BODY_MAX) {
+    if (!status && connection->head.length > API_BODY_MAX && !is_upload(&connection->head)) {
         status = 413;
         why = "the body is too large";
     }
@@ -178,7 +232,11 @@ static void on_read(struct bufferevent *channel, void *user)
     ApiConnection *connection = user;
     if (connection->stage == HEAD && has_begun(connection) && read_head(connection))
         connection->stage = BODY;
-    if (connection->stage == BODY && read_body(connection)) {
+    if (connection->pipe) {
+        pump(NULL, connection);
+    } else if (connection->stage == BODY && is_upload(&connection->head)) {
+        begin_upload(connection);
+    } else if (connection->stage == BODY && read_body(connection)) {
         connection->stage = WORK;
         connection->begun = 0;
         connection->request(connection, &connection->head, connection->body,
@@ -210,8 +268,11 @@ void api_connection_start(struct bufferevent *channel, const char *address,
 {
     const struct timeval idle = {.tv_sec = IDLE_SECONDS};
     ApiConnection *connection = g_new0(ApiConnection, 1);
-    *connection = (ApiConnection){
-        .channel = channel, .address = g_strdup(address), .request = request, .user = user};
+    *connection = (ApiConnection){.channel = channel,
+                                  .address = g_strdup(address),
+                                  .request = request,
+                                  .user = user,
+                                  .upload = -1};
     bufferevent_setcb(channel, on_read, on_written, on_event, connection);
     bufferevent_setwatermark(channel, EV_READ, 0, API_HEAD_MAX + API_BODY_MAX);
     bufferevent_set_timeouts(channel, &idle, &idle);
@@ -222,6 +283,10 @@ void api_connection_answer(ApiConnection *connection, const ApiReply *reply)
 {
     connection->stage = ENDING;
     g_clear_pointer(&connection->body, g_free);
+    g_clear_pointer(&connection->pipe, bufferevent_free);
+    if (connection->upload >= 0)
+        (void)close(connection->upload);
+    connection->upload = -1;
     if (!connection->channel) {
         end(connection);
         return;

@@ -24,6 +24,9 @@ void api_connection_start(struct bufferevent *channel, const char *address,
                           ApiConnectionRequest request, gpointer user);
 /* The next request may come from within this call. */
 void api_connection_answer(ApiConnection *connection, const ApiReply *reply);
+/* An upload is handed over with an empty body, as soon as its head is there. This descriptor
+ * has the body then, until the answer is given; else it is -1. */
+int api_connection_upload(const ApiConnection *connection);
 const char *api_connection_address(const ApiConnection *connection);
 /* Whether somebody still waits for the answer. From any thread, until it is given. */
 gboolean api_connection_is_open(const ApiConnection *connection);

@@ -14,7 +14,7 @@ endforeach
 https_deps = [api, threads, dependency('libevent'), dependency('libevent_openssl'),
   dependency('openssl'), dependency('zlib')]
 https_lib = static_library('https', 'answer.c', 'certificate.c', 'connection.c', 'head.c', 'http.c',
-  'kept.c', 'pool.c', 'queue.c', 'server.c',
+  'kept.c', 'pool.c', 'queue.c', 'server.c', 'upload.c',
   include_directories: root_inc, dependencies: https_deps)
 https = declare_dependency(link_with: https_lib, dependencies: https_deps)
 executable('gantry-api', 'server_main.c', include_directories: root_inc, dependencies: https,

@@ -2,6 +2,7 @@
 
 #include "agent/api/kept.h"
 #include "agent/api/queue.h"
+#include "agent/api/upload.h"
 #include "backend/wire/error.h"
 
 #include <errno.h>
@@ -49,9 +50,12 @@ static ApiRequest *read_request(const ApiConnection *connection, const ApiHead *
     request->path = mark ? g_strndup(target, (gsize)(mark - target)) : g_strdup(target);
     request->address = g_strdup(api_connection_address(connection));
     request->csrf = g_strdup(api_head_field(head, "csrfpreventiontoken"));
-    request->params =
-        api_http_params(mark ? mark + 1 : NULL, api_head_field(head, "content-type"), body,
-                        length, &request->refusal);
+    const char *type = api_head_field(head, "content-type");
+    request->body = api_connection_upload(connection);
+    request->boundary = request->body < 0 ? NULL : api_upload_boundary(type);
+    request->length = head->length;
+    request->params = api_http_params(mark ? mark + 1 : NULL, request->boundary ? NULL : type,
+                                      body, length, &request->refusal);
     api_http_credentials(api_head_field(head, "authorization"), api_head_field(head, "cookie"),
                          &request->credentials);
     const char *codings = api_head_field(head, "accept-encoding");

@@ -35,7 +35,6 @@ const ProxmoxRow proxmox_rows_absent[] = {
     NONE("/cluster/ha/rules", "rules of high availability"),
     NONE("/cluster/replication", "replication jobs"),
     NONE("/nodes/{node}/replication", "replication jobs"),
-    NONE("/pools", "pools"),
     {"GET", "/cluster/options", .answer = no_options, .help = "options of the datacenter"},
     {"GET", "/nodes/{node}/subscription", .answer = no_subscription,
      .help = "the node's subscription"},

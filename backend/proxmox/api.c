@@ -45,6 +45,12 @@ json_t *proxmox_ask(const ProxmoxCall *call, const char *method, json_t *params,
     return result;
 }
 
+void proxmox_pass(json_t *params, const char *ours, const ProxmoxCall *call, const char *theirs)
+{
+    if (json_object_get(call->params, theirs))
+        json_object_set(params, ours, json_object_get(call->params, theirs));
+}
+
 static json_t *given(const ProxmoxCall *call)
 {
     json_t *params = json_object();
@@ -62,8 +68,8 @@ static json_t *given(const ProxmoxCall *call)
     return params;
 }
 
-static json_t *name_task(const ProxmoxCall *call, const char *method, const char *object,
-                         const json_t *result)
+json_t *proxmox_task_name(const ProxmoxCall *call, const char *method, const char *object,
+                          const json_t *result)
 {
     const char *task = wire_get_string(result, "task", NULL);
     g_autofree char *upid =
@@ -77,7 +83,7 @@ json_t *proxmox_start(const ProxmoxCall *call, const char *method, json_t *param
                       const char *object, GError **error)
 {
     g_autoptr(json_t) result = proxmox_ask(call, method, params, error);
-    return name_task(call, method, object, result);
+    return proxmox_task_name(call, method, object, result);
 }
 
 json_t *proxmox_act(const ProxmoxCall *call, const char *method, GError **error)
@@ -86,17 +92,13 @@ json_t *proxmox_act(const ProxmoxCall *call, const char *method, GError **error)
 }
 
 json_t *proxmox_finish(const ProxmoxCall *call, const char *method, json_t *params,
-                       json_t **upid, GError **error)
+                       GError **error)
 {
     g_autoptr(GError) late = NULL;
     g_autoptr(json_t) result = proxmox_ask(call, method, params, error);
     const char *id = wire_get_string(result, "task", NULL);
     if (!id)
         return g_steal_pointer(&result);
-    if (upid) {
-        json_decref(*upid);
-        *upid = name_task(call, method, call->guest, result);
-    }
     g_autoptr(json_t) task =
         proxmox_ask(call, "task.wait",
                     json_pack("{s:s,s:i}", "task", id, "timeout", FINISH_SECONDS), &late);
@@ -247,8 +249,11 @@ void proxmox_api_answer(const ProxmoxRequest *request, const ProxmoxAgents *agen
         answer->errors = g_steal_pointer(&errors);
         return;
     }
-    ProxmoxCall call = {
-        .row = row, .params = params, .agents = agents, .total = &answer->total};
+    ProxmoxCall call = {.row = row,
+                        .params = params,
+                        .agents = agents,
+                        .total = &answer->total,
+                        .file = request->file};
     serve(&call, answer);
     g_free(call.guest);
 }

@@ -45,11 +45,21 @@ void proxmox_question_clear(ProxmoxQuestion *question);
  * say: then WIRE_ERROR_UNREACHABLE. One that is not among them is not lost. */
 gboolean proxmox_peer_is_lost(const json_t *peers, const char *node, GError **error);
 
+/* A file that comes with a request. */
+typedef struct ProxmoxFile {
+    guint64 size;
+    /* Sends it into the stream that image.put of that node has answered with. FALSE: the file
+     * has not come whole. When the node hangs up, stream.wait tells why. */
+    gboolean (*send)(const struct ProxmoxFile *file, const char *node, const char *stream,
+                     GError **error);
+} ProxmoxFile;
+
 typedef struct {
-    const char *verb;     /* GET, POST, PUT or DELETE */
-    const char *path;     /* from the first slash, percent-encoded or not */
-    const json_t *params; /* an object of strings, numbers, booleans or arrays of them */
-    gboolean words;       /* booleans may be yes, on, True as well, as on a command line */
+    const char *verb;        /* GET, POST, PUT or DELETE */
+    const char *path;        /* from the first slash, percent-encoded or not */
+    const json_t *params;    /* an object of strings, numbers, booleans or arrays of them */
+    gboolean words;          /* booleans may be yes, on, True as well, as on a command line */
+    const ProxmoxFile *file; /* or NULL */
 } ProxmoxRequest;
 
 typedef struct {

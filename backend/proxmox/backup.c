@@ -3,12 +3,6 @@
 
 #include <string.h>
 
-static void copy(json_t *params, const char *ours, const ProxmoxCall *call, const char *theirs)
-{
-    if (json_object_get(call->params, theirs))
-        json_object_set(params, ours, json_object_get(call->params, theirs));
-}
-
 /* "keep-last=3,keep-daily=7" as {keep_last: 3, keep_daily: 7}. */
 static gboolean add_retention(json_t *params, const char *text, GError **error)
 {
@@ -34,11 +28,13 @@ static gboolean add_retention(json_t *params, const char *text, GError **error)
 static json_t *choice(const ProxmoxCall *call, GError **error)
 {
     json_t *params = json_object();
-    copy(params, "storage", call, "storage");
-    copy(params, "notes", call, "notes-template");
-    copy(params, "guests", call, "vmid");
-    copy(params, "except", call, "exclude");
-    if (!json_object_get(params, "guests") && !wire_get_boolean(call->params, "all", FALSE))
+    proxmox_pass(params, "storage", call, "storage");
+    proxmox_pass(params, "notes", call, "notes-template");
+    proxmox_pass(params, "guests", call, "vmid");
+    proxmox_pass(params, "except", call, "exclude");
+    proxmox_pass(params, "pools", call, "pool");
+    if (!json_object_get(params, "guests") && !json_object_get(params, "pools") &&
+        !wire_get_boolean(call->params, "all", FALSE))
         wire_error_set_field(error, WIRE_ERROR_PARAMS, "vmid",
                              "say which guests, or all=1 for all of them");
     else if (add_retention(params, wire_get_string(call->params, "prune-backups", NULL), error))
@@ -124,6 +120,8 @@ static json_t *make(const json_t *job)
     proxmox_fields_add(made, job, fields);
     if (*guests)
         json_object_set_new(made, "vmid", wire_string(guests));
+    else if (json_array_size(json_object_get(params, "pools")) > 0)
+        json_object_set(made, "pool", json_array_get(json_object_get(params, "pools"), 0));
     else
         json_object_set_new(made, "all", json_integer(1));
     if (*except)
@@ -163,9 +161,9 @@ static json_t *add_job(const ProxmoxCall *call, GError **error)
         return NULL;
     json_object_set_new(params, "name",
                         wire_string(wire_get_string(call->params, "id", made_up)));
-    copy(params, "when", call, "schedule");
-    copy(params, "enabled", call, "enabled");
-    copy(params, "node", call, "node");
+    proxmox_pass(params, "when", call, "schedule");
+    proxmox_pass(params, "enabled", call, "enabled");
+    proxmox_pass(params, "node", call, "node");
     ProxmoxCall here = *call;
     here.node = NULL;
     json_decref(proxmox_ask(&here, "backup.job_add", params, error));
@@ -189,13 +187,14 @@ static json_t *not_backed_up(const ProxmoxCall *call, GError **error)
     return made;
 }
 
-/* Backups are always taken as the guest runs, and compressed by zstd. */
+/* Backups are always taken as the guest runs, and their chunks are packed by zstd whatever
+ * `compress` says, as in Proxmox Backup Server. */
 #define CHOICE                                                                                 \
-    {"vmid", PROXMOX_LIST}, {"all", PROXMOX_BOOLEAN}, {"exclude", PROXMOX_LIST},               \
-        {"storage", PROXMOX_STRING, .min = 1, .max = 256},                                     \
+    {"vmid", PROXMOX_LIST}, {"all", PROXMOX_BOOLEAN}, {"pool", PROXMOX_LIST},                  \
+        {"exclude", PROXMOX_LIST}, {"storage", PROXMOX_STRING, .min = 1, .max = 256},          \
         {"mode", PROXMOX_STRING, .choices = "snapshot"},                                       \
-        {"compress", PROXMOX_STRING, .choices = "1|zstd"}, {"remove", PROXMOX_BOOLEAN},        \
-        {"prune-backups", PROXMOX_STRING, .max = 256},                                         \
+        {"compress", PROXMOX_STRING, .choices = "0|1|gzip|lzo|zstd"},                          \
+        {"remove", PROXMOX_BOOLEAN}, {"prune-backups", PROXMOX_STRING, .max = 256},            \
     {                                                                                          \
         "notes-template", PROXMOX_STRING, .max = 4096                                          \
     }

@@ -176,11 +176,6 @@ static json_t *find_number(const ProxmoxCall *call, int wanted, GError **error)
     return json_sprintf("%d", number);
 }
 
-json_t *proxmox_next_number(const ProxmoxCall *call, GError **error)
-{
-    return find_number(call, 0, error);
-}
-
 static json_t *nextid(const ProxmoxCall *call, GError **error)
 {
     return find_number(call, (int)wire_get_integer(call->params, "vmid", 0), error);

@@ -1,7 +1,7 @@
 /* proxmox/config - a guest's definition as Proxmox VE's configuration keys.
  *
- *   net0: virtio=52:54:00:24:51:3A,bridge=vmbr0        scsi0:
- * local:web.qcow2,discard=on,size=32G
+ *   net0: virtio=52:54:00:24:51:3A,bridge=vmbr0
+ *   scsi0: local:web.qcow2,discard=on,size=32G
  *
  * The definitions are the native ones: libvirt's domain XML (https://libvirt.org/
  * formatdomain.html) and LXC's configuration (lxc.container.conf(5)). Each key is a row that
@@ -21,6 +21,8 @@ typedef struct {
     const json_t *guest; /* as guest.show answers */
     const json_t
         *storages; /* as storage.list does: a file below a storage's path is its volume */
+    json_t
+        *disks; /* an object that gets what Gantry calls each disk, by its key: scsi0 is sda */
 } ProxmoxFacts;
 
 /* New objects. WIRE_ERROR_PARSE when the XML is none; an LXC configuration always has keys. */
@@ -34,9 +36,8 @@ char *proxmox_volume_name(const char *path, const json_t *storages);
  * (not theirs) back. *content is set when the folder says what it is. Caller frees. */
 char *proxmox_volume_rename(const char *name, gboolean theirs, const char **content);
 
-/* "scsi0" of a disk that libvirt calls sda on the bus scsi; NULL: no key has it. Caller frees.
- */
-char *proxmox_disk_key(const char *bus, const char *target);
+/* Whether it is the key of a disk, a drive or a mount point. */
+gboolean proxmox_key_is_disk(const char *key);
 
 /* A property string as an object of strings: "local:web.qcow2,discard=on" with first "file" is
  * {"file": "local:web.qcow2", "discard": "on"}. first: the name of a part without one, or NULL.

@@ -13,12 +13,6 @@ static json_t *copy_guest(const ProxmoxCall *call, GError **error)
         proxmox_ask(call, "guest.show", json_pack("{s:s}", "guest", call->guest), error);
     if (!guest)
         return NULL;
-    if (strcmp(target, call->node) != 0) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "target",
-                             "a clone is made on %s, where the guest is: migrate it then",
-                             call->node);
-        return NULL;
-    }
     g_autofree char *copy = g_strdup_printf("Copy-of-%s", wire_get_string(guest, "name", ""));
     gboolean whole =
         wire_get_boolean(call->params, "full",
@@ -29,9 +23,20 @@ static json_t *copy_guest(const ProxmoxCall *call, GError **error)
                                wire_get_string(call->params, name, copy));
     if (!whole)
         json_object_set_new(params, "linked", json_true());
-    if (json_object_get(call->params, "storage"))
-        json_object_set(params, "storage", json_object_get(call->params, "storage"));
-    return proxmox_start(call, "guest.clone", params, call->guest, error);
+    proxmox_pass(params, "format", call, "format");
+    proxmox_pass(params, "storage", call, "storage");
+    g_autofree char *made = g_strdup_printf("%s/%d", guest_kind_name(call->kind),
+                                            (int)wire_get_integer(call->params, "newid", 0));
+    g_autoptr(json_t) steps = json_array(), words = json_object();
+    proxmox_pass(words, "notes", call, "description");
+    proxmox_pass(words, "pool", call, "pool");
+    proxmox_steps_add(steps, NULL, "guest.clone", params);
+    if (json_object_size(words) > 0)
+        proxmox_steps_add(steps, made, "guest.set", json_incref(words));
+    if (strcmp(target, call->node) != 0)
+        proxmox_steps_add(steps, made, "guest.migrate",
+                          json_pack("{s:s,s:b}", "node", target, "with_disks", whole));
+    return proxmox_steps_start(call, steps, "guest.clone", error);
 }
 
 /* Of a VM it is a task, of a container it is done with the answer. */
@@ -40,18 +45,20 @@ static json_t *template(const ProxmoxCall *call, GError **error)
     if (call->kind == GUEST_KIND_VM)
         return proxmox_act(call, "guest.template", error);
     json_decref(proxmox_finish(call, "guest.template", json_pack("{s:s}", "guest", call->guest),
-                               NULL, error));
+                               error));
     return NULL;
 }
 
 #define CLONE(name)                                                                            \
     {"newid", PROXMOX_INTEGER, TRUE, .min = GUEST_NUMBER_MIN, .max = GUEST_NUMBER_MAX},        \
         {(name), PROXMOX_STRING, .min = 1, .max = 63}, {"full", PROXMOX_BOOLEAN},              \
+        {"pool", PROXMOX_STRING}, {"description", PROXMOX_STRING},                             \
         {"storage", PROXMOX_STRING, .min = 1, .max = 64},                                      \
     {                                                                                          \
         "target", PROXMOX_STRING, .min = 1, .max = 63                                          \
     }
-static const ProxmoxParameter vm_parameters[] = {CLONE("name"), PROXMOX_END};
+static const ProxmoxParameter vm_parameters[] = {
+    CLONE("name"), {"format", PROXMOX_STRING, .choices = "qcow2|raw"}, PROXMOX_END};
 static const ProxmoxParameter ct_parameters[] = {CLONE("hostname"), PROXMOX_END};
 
 const ProxmoxRow proxmox_rows_copy[] = {

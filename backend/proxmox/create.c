@@ -1,11 +1,15 @@
 /* Guests from nothing and from backups, and their configuration: POST /nodes/{node}/{kind}, and
- * PUT and POST of config. */
+ * PUT and POST of config.
+ *
+ * The keys of a call are sorted into a Plan, which becomes steps (steps.c). A new VM is made
+ * bare, and then changed as any other. */
 #include "backend/proxmox/config.h"
 #include "backend/proxmox/keys.h"
 
 #include <string.h>
 
-#define GIB (G_GINT64_CONSTANT(1) << 30)
+#define GIB          (G_GINT64_CONSTANT(1) << 30)
+#define DISK_GIB_MAX 65536
 
 /* What a key says of a disk or a drive. */
 typedef struct {
@@ -23,11 +27,6 @@ static void disk_clear(Disk *disk)
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Disk, disk_clear)
 
-static gboolean is_disk(const char *key)
-{
-    return g_regex_match_simple("^(scsi|virtio|sata|ide)[0-9]+$", key, 0, 0);
-}
-
 /* "local:32,discard=on", "local:iso/x.iso,media=cdrom". */
 static gboolean read_disk(const char *key, const json_t *value, Disk *disk, GError **error)
 {
@@ -35,14 +34,15 @@ static gboolean read_disk(const char *key, const json_t *value, Disk *disk, GErr
     disk->parts = proxmox_property_parse(json_string_value(value), "file", error);
     if (!disk->parts)
         return FALSE;
-    disk->file = wire_get_string(disk->parts, "file", "");
+    disk->file =
+        wire_get_string(disk->parts, "file", wire_get_string(disk->parts, "volume", ""));
     const char *colon = strchr(disk->file, ':');
     disk->drive = strcmp(wire_get_string(disk->parts, "media", "disk"), "cdrom") == 0;
     disk->storage = colon ? g_strndup(disk->file, (gsize)(colon - disk->file)) : NULL;
     disk->size = colon ? g_ascii_strtod(colon + 1, &end) : -1;
-    if (!colon || end == colon + 1 || *end || disk->size < 0 || disk->size > 65536)
+    if (!colon || end == colon + 1 || *end || !(disk->size >= 0 && disk->size <= DISK_GIB_MAX))
         disk->size = -1;
-    if (colon || (disk->drive && strcmp(disk->file, "none") == 0))
+    if (colon || *disk->file == '/' || (disk->drive && strcmp(disk->file, "none") == 0))
         return TRUE;
     wire_error_set_field(error, WIRE_ERROR_PARAMS, key, "'%s' is no volume like local:32",
                          disk->file);
@@ -64,121 +64,461 @@ static gboolean refuse(const char *key, const char *why, GError **error)
     return FALSE;
 }
 
-/* Every part has an effect, or is refused. */
-static gboolean check_parts(const char *key, const Disk *disk, const char *const *known,
-                            GError **error)
+/* Every part has an effect, says what Gantry does anyway, or is refused. */
+static gboolean check_parts(const char *key, const Disk *disk, GError **error)
 {
+    static const char known[] =
+        "^((file|volume|size|format|media|import-from|cache|discard|ssd|iothread|mp|replicate)="
+        ".*|"
+        "backup=(1|true)|aio=(io_uring|threads)|(?!backup=).*=(0|false))$";
     const char *part;
     json_t *value;
     json_object_foreach(disk->parts, part, value)
     {
-        if (g_strv_contains(known, part) || strcmp(json_string_value(value), "0") == 0)
+        g_autofree char *whole = g_strdup_printf("%s=%s", part, json_string_value(value));
+        if (g_regex_match_simple(known, whole, 0, 0))
             continue;
         wire_error_set_field(error, WIRE_ERROR_PARAMS, key, "%s has no counterpart in Gantry",
-                             part);
+                             whole);
         return FALSE;
     }
     return TRUE;
 }
 
-static char *bus_of(const char *key)
+static gboolean is_on(const Disk *disk, const char *part)
 {
-    return g_strndup(key, strcspn(key, "0123456789"));
+    return g_regex_match_simple("^(1|on|yes|true)$", wire_get_string(disk->parts, part, ""),
+                                G_REGEX_CASELESS, 0);
+}
+
+/* ---- from keys to a plan ---- */
+
+typedef struct {
+    const ProxmoxCall *call;
+    json_t *now;   /* the keys that the guest has; NULL: it is new */
+    json_t *disks; /* what Gantry calls each disk, by key; also those that come */
+    json_t *steps; /* for its disks */
+    json_t *words; /* of guest.set */
+    json_t *cards[PROXMOX_CARDS_MAX]; /* the fields of each; the first has the guest's, too */
+    gboolean attaches;                /* it gets a volume that was there before */
+} Plan;
+
+static void plan_init(Plan *plan, const ProxmoxCall *call)
+{
+    *plan = (Plan){
+        .call = call, .disks = json_object(), .steps = json_array(), .words = json_object()};
+    for (int card = 0; card < PROXMOX_CARDS_MAX; card++)
+        plan->cards[card] = json_object();
+}
+
+static void plan_clear(Plan *plan)
+{
+    json_decref(plan->now);
+    json_decref(plan->disks);
+    json_decref(plan->steps);
+    json_decref(plan->words);
+    for (int card = 0; card < PROXMOX_CARDS_MAX; card++)
+        json_decref(plan->cards[card]);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Plan, plan_clear)
+
+/* Steals params. A call that would change nothing is left out. */
+static void add_step(const Plan *plan, const char *method, json_t *params)
+{
+    if (json_object_size(params) > 0)
+        proxmox_steps_add(plan->steps, plan->call->guest, method, params);
+    else
+        json_decref(params);
+}
+
+static json_t *fields_of(const Plan *plan, const char *key)
+{
+    return plan->cards[MAX(proxmox_key_card(key), 0)];
+}
+
+/* The volume stays, as an unused disk does in Proxmox. */
+static void plan_detach(const Plan *plan, const char *key)
+{
+    add_step(plan, "guest.disk_detach",
+             json_pack("{s:O*}", "disk", json_object_get(plan->disks, key)));
+    (void)json_object_del(plan->disks, key);
+}
+
+static void plan_drive(const Plan *plan, const char *key, const Disk *disk)
+{
+    json_t *drive = json_object_get(plan->disks, key);
+    json_t *iso = strcmp(disk->file, "none") == 0 ? NULL : medium(disk->file);
+    if (drive) {
+        add_step(plan, iso ? "guest.insert" : "guest.eject",
+                 json_pack("{s:O,s:o*}", "drive", drive, "iso", iso));
+        return;
+    }
+    add_step(plan, "guest.drive_add", json_pack("{s:s,s:o*}", "label", key, "iso", iso));
+    json_object_set_new(plan->disks, key, json_string(key));
+}
+
+/* q35 has no IDE, and every system that knows IDE's successor finds the disk there. */
+static json_t *place_of(const char *key, const Disk *disk)
+{
+    g_autofree char *bus = g_strndup(key, strcspn(key, "0123456789"));
+    return strcmp(bus, "mp") == 0
+               ? json_pack("{s:O*}", "path", json_object_get(disk->parts, "mp"))
+               : json_pack("{s:s,s:s}", "label", key, "bus",
+                           strcmp(bus, "ide") == 0 ? "sata" : bus);
+}
+
+static void plan_volume(Plan *plan, const char *key, const Disk *disk)
+{
+    const char *image = wire_get_string(disk->parts, "import-from", NULL);
+    json_t *params = place_of(key, disk);
+    plan_detach(plan, key);
+    json_object_set_new(plan->disks, key, json_string(key));
+    if (disk->size < 0) {
+        plan->attaches = TRUE;
+        json_object_set_new(params, "volume", wire_string(disk->file));
+        add_step(plan, "guest.disk_attach", params);
+        return;
+    }
+    json_object_set_new(params, "storage", wire_string(disk->storage));
+    (void)json_object_set(params, "format", json_object_get(disk->parts, "format"));
+    json_object_set_new(params, image ? "image" : "size",
+                        image ? medium(image) : json_integer((json_int_t)(disk->size * GIB)));
+    add_step(plan, image ? "guest.disk_import" : "guest.disk_add", params);
+}
+
+static gboolean plan_disk(Plan *plan, const char *key, const json_t *value, GError **error)
+{
+    g_auto(Disk) disk = {0}, old = {0};
+    const json_t *before = json_object_get(plan->now, key);
+    if (!read_disk(key, value, &disk, error) || !check_parts(key, &disk, error))
+        return FALSE;
+    gboolean same =
+        before && read_disk(key, before, &old, NULL) && strcmp(old.file, disk.file) == 0;
+    if (g_str_has_suffix(disk.file, ":cloudinit")) {
+        json_object_set_new(plan->cards[0], "seed", wire_string(disk.storage));
+        return TRUE;
+    }
+    if (!same && disk.drive)
+        plan_drive(plan, key, &disk);
+    else if (!same)
+        plan_volume(plan, key, &disk);
+    if (disk.drive || plan->call->kind == GUEST_KIND_CT)
+        return TRUE;
+    if (is_on(&disk, "iothread"))
+        json_object_set(plan->cards[0], "iothread", json_true());
+    add_step(plan, "guest.disk_set",
+             json_pack("{s:O,s:s,s:b,s:b}", "disk", json_object_get(plan->disks, key), "cache",
+                       wire_get_string(disk.parts, "cache", "none"), "discard",
+                       is_on(&disk, "discard"), "ssd", is_on(&disk, "ssd")));
+    return TRUE;
+}
+
+/* Parameters of the request that are no keys of the configuration, or are read by themselves.
+ */
+static gboolean is_of_call(const char *name)
+{
+    static const char *const words[] = {
+        "node",       "kind",   "vmid",    "start",       "storage",  "digest",
+        "delete",     "revert", "archive", "force",       "unique",   "restore",
+        "ostemplate", "pool",   "tags",    "description", "template", "background_delay",
+        NULL};
+    return g_strv_contains(words, name);
+}
+
+static char *text_of(const json_t *value)
+{
+    if (json_is_boolean(value))
+        return g_strdup(json_is_true(value) ? "1" : "0");
+    return json_is_integer(value) ? json_dumps(value, JSON_ENCODE_ANY)
+                                  : g_strdup(json_string_value(value));
+}
+
+/* Clients send back what they have read, and that changes nothing. */
+static gboolean plan_key(Plan *plan, const char *key, GError **error)
+{
+    const json_t *value = json_object_get(plan->call->params, key);
+    g_autofree char *text = text_of(value), *old = text_of(json_object_get(plan->now, key));
+    if (is_of_call(key) || g_str_has_prefix(key, "boot") || g_strcmp0(text, old) == 0 ||
+        (!plan->now && strcmp(key, "rootfs") == 0))
+        return TRUE;
+    return proxmox_key_is_disk(key)
+               ? plan_disk(plan, key, value, error)
+               : proxmox_keys_read(plan->call->kind, key, text, fields_of(plan, key), error);
+}
+
+static void plan_deleted(const Plan *plan, const char *key)
+{
+    if (!json_object_get(plan->now, key) && strcmp(key, "tpmstate0") != 0 &&
+        strcmp(key, "rng0") != 0)
+        return;
+    if (strcmp(key, "tags") == 0)
+        json_object_set_new(plan->words, "tags", json_array());
+    else if (strcmp(key, "description") == 0)
+        json_object_set_new(plan->words, "notes", json_string(""));
+    else if (proxmox_key_is_disk(key))
+        plan_detach(plan, key);
+    else if (g_str_has_prefix(key, "net") && proxmox_key_card(key) >= 0)
+        json_object_set_new(fields_of(plan, key), "bridge", json_string("none"));
+    else
+        proxmox_keys_delete(plan->call->kind, key, fields_of(plan, key));
+}
+
+static void append_to(json_t *object, const char *list, const char *word)
+{
+    if (!json_object_get(object, list))
+        json_object_set_new(object, list, json_array());
+    json_array_append_new(json_object_get(object, list), wire_string(word));
+}
+
+static gboolean plan_reverted(const Plan *plan, const char *key, GError **error)
+{
+    g_autoptr(json_t) fields = json_object();
+    const char *field;
+    json_t *unused;
+    proxmox_keys_delete(plan->call->kind, key, fields);
+    json_object_foreach(fields, field, unused)
+    {
+        g_autofree char *name = proxmox_card_field(proxmox_key_card(key), field);
+        append_to(plan->cards[0], "revert", name);
+    }
+    return json_object_size(fields) > 0 ||
+           refuse("revert", "only processors, memory, cards and such can be taken back", error);
+}
+
+/* letter: c for disks, d for drives, n for the network, as the older form of `boot` has them.
+ */
+static void add_boot_kind(const Plan *plan, char letter, json_t *boot)
+{
+    const char *only =
+                   letter == 'c' ? wire_get_string(plan->call->params, "bootdisk", NULL) : NULL,
+               *key;
+    json_t *name;
+    json_object_foreach(plan->disks, key, name)
+    {
+        const char *text =
+            wire_get_string(plan->call->params, key, wire_get_string(plan->now, key, ""));
+        if (letter == (strstr(text, "media=cdrom") ? 'd' : 'c') && !strstr(text, "cloudinit") &&
+            (!only || strcmp(only, key) == 0))
+            append_to(boot, "boot", json_string_value(name));
+    }
+    if (letter == 'n' &&
+        (json_object_get(plan->call->params, "net0") || json_object_get(plan->now, "net0")))
+        append_to(boot, "boot", "net0");
+}
+
+/* "order=scsi0;net0", or "cdn". As in Proxmox, a device that is not there is passed over. */
+static json_t *plan_boot(const Plan *plan)
+{
+    const json_t *params = plan->call->params;
+    const char *text = wire_get_string(
+        params, "boot", plan->now && !json_object_get(params, "bootdisk") ? "" : "cdn");
+    json_t *boot = json_object();
+    gboolean ordered = g_str_has_prefix(text, "order=");
+    g_auto(GStrv) keys = g_strsplit(ordered ? text + strlen("order=") : "", ";", -1);
+    for (char **key = keys; *key; key++)
+        if (json_object_get(plan->disks, *key) ||
+            (proxmox_key_card(*key) >= 0 &&
+             (json_object_get(params, *key) || json_object_get(plan->now, *key))))
+            append_to(boot, "boot", wire_get_string(plan->disks, *key, *key));
+    for (; !ordered && *text && plan->call->kind == GUEST_KIND_VM; text++)
+        add_boot_kind(plan, *text, boot);
+    return boot;
+}
+
+static gint by_name(gconstpointer a, gconstpointer b)
+{
+    return strverscmp(*(char *const *)a, *(char *const *)b);
+}
+
+/* In the order of the keys, so that the guest finds scsi0 before scsi1. */
+static gboolean plan_keys(Plan *plan, GError **error)
+{
+    const ProxmoxCall *call = plan->call;
+    g_autoptr(GPtrArray) keys = g_ptr_array_new();
+    const char *key;
+    json_t *value;
+    size_t index;
+    json_array_foreach(json_object_get(call->params, "delete"), index, value)
+    {
+        plan_deleted(plan, json_string_value(value));
+    }
+    json_array_foreach(json_object_get(call->params, "revert"), index, value)
+    {
+        if (!plan_reverted(plan, json_string_value(value), error))
+            return FALSE;
+    }
+    json_object_foreach(call->params, key, value)
+    {
+        g_ptr_array_add(keys, (gpointer)(gintptr)key);
+    }
+    g_ptr_array_sort(keys, by_name);
+    for (guint i = 0; i < keys->len; i++)
+        if (!plan_key(plan, keys->pdata[i], error))
+            return FALSE;
+    return TRUE;
+}
+
+/* ---- from a plan to steps ---- */
+
+/* Moves fields (names, with blanks between) to a new object. Null is no value there. */
+static json_t *take_out(json_t *fields, const char *names)
+{
+    g_auto(GStrv) each = g_strsplit(names, " ", -1);
+    json_t *taken = json_object();
+    for (char **name = each; *name; name++) {
+        if (!json_is_null(json_object_get(fields, *name)))
+            (void)json_object_set(taken, *name, json_object_get(fields, *name));
+        (void)json_object_del(fields, *name);
+    }
+    return taken;
+}
+
+/* Methods take no null: they have `unset`. A new object. */
+static json_t *as_params(const Plan *plan, json_t *fields)
+{
+    json_t *params = json_object(), *value;
+    const char *field;
+    json_object_foreach(fields, field, value)
+    {
+        if (!json_is_null(value))
+            json_object_set(params, field, value);
+        else if (plan->now)
+            append_to(params, "unset", field);
+    }
+    return params;
+}
+
+/* The turn counts only for a guest that starts with the node. */
+static json_t *take_turn(const Plan *plan)
+{
+    gboolean concerned = json_object_get(plan->cards[0], "enable") ||
+                         json_object_get(plan->cards[0], "order") ||
+                         json_object_get(plan->cards[0], "delay");
+    json_t *turn = take_out(plan->cards[0], "enable order delay");
+    gboolean was = wire_get_integer(plan->now, "onboot", 0) != 0,
+             is = wire_get_boolean(turn, "enable", was);
+    if (!is)
+        json_object_clear(turn);
+    if (concerned && (is || was))
+        json_object_set_new(turn, "enable", json_boolean(is));
+    return turn;
+}
+
+/* Cards go last, and from the last one down, since those behind them move up. */
+static void add_field_steps(const Plan *plan)
+{
+    gboolean goes[PROXMOX_CARDS_MAX];
+    for (int card = 0; card < PROXMOX_CARDS_MAX; card++) {
+        json_t *params = as_params(plan, plan->cards[card]);
+        goes[card] = strcmp(wire_get_string(params, "bridge", ""), "none") == 0;
+        if (goes[card])
+            (void)json_object_del(params, "bridge");
+        if (card > 0 && json_object_size(params) > 0)
+            json_object_set_new(params, "nic", json_sprintf("net%d", card));
+        add_step(plan, card > 0 ? "guest.nic_set" : "guest.configure", params);
+    }
+    add_step(plan, "guest.configure", plan_boot(plan));
+    for (int card = PROXMOX_CARDS_MAX - 1; card >= 0; card--)
+        if (goes[card])
+            add_step(plan, "guest.nic_remove",
+                     json_pack("{s:o}", "nic", json_sprintf("net%d", card)));
+}
+
+static void add_word_steps(const Plan *plan)
+{
+    const ProxmoxCall *call = plan->call;
+    proxmox_pass(plan->words, "tags", call, "tags");
+    proxmox_pass(plan->words, "notes", call, "description");
+    proxmox_pass(plan->words, "pool", call, "pool");
+    add_step(plan, "guest.set", json_incref(plan->words));
+    if (wire_get_boolean(call->params, "template", FALSE) &&
+        !json_object_get(plan->now, "template"))
+        proxmox_steps_add(plan->steps, call->guest, "guest.template", json_object());
+}
+
+/* With PUT the answer comes when all is done; with POST it is the task. */
+static json_t *change(const ProxmoxCall *call, GError **error)
+{
+    g_auto(Plan) plan = {0};
+    plan_init(&plan, call);
+    plan.now = proxmox_guest_config(call, FALSE, plan.disks, error);
+    if (!plan.now || !plan_keys(&plan, error))
+        return NULL;
+    add_step(&plan, "guest.rename", take_out(plan.cards[0], "name"));
+    add_step(&plan, "guest.autostart", take_turn(&plan));
+    add_field_steps(&plan);
+    add_word_steps(&plan);
+    if (strcmp(call->row->verb, "POST") == 0)
+        return proxmox_steps_start(call, plan.steps, "guest.configure", error);
+    (void)proxmox_steps_finish(call, plan.steps, error);
+    return NULL;
 }
 
 /* ---- making one ---- */
 
-/* The first disk, the drive; cloud-init's seed comes with an image by itself. */
-static gboolean add_disk(const char *key, const json_t *value, json_t *params, GError **error)
+/* A container is made with its fields, for its files are written then. A size alone is in the
+ * storage that is named beside it. */
+static gboolean add_container(const Plan *plan, json_t *params, GError **error)
 {
-    static const char *const known[] = {"file",  "size",    "format", "import-from",
-                                        "cache", "discard", "media",  NULL};
+    const json_t *root = json_object_get(plan->call->params, "rootfs");
     g_auto(Disk) disk = {0};
-    if (!read_disk(key, value, &disk, error) || !check_parts(key, &disk, known, error))
-        return FALSE;
-    if (g_str_has_suffix(disk.file, ":cloudinit") || strcmp(disk.file, "none") == 0)
-        return TRUE;
-    if (disk.drive) {
-        json_object_set_new(params, "iso", medium(disk.file));
-        return TRUE;
-    }
-    const char *from = wire_get_string(disk.parts, "import-from", NULL);
-    if (json_object_get(params, "disk") || json_object_get(params, "image"))
-        return refuse(key, "a VM is made with one disk: add the others when it is there",
-                      error);
-    if (disk.size < 0 || (disk.size == 0 && !from) || g_str_has_prefix(key, "ide"))
-        return refuse(key, "a new disk is STORAGE:GIB, on scsi, virtio or sata", error);
-    if (!g_str_has_suffix(key, "0") || strlen(key) > strlen("virtio0"))
-        return refuse(key, "the first disk is scsi0, virtio0 or sata0", error);
-    g_autofree char *bus = bus_of(key);
-    json_object_set_new(params, "storage", wire_string(disk.storage));
-    json_object_set_new(params, "bus", wire_string(bus));
-    if (disk.size > 0)
-        json_object_set_new(params, "disk", json_integer((json_int_t)(disk.size * GIB)));
-    if (from)
-        json_object_set_new(params, "image", medium(from));
-    if (json_object_get(disk.parts, "cache"))
-        json_object_set(params, "cache", json_object_get(disk.parts, "cache"));
-    if (json_object_get(disk.parts, "discard"))
-        json_object_set_new(
-            params, "discard",
-            json_boolean(strcmp(wire_get_string(disk.parts, "discard", ""), "on") == 0));
-    return TRUE;
-}
-
-/* Parameters of the request that are no keys of the configuration. */
-static gboolean is_of_call(const char *name)
-{
-    static const char *const words[] = {"node",   "kind",    "vmid",       "start", "storage",
-                                        "digest", "delete",  "archive",    "force", "unique",
-                                        "ostype", "restore", "ostemplate", "pool",  NULL};
-    return g_strv_contains(words, name);
-}
-
-static gboolean add_keys(const ProxmoxCall *call, json_t *params, GError **error)
-{
-    const char *key;
-    json_t *value;
-    json_object_foreach(call->params, key, value)
-    {
-        if (is_of_call(key) || strcmp(key, "rootfs") == 0)
-            continue;
-        if (!(is_disk(key) ? add_disk(key, value, params, error)
-                           : proxmox_keys_read(call->kind, key, value, params, error)))
-            return FALSE;
-    }
-    return TRUE;
-}
-
-static gboolean add_root(const ProxmoxCall *call, json_t *params, GError **error)
-{
-    static const char *const known[] = {"file", "size", NULL};
-    const json_t *root = json_object_get(call->params, "rootfs");
-    g_auto(Disk) disk = {0};
+    (void)json_object_update_new(params, as_params(plan, plan->cards[0]));
+    json_object_clear(plan->cards[0]);
     json_object_set_new(params, "template",
-                        medium(wire_get_string(call->params, "ostemplate", "")));
-    if (!root)
-        return TRUE;
-    /* A size alone is in the storage that is named beside it. */
-    guint64 size;
-    if (g_ascii_string_to_unsigned(json_string_value(root), 10, 1, 65536, &size, NULL)) {
-        json_object_set_new(params, "disk", json_integer((json_int_t)size * GIB));
-        return TRUE;
-    }
-    if (!read_disk("rootfs", root, &disk, error) || !check_parts("rootfs", &disk, known, error))
+                        medium(wire_get_string(plan->call->params, "ostemplate", "")));
+    proxmox_pass(params, "storage", plan->call, "storage");
+    if (root && !strchr(json_string_value(root), ':'))
+        disk.size = g_ascii_strtod(json_string_value(root), NULL);
+    else if (root &&
+             (!read_disk("rootfs", root, &disk, error) || !check_parts("rootfs", &disk, error)))
         return FALSE;
-    if (disk.size < 0)
+    if (!(disk.size >= 0 && disk.size <= DISK_GIB_MAX))
         return refuse("rootfs", "a new root file system is STORAGE:GIB", error);
-    json_object_set_new(params, "storage", wire_string(disk.storage));
-    if (disk.size > 0)
-        json_object_set_new(params, "disk", json_integer((json_int_t)(disk.size * GIB)));
+    if (disk.storage)
+        json_object_set_new(params, "storage", wire_string(disk.storage));
+    json_object_set_new(params, "disk", json_integer((json_int_t)(disk.size * GIB)));
     return TRUE;
 }
 
-/* A backup brings its own configuration. */
-static gboolean has_no_keys(const ProxmoxCall *call, const char *name, GError **error)
+/* A guest that can't have all that was asked for goes again; a volume of before must not. */
+static void add_undo(const Plan *plan, const char *name)
 {
-    const char *key;
+    g_autoptr(json_t) undo = json_array();
+    proxmox_steps_add(undo, plan->call->guest, "guest.delete",
+                      json_pack("{s:s,s:b}", "confirm", name, "all_disks", !plan->attaches));
+    for (size_t i = 1; i < json_array_size(plan->steps); i++)
+        json_object_set(json_array_get(plan->steps, i), "undo", json_array_get(undo, 0));
+}
+
+static gboolean plan_creation(Plan *plan, GError **error)
+{
+    const ProxmoxCall *call = plan->call;
+    gboolean container = call->kind == GUEST_KIND_CT;
+    json_t *params = json_pack("{s:s,s:i,s:o,s:i,s:s}", "type", guest_kind_name(call->kind),
+                               "number", call->number, "name",
+                               json_sprintf("%s%d", container ? "CT" : "VM", call->number),
+                               "disk", 0, "bridge", "none");
+    proxmox_steps_add(plan->steps, NULL, "guest.create", params);
+    if (!plan_keys(plan, error))
+        return FALSE;
+    (void)json_object_update_new(params,
+                                 take_out(plan->cards[0], "name machine bios secureboot"));
+    add_step(plan, "guest.autostart", take_turn(plan));
+    if (container && !add_container(plan, params, error))
+        return FALSE;
+    add_field_steps(plan);
+    add_word_steps(plan);
+    add_undo(plan, wire_get_string(params, "name", ""));
+    return TRUE;
+}
+
+/* A backup brings its own configuration. With force it takes the place of the guest that has
+ * the number. */
+static gboolean plan_restore(const Plan *plan, const char *archive, GError **error)
+{
+    const ProxmoxCall *call = plan->call;
+    const char *name = call->kind == GUEST_KIND_CT ? "hostname" : "name", *key;
+    g_auto(GStrv) halves = g_strsplit(archive, ":backup/", 2);
     json_t *value;
     json_object_foreach(call->params, key, value)
     {
@@ -186,229 +526,37 @@ static gboolean has_no_keys(const ProxmoxCall *call, const char *name, GError **
             return refuse(key, "a restored guest is as it was: change it when it is there",
                           error);
     }
+    if (g_strv_length(halves) != 2)
+        return refuse("archive",
+                      "a backup is STORAGE:backup/..., as the storage's content lists it",
+                      error);
+    g_autoptr(json_t) there =
+        wire_get_boolean(call->params, "force", FALSE)
+            ? proxmox_ask(call, "guest.show", json_pack("{s:s}", "guest", call->guest), NULL)
+            : NULL;
+    json_t *params = json_pack("{s:s,s:s,s:b}", "storage", halves[0], "backup", halves[1],
+                               "same_macs", !wire_get_boolean(call->params, "unique", FALSE));
+    json_object_set_new(params, there ? "over" : "number",
+                        there ? json_string(call->guest) : json_integer(call->number));
+    proxmox_pass(params, "name", call, name);
+    proxmox_pass(params, "to", call, "storage");
+    proxmox_steps_add(plan->steps, NULL, "backup.restore", params);
+    add_word_steps(plan);
     return TRUE;
-}
-
-/* In the place of a guest that is there (force), or as a new one, which gets the lowest free
- * number whatever is asked for. */
-static json_t *restore(const ProxmoxCall *call, const char *archive, GError **error)
-{
-    const char *colon = strchr(archive, ':');
-    const char *backup = colon ? colon + 1 : "";
-    g_autofree char *storage = g_strndup(archive, colon ? (gsize)(colon - archive) : 0);
-    const char *name = call->kind == GUEST_KIND_CT ? "hostname" : "name";
-    g_autoptr(json_t) next =
-        has_no_keys(call, name, error) ? proxmox_next_number(call, error) : NULL;
-    if (!next)
-        return NULL;
-    if (!g_str_has_prefix(backup, "backup/")) {
-        refuse("archive", "a backup is STORAGE:backup/..., as the storage's content lists it",
-               error);
-        return NULL;
-    }
-    json_t *params =
-        json_pack("{s:s,s:s}", "backup", backup + strlen("backup/"), "storage", storage);
-    if (wire_get_boolean(call->params, "force", FALSE)) {
-        json_object_set_new(params, "over", json_string(call->guest));
-    } else if (g_ascii_strtoll(json_string_value(next), NULL, 10) != call->number) {
-        json_decref(params);
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "vmid",
-                             "a restored guest gets the next number, which is %s",
-                             json_string_value(next));
-        return NULL;
-    }
-    if (json_object_get(call->params, name))
-        json_object_set(params, "name", json_object_get(call->params, name));
-    if (json_object_get(call->params, "storage"))
-        json_object_set(params, "to", json_object_get(call->params, "storage"));
-    if (!wire_get_boolean(call->params, "unique", FALSE))
-        json_object_set_new(params, "same_macs", json_true());
-    return proxmox_start(call, "backup.restore", params, call->guest, error);
 }
 
 static json_t *create(const ProxmoxCall *call, GError **error)
 {
     gboolean again = wire_get_boolean(call->params, "restore", FALSE);
     const char *archive = wire_get_string(call->params, again ? "ostemplate" : "archive", NULL);
-    if (archive)
-        return restore(call, archive, error);
-    gboolean container = call->kind == GUEST_KIND_CT;
-    g_autofree char *object =
-        g_strdup_printf("%s/%d", guest_kind_name(call->kind), call->number);
-    json_t *params = json_pack("{s:s,s:i,s:o,s:b}", "type", guest_kind_name(call->kind),
-                               "number", call->number, "name",
-                               json_sprintf("%s%d", container ? "CT" : "VM", call->number),
-                               "start", wire_get_boolean(call->params, "start", FALSE));
-    if (json_object_get(call->params, "storage"))
-        json_object_set(params, "storage", json_object_get(call->params, "storage"));
-    gboolean good =
-        (!container || add_root(call, params, error)) && add_keys(call, params, error);
-    if (good && !container && !json_object_get(params, "disk") &&
-        !json_object_get(params, "image"))
-        good = refuse("scsi0", "a VM is made with a disk: scsi0=STORAGE:GIB", error);
-    if (good)
-        return proxmox_start(call, "guest.create", params, object, error);
-    json_decref(params);
-    return NULL;
-}
-
-/* ---- changing one ---- */
-
-/* A disk gets the lowest free letter of its bus, which scsi and sata share: who asks for
- * another key would look for it in vain. */
-static gboolean is_next(const ProxmoxCall *call, const char *key, const char *bus,
-                        GError **error)
-{
-    const char *prefix = strcmp(bus, "virtio") == 0 ? "vd" : "sd";
-    g_autoptr(json_t) found =
-        proxmox_ask(call, "guest.disks", json_pack("{s:s}", "guest", call->guest), error);
-    const json_t *disks = json_object_get(found, "disks");
-    g_autofree char *target = g_strdup_printf("%sa", prefix);
-    for (size_t i = 0; i < json_array_size(disks) && target[2] < 'z'; i++)
-        if (strcmp(wire_get_string(json_array_get(disks, i), "disk", ""), target) == 0) {
-            target[2]++;
-            i = (size_t)-1; /* they are in no order */
-        }
-    g_autofree char *next = proxmox_disk_key(bus, target);
-    if (!found || g_strcmp0(next, key) == 0)
-        return found != NULL;
-    wire_error_set_field(error, WIRE_ERROR_PARAMS, key, "the next disk here is %s",
-                         next ? next : "on scsi or virtio");
-    return FALSE;
-}
-
-/* A key that names a disk makes one, gives the guest one that is there, or changes a drive. */
-static gboolean change_disk(const ProxmoxCall *call, const char *key, const json_t *value,
-                            json_t **upid, GError **error)
-{
-    static const char *const known[] = {"file", "size", "format", "media", NULL};
-    g_auto(Disk) disk = {0};
-    if (!read_disk(key, value, &disk, error) || !check_parts(key, &disk, known, error))
-        return FALSE;
-    g_autofree char *bus = bus_of(key);
-    if (!disk.drive && !is_next(call, key, bus, error))
-        return FALSE;
-    json_t *params = json_pack("{s:s}", "guest", call->guest);
-    const char *method = "guest.disk_attach";
-    if (disk.drive && strcmp(disk.file, "none") == 0) {
-        method = "guest.eject";
-    } else if (disk.drive) {
-        method = "guest.insert";
-        json_object_set_new(params, "iso", medium(disk.file));
-    } else if (disk.size > 0) {
-        method = "guest.disk_add";
-        json_object_set_new(params, "size", json_integer((json_int_t)(disk.size * GIB)));
-        json_object_set_new(params, "storage", wire_string(disk.storage));
-        json_object_set_new(params, "bus", wire_string(bus));
-    } else {
-        json_object_set_new(params, "volume", wire_string(disk.file));
-        json_object_set_new(params, "bus", wire_string(bus));
-    }
-    g_autoptr(json_t) done = proxmox_finish(call, method, params, upid, error);
-    return done != NULL;
-}
-
-static gboolean delete_keys(const ProxmoxCall *call, json_t *words, GError **error)
-{
-    const json_t *keys = json_object_get(call->params, "delete");
-    for (size_t i = 0; i < json_array_size(keys); i++) {
-        const char *key = json_string_value(json_array_get(keys, i));
-        if (strcmp(key, "tags") == 0)
-            json_object_set_new(words, "tags", json_array());
-        else if (strcmp(key, "description") == 0)
-            json_object_set_new(words, "notes", json_string(""));
-        else if (!is_disk(key))
-            return refuse("delete", "only disks, tags and description can be deleted", error);
-        else if (!proxmox_disk_unlink(call, key, FALSE, error))
-            return FALSE;
-    }
-    return TRUE;
-}
-
-/* What Gantry keeps elsewhere than in the definition. */
-static gboolean take_word(const char *key, const json_t *value, json_t *words)
-{
-    if (strcmp(key, "tags") == 0)
-        json_object_set(words, "tags", (json_t *)(gintptr)value);
-    else if (strcmp(key, "description") == 0)
-        json_object_set(words, "notes", (json_t *)(gintptr)value);
-    else
-        return FALSE;
-    return TRUE;
-}
-
-/* Calls a method for what there is in params, besides the guest. */
-static gboolean step(const ProxmoxCall *call, const char *method, const json_t *params,
-                     json_t **upid, GError **error)
-{
-    if (json_object_size(params) == 0)
-        return TRUE;
-    json_t *all = json_copy((json_t *)(gintptr)params);
-    json_object_set_new(all, "guest", json_string(call->guest));
-    g_autoptr(json_t) done = proxmox_finish(call, method, all, upid, error);
-    return done != NULL;
-}
-
-/* Moves a value to a call of its own. */
-static json_t *take_out(json_t *fields, const char *from, const char *to)
-{
-    json_t *value = json_object_get(fields, from), *made = json_object();
-    if (value)
-        json_object_set(made, to, value);
-    (void)json_object_del(fields, from);
-    return made;
-}
-
-static gboolean change_all(const ProxmoxCall *call, const char *name_now, json_t **upid,
-                           GError **error)
-{
-    g_autoptr(json_t) fields = json_object();
-    g_autoptr(json_t) words = json_object();
-    const char *key;
-    json_t *value;
-    json_object_foreach(call->params, key, value)
-    {
-        if (!is_of_call(key) && !is_disk(key) && !take_word(key, value, words) &&
-            !proxmox_keys_read(call->kind, key, value, fields, error))
-            return FALSE;
-    }
-    g_autoptr(json_t) start = take_out(fields, "onboot", "enable");
-    g_autoptr(json_t) name = take_out(fields, "name", "name");
-    if (strcmp(wire_get_string(name, "name", name_now), name_now) == 0)
-        json_object_clear(name);
-    if (!delete_keys(call, words, error) || !step(call, "guest.set", words, upid, error) ||
-        !step(call, "guest.autostart", start, upid, error) ||
-        !step(call, "guest.rename", name, upid, error) ||
-        !step(call, "guest.configure", fields, upid, error))
-        return FALSE;
-    json_object_foreach(call->params, key, value)
-    {
-        if (is_disk(key) && !change_disk(call, key, value, upid, error))
-            return FALSE;
-    }
-    return TRUE;
-}
-
-/* Answers when all is done: with PUT null, with POST the last task, which has ended. */
-static json_t *change(const ProxmoxCall *call, GError **error)
-{
-    const char *digest = wire_get_string(call->params, "digest", NULL);
-    g_autoptr(json_t) now = proxmox_guest_config(call, FALSE, error);
-    json_t *upid = NULL;
-    if (!now)
+    g_auto(Plan) plan = {0};
+    plan_init(&plan, call);
+    if (!(archive ? plan_restore(&plan, archive, error) : plan_creation(&plan, error)))
         return NULL;
-    if (digest && strcmp(digest, wire_get_string(now, "digest", "")) != 0) {
-        wire_error_set(error, WIRE_ERROR_FAILED,
-                       "detected modified configuration - file changed by other user? Try "
-                       "again.");
-        return NULL;
-    }
-    const char *name = call->kind == GUEST_KIND_CT ? "hostname" : "name";
-    if (change_all(call, wire_get_string(now, name, ""), &upid, error) &&
-        strcmp(call->row->verb, "POST") == 0)
-        return upid;
-    json_decref(upid);
-    return NULL;
+    if (wire_get_boolean(call->params, "start", FALSE))
+        proxmox_steps_add(plan.steps, call->guest, "guest.start", json_object());
+    return proxmox_steps_start(call, plan.steps, archive ? "backup.restore" : "guest.create",
+                               error);
 }
 
 /* ---- rows ---- */
@@ -423,51 +571,37 @@ static json_t *change(const ProxmoxCall *call, GError **error)
     }
 /* What their values may be stands in keys.c. */
 #define BOTH_KEYS                                                                              \
-    TEXT("cores"), TEXT("cpulimit"), TEXT("cpuunits"), TEXT("memory"), YES_OR_NO("onboot"),    \
-        TEXT("net0"), TEXT("nameserver"), TEXT("ostype")
+    {"tags", PROXMOX_LIST}, TEXT("description"), TEXT("cores"), TEXT("cpulimit"),              \
+        TEXT("cpuunits"), TEXT("memory"), YES_OR_NO("onboot"), TEXT("startup"),                \
+        TEXT("net[n]"), TEXT("nameserver"), TEXT("searchdomain"), TEXT("ostype"),              \
+        TEXT("arch"), YES_OR_NO("protection"), YES_OR_NO("template")
 #define VM_KEYS                                                                                \
     BOTH_KEYS, TEXT("name"), TEXT("sockets"), TEXT("balloon"), TEXT("cpu"), TEXT("bios"),      \
-        TEXT("machine"), TEXT("vga"), TEXT("agent"), TEXT("serial0"), TEXT("rng0"),            \
-        TEXT("tpmstate0"), TEXT("scsihw"), YES_OR_NO("acpi"), YES_OR_NO("kvm"),                \
-        YES_OR_NO("numa"), TEXT("scsi[n]"), TEXT("virtio[n]"), TEXT("sata[n]"), TEXT("ide[n]")
-#define CT_KEYS BOTH_KEYS, TEXT("hostname"), TEXT("swap"), TEXT("features")
-#define NUMBER                                                                                 \
-    {                                                                                          \
-        "vmid", PROXMOX_INTEGER, TRUE, .min = GUEST_NUMBER_MIN, .max = GUEST_NUMBER_MAX        \
-    }
-#define STORAGE                                                                                \
-    {                                                                                          \
-        "storage", PROXMOX_STRING, .min = 1, .max = 64                                         \
-    }
+        TEXT("efidisk0"), TEXT("machine"), TEXT("vga"), TEXT("agent"), TEXT("serial0"),        \
+        TEXT("rng0"), TEXT("tpmstate0"), TEXT("scsihw"), TEXT("hotplug"), TEXT("keyboard"),    \
+        TEXT("smbios1"), YES_OR_NO("tablet"), YES_OR_NO("acpi"), YES_OR_NO("kvm"),             \
+        YES_OR_NO("numa"), TEXT("scsi[n]"), TEXT("virtio[n]"), TEXT("sata[n]"),                \
+        TEXT("ide[n]"), TEXT("boot"), TEXT("bootdisk"), TEXT("ciuser"), TEXT("cipassword"),    \
+        TEXT("citype"), YES_OR_NO("ciupgrade"), TEXT("sshkeys"), TEXT("ipconfig[n]")
+#define CT_KEYS                                                                                \
+    BOTH_KEYS, TEXT("hostname"), TEXT("swap"), TEXT("features"), TEXT("rootfs"),               \
+        TEXT("mp[n]"), TEXT("cmode"), TEXT("tty"), YES_OR_NO("console"),                       \
+        YES_OR_NO("unprivileged")
+#define CREATION                                                                               \
+    {"vmid", PROXMOX_INTEGER, TRUE, .min = GUEST_NUMBER_MIN, .max = GUEST_NUMBER_MAX},         \
+        TEXT("storage"), TEXT("pool"), YES_OR_NO("start"), YES_OR_NO("force"),                 \
+        YES_OR_NO("unique")
 #define CHANGE                                                                                 \
-    {"delete", PROXMOX_LIST}, {"tags", PROXMOX_LIST}, TEXT("description"), TEXT("digest")
+    {"delete", PROXMOX_LIST}, {"revert", PROXMOX_LIST}, TEXT("digest"), TEXT("background_delay")
 
-static const ProxmoxParameter vm_parameters[] = {NUMBER,
-                                                 STORAGE,
-                                                 YES_OR_NO("start"),
-                                                 TEXT("archive"),
-                                                 YES_OR_NO("force"),
-                                                 YES_OR_NO("unique"),
-                                                 VM_KEYS,
-                                                 TEXT("ciuser"),
-                                                 TEXT("cipassword"),
-                                                 YES_OR_NO("ciupgrade"),
-                                                 TEXT("sshkeys"),
-                                                 TEXT("ipconfig0"),
+static const ProxmoxParameter vm_parameters[] = {CREATION, TEXT("archive"), VM_KEYS,
                                                  PROXMOX_END};
-static const ProxmoxParameter ct_parameters[] = {NUMBER,
-                                                 STORAGE,
-                                                 YES_OR_NO("start"),
+static const ProxmoxParameter ct_parameters[] = {CREATION,
                                                  {"ostemplate", PROXMOX_STRING, TRUE, .min = 1},
                                                  YES_OR_NO("restore"),
-                                                 YES_OR_NO("force"),
-                                                 YES_OR_NO("unique"),
                                                  CT_KEYS,
-                                                 TEXT("rootfs"),
-                                                 TEXT("arch"),
                                                  TEXT("password"),
                                                  TEXT("ssh-public-keys"),
-                                                 YES_OR_NO("unprivileged"),
                                                  PROXMOX_END};
 static const ProxmoxParameter vm_change_parameters[] = {VM_KEYS, CHANGE, PROXMOX_END};
 static const ProxmoxParameter ct_change_parameters[] = {CT_KEYS, CHANGE, PROXMOX_END};

@@ -117,7 +117,8 @@ static void read_nics(GArray *settings, json_t *made)
         }
         g_autofree char *flags = g_strdup_printf("lxc.net.%d.flags", i);
         (void)take(settings, flags);
-        if (json_object_size(parts) == 0)
+        if (json_object_size(parts) == 0 ||
+            strcmp(wire_get_string(parts, "type", ""), "empty") == 0)
             continue;
         if (!json_object_get(parts, "name"))
             json_object_set_new(parts, "name", json_sprintf("eth%d", i));
@@ -135,6 +136,7 @@ static void read_root(GArray *settings, const ProxmoxFacts *facts, json_t *made)
     if (!path || strchr(path, ','))
         return;
     g_autofree char *volume = proxmox_volume_name(plain ? plain : path, facts->storages);
+    (void)json_object_set_new(facts->disks, "rootfs", json_string("/"));
     json_object_set_new(made, "rootfs", wire_string(volume));
 }
 
@@ -152,6 +154,8 @@ static void read_mounts(GArray *settings, const ProxmoxFacts *facts, json_t *mad
             continue;
         g_autofree char *volume = proxmox_volume_name(words[0], facts->storages);
         g_autofree char *key = g_strdup_printf("mp%d", count++);
+        (void)json_object_set_new(facts->disks, key,
+                                  json_sprintf("/%s", words[1] + strspn(words[1], "/")));
         g_auto(GStrv) options = g_strsplit(words[3], ",", -1);
         json_object_set_new(
             made, key,

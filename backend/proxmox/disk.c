@@ -1,29 +1,22 @@
 /* Disks of guests: resize, move_disk, move_volume, unlink. */
-#include "backend/proxmox/config.h"
-#include "backend/proxmox/row.h"
+#include "backend/proxmox/keys.h"
 
 #include <string.h>
 
-/* The key of the configuration that a disk of guest.disks has, or NULL. Those of a container
- * are numbered behind its root file system. */
-static char *key_of(const ProxmoxCall *call, const json_t *disk, size_t index)
+/* The one of guest.disks that the configuration has under that key; a new reference. */
+static json_t *find_disk(const ProxmoxCall *call, const char *key, GError **error)
 {
-    if (call->kind == GUEST_KIND_CT)
-        return index == 0 ? g_strdup("rootfs") : g_strdup_printf("mp%zu", index - 1);
-    return proxmox_disk_key(wire_get_string(disk, "bus", ""),
-                            wire_get_string(disk, "disk", ""));
-}
-
-json_t *proxmox_disk_find(const ProxmoxCall *call, const char *key, GError **error)
-{
+    g_autoptr(json_t) names = json_object(),
+                      config = proxmox_guest_config(call, FALSE, names, error);
     g_autoptr(json_t) found =
-        proxmox_ask(call, "guest.disks", json_pack("{s:s}", "guest", call->guest), error);
+        config
+            ? proxmox_ask(call, "guest.disks", json_pack("{s:s}", "guest", call->guest), error)
+            : NULL;
     const json_t *disks = json_object_get(found, "disks");
-    for (size_t i = 0; i < json_array_size(disks); i++) {
-        g_autofree char *one = key_of(call, json_array_get(disks, i), i);
-        if (g_strcmp0(one, key) == 0)
+    for (size_t i = 0; i < json_array_size(disks); i++)
+        if (json_equal(json_object_get(json_array_get(disks, i), "disk"),
+                       json_object_get(names, key)))
             return json_incref(json_array_get(disks, i));
-    }
     if (found)
         wire_error_set(error, WIRE_ERROR_NOT_FOUND, "disk '%s' does not exist", key);
     return NULL;
@@ -58,8 +51,7 @@ static gboolean read_size(const char *text, gint64 now, gint64 *size)
 static json_t *resize(const ProxmoxCall *call, GError **error)
 {
     const char *text = wire_get_string(call->params, "size", "");
-    g_autoptr(json_t) disk =
-        proxmox_disk_find(call, wire_get_string(call->params, "disk", ""), error);
+    g_autoptr(json_t) disk = find_disk(call, wire_get_string(call->params, "disk", ""), error);
     gint64 size;
     if (!disk)
         return NULL;
@@ -77,8 +69,7 @@ static json_t *resize(const ProxmoxCall *call, GError **error)
 static json_t *move(const ProxmoxCall *call, GError **error)
 {
     const char *key = call->kind == GUEST_KIND_CT ? "volume" : "disk";
-    g_autoptr(json_t) disk =
-        proxmox_disk_find(call, wire_get_string(call->params, key, ""), error);
+    g_autoptr(json_t) disk = find_disk(call, wire_get_string(call->params, key, ""), error);
     json_t *params = address(call, disk);
     if (!params)
         return NULL;
@@ -90,19 +81,19 @@ static json_t *move(const ProxmoxCall *call, GError **error)
     return proxmox_start(call, "guest.disk_move", params, call->guest, error);
 }
 
-gboolean proxmox_disk_unlink(const ProxmoxCall *call, const char *key, gboolean destroy,
-                             GError **error)
+static gboolean unlink_one(const ProxmoxCall *call, const char *key, gboolean destroy,
+                           GError **error)
 {
-    g_autoptr(json_t) disk = proxmox_disk_find(call, key, error);
+    g_autoptr(json_t) disk = find_disk(call, key, error);
     g_autoptr(json_t) done =
-        disk ? proxmox_finish(call, "guest.disk_detach", address(call, disk), NULL, error)
-             : NULL;
+        disk ? proxmox_finish(call, "guest.disk_detach", address(call, disk), error) : NULL;
     const json_t *volume = json_object_get(done, "volume");
-    if (!done || !destroy || !volume)
+    /* What is in a drive is not the guest's own. */
+    if (!done || !destroy || !volume || strcmp(wire_get_string(disk, "kind", ""), "cd") == 0)
         return done != NULL;
-    g_autoptr(json_t) deleted = proxmox_finish(
-        call, "volume.delete", json_pack("{s:O,s:O}", "volume", volume, "confirm", volume),
-        NULL, error);
+    g_autoptr(json_t) deleted =
+        proxmox_finish(call, "volume.delete",
+                       json_pack("{s:O,s:O}", "volume", volume, "confirm", volume), error);
     return deleted != NULL;
 }
 
@@ -111,15 +102,36 @@ static json_t *unlink_all(const ProxmoxCall *call, GError **error)
     const json_t *keys = json_object_get(call->params, "idlist");
     gboolean destroy = wire_get_boolean(call->params, "force", FALSE);
     for (size_t i = 0; i < json_array_size(keys); i++)
-        if (!proxmox_disk_unlink(call, json_string_value(json_array_get(keys, i)), destroy,
-                                 error))
+        if (!unlink_one(call, json_string_value(json_array_get(keys, i)), destroy, error))
             return NULL;
     return NULL;
 }
 
+/* A size without a unit is KiB here. The answer is the volume. */
+static json_t *allocate(const ProxmoxCall *call, GError **error)
+{
+    const char *text = wire_get_string(call->params, "size", "");
+    g_autofree char *with_unit = g_strconcat(text, strpbrk(text, "KMGT") ? "" : "K", NULL);
+    g_auto(GStrv) name = g_strsplit(wire_get_string(call->params, "filename", "-"), ".", 2);
+    gint64 size = 0;
+    (void)read_size(with_unit, 0, &size); /* the method refuses 0 */
+    json_t *params = json_pack("{s:s,s:I,s:s*}", "name", name[0], "size", (json_int_t)size,
+                               "format", wire_get_string(call->params, "format", name[1]));
+    proxmox_pass(params, "storage", call, "storage");
+    g_autoptr(json_t) made = proxmox_finish(call, "volume.create", params, error);
+    return json_incref(json_object_get(made, "volume"));
+}
+
+static const ProxmoxParameter allocate_parameters[] = {
+    {"filename", PROXMOX_STRING, TRUE, .min = 1, .max = 128},
+    {"vmid", PROXMOX_INTEGER, TRUE, .min = GUEST_NUMBER_MIN, .max = GUEST_NUMBER_MAX},
+    {"size", PROXMOX_STRING, TRUE, .min = 1, .max = 32},
+    {"format", PROXMOX_STRING, .choices = "qcow2|raw"},
+    PROXMOX_END};
 static const ProxmoxParameter resize_parameters[] = {
     {"disk", PROXMOX_STRING, TRUE, .min = 1, .max = 32},
     {"size", PROXMOX_STRING, TRUE, .min = 1, .max = 32},
+    {"digest", PROXMOX_STRING},
     PROXMOX_END};
 #define MOVE(key)                                                                              \
     {(key), PROXMOX_STRING, TRUE, .min = 1, .max = 32},                                        \
@@ -142,5 +154,7 @@ const ProxmoxRow proxmox_rows_disk[] = {
      .help = "moves a container's volume to another storage"},
     {"PUT", "/nodes/{node}/{qemu}/{vmid}/unlink", unlink_parameters, .answer = unlink_all,
      .help = "takes disks from a VM, and with force=1 deletes them"},
+    {"POST", "/nodes/{node}/storage/{storage}/content", allocate_parameters, .answer = allocate,
+     .help = "makes an empty volume"},
     {.verb = NULL},
 };

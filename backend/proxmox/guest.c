@@ -7,6 +7,7 @@
 
 static const ProxmoxField fields[] = {{"name", "name", PROXMOX_COPY},
                                       {"maxmem", "mem_max", PROXMOX_WHOLE},
+                                      {"pool", "pool", PROXMOX_COPY},
                                       {"tags", "tags", PROXMOX_WORDS},
                                       PROXMOX_FIELDS_END};
 
@@ -146,13 +147,22 @@ static void add_words(json_t *made, const json_t *guest)
                                          {"description", "notes", PROXMOX_COPY},
                                          {"onboot", "autostart", PROXMOX_FLAG},
                                          PROXMOX_FIELDS_END};
+    const json_t *detail = json_object_get(guest, "detail");
+    gint64 order = wire_get_integer(detail, "autostart_order", 0),
+           delay = wire_get_integer(detail, "autostart_delay", 0);
     proxmox_fields_add(made, guest, words);
+    if (order || delay)
+        json_object_set_new(made, "startup",
+                            json_sprintf("order=%d,up=%d", (int)order, (int)delay));
+    if (state_of(guest) == GUEST_STATE_TEMPLATE)
+        json_object_set_new(made, "template", json_integer(1));
     if (!*wire_get_string(made, "description", "-"))
         json_object_del(made, "description");
 }
 
 /* What will hold after the next start, or with current what holds now. */
-json_t *proxmox_guest_config(const ProxmoxCall *call, gboolean now, GError **error)
+json_t *proxmox_guest_config(const ProxmoxCall *call, gboolean now, json_t *disks,
+                             GError **error)
 {
     ProxmoxQuestion questions[] = {
         {.node = call->node,
@@ -161,11 +171,15 @@ json_t *proxmox_guest_config(const ProxmoxCall *call, gboolean now, GError **err
         {.node = call->node,
          .method = "guest.show",
          .params = json_pack("{s:s}", "guest", call->guest)},
-        {.node = call->node, .method = "storage.list"}};
+        {.node = call->node, .method = "storage.list"},
+        {.node = call->node,
+         .method = "guest.fields",
+         .params = json_pack("{s:s}", "guest", call->guest)}};
     call->agents->ask(questions, G_N_ELEMENTS(questions), call->agents->user);
     const ProxmoxFacts facts = {
         .guest = questions[1].result,
         .storages = json_object_get(questions[2].result, "storages"),
+        .disks = disks,
     };
     const char *text = wire_get_string(questions[0].result, "text", "");
     json_t *made = NULL;
@@ -176,24 +190,35 @@ json_t *proxmox_guest_config(const ProxmoxCall *call, gboolean now, GError **err
         made = call->kind == GUEST_KIND_CT ? proxmox_config_ct(text, &facts)
                                            : proxmox_config_vm(text, &facts, error);
     if (made) {
+        json_t *set = json_object_get(questions[3].result, "fields");
+        if (now)
+            (void)json_object_update(set, json_object_get(questions[3].result, "pending"));
+        proxmox_keys_write(call->kind, set, made);
         add_words(made, facts.guest);
         add_digest(made);
     }
     for (size_t i = 0; i < G_N_ELEMENTS(questions); i++)
         proxmox_question_clear(&questions[i]);
-    return made;
+    const json_t *digest = json_object_get(call->params, "digest");
+    if (!made || !digest || json_equal(digest, json_object_get(made, "digest")))
+        return made;
+    json_decref(made);
+    wire_error_set(error, WIRE_ERROR_FAILED,
+                   "detected modified configuration - file changed by other user? Try again.");
+    return NULL;
 }
 
 static json_t *config(const ProxmoxCall *call, GError **error)
 {
-    return proxmox_guest_config(call, wire_get_boolean(call->params, "current", FALSE), error);
+    return proxmox_guest_config(call, wire_get_boolean(call->params, "current", FALSE), NULL,
+                                error);
 }
 
 /* One entry a key: what holds now, and what will if that is something else. */
 static json_t *pending(const ProxmoxCall *call, GError **error)
 {
-    g_autoptr(json_t) now = proxmox_guest_config(call, TRUE, error);
-    g_autoptr(json_t) then = now ? proxmox_guest_config(call, FALSE, error) : NULL;
+    g_autoptr(json_t) now = proxmox_guest_config(call, TRUE, NULL, error);
+    g_autoptr(json_t) then = now ? proxmox_guest_config(call, FALSE, NULL, error) : NULL;
     const char *key;
     json_t *value;
     if (!then)
@@ -219,6 +244,22 @@ static json_t *pending(const ProxmoxCall *call, GError **error)
     return made;
 }
 
+static json_t *pending_inside(const ProxmoxCall *call, GError **error)
+{
+    json_t *all = pending(call, error);
+    for (size_t i = json_array_size(all); i-- > 0;)
+        if (!g_regex_match_simple("^(ci|ipconfig|sshkeys|nameserver|searchdomain)",
+                                  wire_get_string(json_array_get(all, i), "key", ""), 0, 0))
+            json_array_remove(all, i);
+    return all;
+}
+
+/* The seed is written with each change, so there is never anything left to write. */
+static json_t *write_seed(const ProxmoxCall *call, GError **error)
+{
+    return proxmox_act(call, "guest.fields", error);
+}
+
 /* ---- acts ---- */
 
 static json_t *suspend(const ProxmoxCall *call, GError **error)
@@ -242,9 +283,45 @@ static json_t *destroy(const ProxmoxCall *call, GError **error)
         proxmox_ask(call, "guest.show", json_pack("{s:s}", "guest", call->guest), error);
     if (!guest)
         return NULL;
-    json_object_set_new(call->params, "name", json_string(wire_get_string(guest, "name", "")));
-    json_object_set_new(call->params, "disks", json_true());
-    return proxmox_act(call, "guest.delete", error);
+    g_autoptr(json_t) steps = json_array();
+    if (wire_get_boolean(call->params, "force", FALSE) &&
+        strcmp(states[state_of(guest)].status, "running") == 0)
+        proxmox_steps_add(steps, call->guest, "guest.stop", json_object());
+    proxmox_steps_add(steps, call->guest, "guest.delete",
+                      json_pack("{s:s,s:b}", "confirm", wire_get_string(guest, "name", ""),
+                                "all_disks", TRUE));
+    return proxmox_steps_start(call, steps, "guest.delete", error);
+}
+
+static gboolean is_shared(const json_t *storages, const char *volume)
+{
+    for (size_t i = 0; i < json_array_size(storages); i++) {
+        const json_t *storage = json_array_get(storages, i);
+        g_autofree char *prefix = g_strconcat(wire_get_string(storage, "id", ""), ":", NULL);
+        if (g_str_has_prefix(volume, prefix))
+            return wire_get_boolean(storage, "shared", FALSE);
+    }
+    return *volume != '/';
+}
+
+/* The disks that no other node has, as far as their storages tell: a new array. */
+static json_t *local_disks(const ProxmoxCall *call)
+{
+    g_autoptr(GError) unknown = NULL;
+    g_autoptr(json_t) keys = proxmox_guest_config(call, TRUE, NULL, &unknown);
+    g_autoptr(json_t) found = proxmox_ask(call, "storage.list", NULL, NULL);
+    json_t *disks = json_array(), *value;
+    const char *key;
+    json_object_foreach(keys, key, value)
+    {
+        const char *text = json_string_value(value);
+        if (proxmox_key_is_disk(key) &&
+            (!strstr(text, "media=cdrom") || strstr(text, "cloudinit")) &&
+            !is_shared(json_object_get(found, "storages"), text))
+            json_array_append_new(disks, json_pack("{s:s#,s:s}", "volid", text,
+                                                   (int)strcspn(text, ","), "drivename", key));
+    }
+    return disks;
 }
 
 static json_t *migrate(const ProxmoxCall *call, GError **error)
@@ -253,6 +330,11 @@ static json_t *migrate(const ProxmoxCall *call, GError **error)
     json_t *storage = json_object_get(call->params, "target-storage");
     if (storage)
         json_object_set(call->params, "targetstorage", storage);
+    /* Proxmox copies local disks unasked, unless a VM moves while it runs. */
+    g_autoptr(json_t) local = local_disks(call);
+    if (json_array_size(local) > 0 && !wire_get_boolean(call->params, "online", FALSE) &&
+        !json_object_get(call->params, "with-local-disks"))
+        json_object_set(call->params, "with-local-disks", json_true());
     return proxmox_act(call, "guest.migrate", error);
 }
 
@@ -273,10 +355,10 @@ static json_t *migration(const ProxmoxCall *call, GError **error)
             strcmp(wire_get_string(peer, "name", ""), call->node) != 0)
             json_array_append(allowed, json_object_get(peer, "name"));
     }
-    return json_pack("{s:b,s:o,s:{},s:[],s:[]}", "running", runs,
+    return json_pack("{s:b,s:o,s:{},s:o,s:[]}", "running", runs,
                      container ? "allowed-nodes" : "allowed_nodes", allowed,
                      container ? "not-allowed-nodes" : "not_allowed_nodes", "local_disks",
-                     "local_resources");
+                     local_disks(call), "local_resources");
 }
 
 /* ---- what the guest says ---- */
@@ -298,46 +380,12 @@ static json_t *agent_addresses(const json_t *addresses)
     return made;
 }
 
-/* The interfaces of a guest that runs: NULL when nobody in it can tell. */
-static json_t *interfaces_of(const ProxmoxCall *call, const char *list, GError **error)
+static json_t *container_interfaces(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) guest =
         proxmox_ask(call, "guest.show", json_pack("{s:s}", "guest", call->guest), error);
-    const json_t *found = json_object_get(json_object_get(guest, "detail"), list);
-    if (!guest)
-        return NULL;
-    if (call->kind == GUEST_KIND_VM && !json_is_true(json_object_get(guest, "agent"))) {
-        wire_error_set(error, WIRE_ERROR_FAILED, "QEMU guest agent is not running");
-        return NULL;
-    }
-    return found ? json_incref((json_t *)(gintptr)found) : json_array();
-}
-
-/* libvirt does not hand on how the guest names them, so they have the names of the keys. */
-static json_t *agent_interfaces(const ProxmoxCall *call, GError **error)
-{
-    g_autoptr(json_t) found = interfaces_of(call, "nics", error);
-    json_t *made = found ? json_array() : NULL;
-    for (size_t i = 0; i < json_array_size(found); i++) {
-        const json_t *nic = json_array_get(found, i);
-        json_array_append_new(
-            made, json_pack("{s:o,s:O?,s:o}", "name", json_sprintf("net%zu", i),
-                            "hardware-address", json_object_get(nic, "mac"), "ip-addresses",
-                            agent_addresses(json_object_get(nic, "addresses"))));
-    }
-    return made ? json_pack("{s:o}", "result", made) : NULL;
-}
-
-static json_t *agent_ping(const ProxmoxCall *call, GError **error)
-{
-    g_autoptr(json_t) found = interfaces_of(call, "nics", error);
-    return found ? json_pack("{s:{}}", "result") : NULL;
-}
-
-static json_t *container_interfaces(const ProxmoxCall *call, GError **error)
-{
-    g_autoptr(json_t) found = interfaces_of(call, "networks", error);
-    json_t *made = found ? json_array() : NULL;
+    const json_t *found = json_object_get(json_object_get(guest, "detail"), "networks");
+    json_t *made = guest ? json_array() : NULL;
     for (size_t i = 0; i < json_array_size(found); i++) {
         const json_t *nic = json_array_get(found, i);
         const json_t *addresses = json_object_get(nic, "addresses");
@@ -404,13 +452,11 @@ static const ProxmoxParameter suspend_parameters[] = {
 static const ProxmoxParameter resume_parameters[] = {
     SKIPLOCK, {"nocheck", PROXMOX_BOOLEAN}, PROXMOX_END};
 
-/* Those without a type that clients send are set by the function. */
 static const ProxmoxParameter destroy_parameters[] = {
     SKIPLOCK,
     {"purge", PROXMOX_BOOLEAN, .idle = TRUE},
     {"destroy-unreferenced-disks", PROXMOX_BOOLEAN, .idle = TRUE},
-    {"name", PROXMOX_STRING, .gives = "confirm"},
-    {"disks", PROXMOX_BOOLEAN, .gives = "all_disks"},
+    {"force", PROXMOX_BOOLEAN},
     PROXMOX_END};
 static const ProxmoxParameter migrate_parameters[] = {
     {"target", PROXMOX_STRING, TRUE, .min = 1, .max = 63, .gives = "node"},
@@ -453,10 +499,9 @@ const ProxmoxRow proxmox_rows_guest[] = {
      .help = "the nodes that a guest could go to"},
     {"GET", CT_PATH "/interfaces", .answer = container_interfaces,
      .help = "the network interfaces in a container"},
-    {"GET", VM_PATH "/agent/network-get-interfaces", .answer = agent_interfaces,
-     .help = "the network interfaces in a VM, by its agent"},
-    {"POST", VM_PATH "/agent/ping", .answer = agent_ping,
-     .help = "whether a VM's agent answers"},
+    {"GET", VM_PATH "/cloudinit", .answer = pending_inside, .help = "what cloud-init is told"},
+    {"PUT", VM_PATH "/cloudinit", .answer = write_seed,
+     .help = "sees to it that cloud-init's seed says that"},
     {"POST", VM_PATH "/status/reset", skip_parameters, "guest.reset",
      .help = "presses a VM's reset button"},
     {"POST", GUEST_PATH "/status/suspend", suspend_parameters, .answer = suspend,

@@ -11,13 +11,23 @@
 
 #include "backend/proxmox/row.h"
 
-/* Adds what the key means to params. WIRE_ERROR_PARAMS with the key as field. */
-gboolean proxmox_keys_read(GuestKind kind, const char *name, const json_t *value,
-                           json_t *params, GError **error);
+#define PROXMOX_CARDS_MAX 32
 
-/* The lowest free number, as a string (cluster.c). */
-json_t *proxmox_next_number(const ProxmoxCall *call, GError **error);
+/* Adds what the key means to params; null takes a field away. WIRE_ERROR_PARAMS with the key as
+ * field. */
+gboolean proxmox_keys_read(GuestKind kind, const char *name, const char *text, json_t *params,
+                           GError **error);
+/* The same for a key that goes. */
+void proxmox_keys_delete(GuestKind kind, const char *name, json_t *params);
+/* Adds the keys that config.h can't read from a definition, by what guest.fields says. */
+void proxmox_keys_write(GuestKind kind, const json_t *fields, json_t *config);
+
+/* 1 of net1 and of ipconfig1; -1: the key is about no network card. */
+int proxmox_key_card(const char *name);
+/* "net1.bridge", as guest.fields calls it. The caller frees it. */
+char *proxmox_card_field(int card, const char *field);
 
 /* The keys of the path's guest as they will hold after its next start, or as they do now
- * (guest.c). */
-json_t *proxmox_guest_config(const ProxmoxCall *call, gboolean now, GError **error);
+ * (guest.c). disks: as in ProxmoxFacts. An error when the call has the digest of other keys. */
+json_t *proxmox_guest_config(const ProxmoxCall *call, gboolean now, json_t *disks,
+                             GError **error);

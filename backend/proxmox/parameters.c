@@ -10,6 +10,7 @@ static const ProxmoxParameter of_paths[] = {
     {"id", PROXMOX_STRING, .min = 1, .max = 64},
     {"kind", PROXMOX_STRING, .choices = "qemu|lxc"},
     {"node", PROXMOX_STRING, .min = 1, .max = 63},
+    {"poolid", PROXMOX_STRING, .min = 1, .max = 64},
     {"sid", PROXMOX_STRING, .min = 3, .max = 64},
     {"snapname", PROXMOX_STRING, .min = 1, .max = 128},
     {"storage", PROXMOX_STRING, .min = 1, .max = 256},
@@ -104,6 +105,22 @@ static json_t *read_list(const json_t *value)
     return NULL;
 }
 
+static json_t *read_array(const json_t *value)
+{
+    g_auto(GStrv) words = NULL;
+    g_autoptr(json_t) list = json_array();
+    if (json_is_string(value) &&
+        g_shell_parse_argv(json_string_value(value), NULL, &words, NULL))
+        for (char **word = words; *word; word++)
+            json_array_append_new(list, json_string(*word));
+    for (size_t i = 0; i < json_array_size(value); i++)
+        if (!json_is_string(json_array_get(value, i)) ||
+            json_array_append(list, json_array_get(value, i)) != 0)
+            return NULL;
+    return json_array_size(list) > 0 && json_array_size(list) <= LIST_MAX ? json_incref(list)
+                                                                          : NULL;
+}
+
 static json_t *read_string(const json_t *value, const ProxmoxParameter *parameter)
 {
     gint64 max = parameter->max ? parameter->max : STRING_MAX;
@@ -120,7 +137,7 @@ static json_t *read_value(const json_t *value, const ProxmoxParameter *parameter
                           gboolean words)
 {
     /* A form has an array only where a key is repeated. */
-    if (json_is_array(value) && json_array_size(value) == 1 && parameter->type != PROXMOX_LIST)
+    if (json_is_array(value) && json_array_size(value) == 1 && parameter->type < PROXMOX_LIST)
         value = json_array_get(value, 0);
     switch (parameter->type) {
     case PROXMOX_BOOLEAN:
@@ -129,6 +146,8 @@ static json_t *read_value(const json_t *value, const ProxmoxParameter *parameter
         return read_integer(value, parameter);
     case PROXMOX_LIST:
         return read_list(value);
+    case PROXMOX_ARRAY:
+        return read_array(value);
     case PROXMOX_STRING:
     default:
         return read_string(value, parameter);
@@ -147,6 +166,7 @@ static char *expectation(const ProxmoxParameter *parameter)
                                    parameter->min, parameter->max);
         return g_strdup("type check ('integer') failed: it must be a whole number");
     case PROXMOX_LIST:
+    case PROXMOX_ARRAY:
         return g_strdup("it must be a list of words");
     case PROXMOX_STRING:
     default: {

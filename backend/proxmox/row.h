@@ -17,7 +17,8 @@ typedef enum {
     PROXMOX_STRING, /* min and max are its length in bytes */
     PROXMOX_INTEGER,
     PROXMOX_BOOLEAN,
-    PROXMOX_LIST, /* cut at commas, semicolons and blanks: an array of strings */
+    PROXMOX_LIST,  /* cut at commas, semicolons and blanks: an array of strings */
+    PROXMOX_ARRAY, /* the same, and only a single word is cut: as a shell would */
 } ProxmoxType;
 
 typedef struct {
@@ -44,6 +45,7 @@ typedef struct {
     const json_t *greeting; /* see ProxmoxAgents */
     const char *own;        /* the node that is asked first */
     gint64 *total;
+    const ProxmoxFile *file;
 } ProxmoxCall;
 
 typedef struct ProxmoxRow {
@@ -67,6 +69,7 @@ typedef struct ProxmoxRow {
 /* Each ended by a row without a verb. */
 extern const ProxmoxRow proxmox_rows_absent[];
 extern const ProxmoxRow proxmox_rows_access[];
+extern const ProxmoxRow proxmox_rows_agent[];
 extern const ProxmoxRow proxmox_rows_backup[];
 extern const ProxmoxRow proxmox_rows_cluster[];
 extern const ProxmoxRow proxmox_rows_copy[];
@@ -75,7 +78,9 @@ extern const ProxmoxRow proxmox_rows_disk[];
 extern const ProxmoxRow proxmox_rows_guest[];
 extern const ProxmoxRow proxmox_rows_ha[];
 extern const ProxmoxRow proxmox_rows_history[];
+extern const ProxmoxRow proxmox_rows_image[];
 extern const ProxmoxRow proxmox_rows_node[];
+extern const ProxmoxRow proxmox_rows_pool[];
 extern const ProxmoxRow proxmox_rows_sendkey[];
 extern const ProxmoxRow proxmox_rows_snapshot[];
 extern const ProxmoxRow proxmox_rows_storage[];
@@ -104,18 +109,25 @@ json_t *proxmox_act(const ProxmoxCall *call, const char *method, GError **error)
 json_t *proxmox_start(const ProxmoxCall *call, const char *method, json_t *params,
                       const char *object, GError **error);
 /* For calls whose answer says that it is done: waits for the task, and answers its result, a
- * new object. One that takes very long goes on. Steals params. upid, unless NULL, becomes the
- * task, in place of what it was. */
+ * new object. One that takes very long goes on. Steals params. */
 json_t *proxmox_finish(const ProxmoxCall *call, const char *method, json_t *params,
-                       json_t **upid, GError **error);
+                       GError **error);
 
-/* ---- disks (disk.c) ---- */
+/* ---- one call of theirs that is several of ours (steps.c) ---- */
 
-/* The one of guest.disks that the configuration has under that key; a new reference. */
-json_t *proxmox_disk_find(const ProxmoxCall *call, const char *key, GError **error);
-/* Takes it from its guest; destroy: and deletes its volume. */
-gboolean proxmox_disk_unlink(const ProxmoxCall *call, const char *key, gboolean destroy,
-                             GError **error);
+/* Adds a call on that guest to steps, an array. Steals params; with NULL nothing is added. */
+void proxmox_steps_add(json_t *steps, const char *guest, const char *method, json_t *params);
+/* Starts them, and answers with one task, whose type is that of the method `as`. */
+json_t *proxmox_steps_start(const ProxmoxCall *call, const json_t *steps, const char *as,
+                            GError **error);
+/* The same, and waits as proxmox_finish() does. */
+gboolean proxmox_steps_finish(const ProxmoxCall *call, const json_t *steps, GError **error);
+/* The UPID of what a method has answered, or NULL. */
+json_t *proxmox_task_name(const ProxmoxCall *call, const char *method, const char *object,
+                          const json_t *result);
+/* Puts a parameter of the call into params under our name, if the call has it. */
+void proxmox_pass(json_t *params, const char *ours, const ProxmoxCall *call,
+                  const char *theirs);
 
 /* ---- high availability (ha.c) ---- */
 

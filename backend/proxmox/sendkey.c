@@ -44,7 +44,7 @@ static json_t *sendkey(const ProxmoxCall *call, GError **error)
         json_array_append_new(pressed, name_of(*key));
     json_decref(proxmox_finish(call, "guest.sendkey",
                                json_pack("{s:s,s:o}", "guest", call->guest, "keys", pressed),
-                               NULL, error));
+                               error));
     return NULL;
 }
 

@@ -60,11 +60,11 @@ static const ProxmoxParameter take_parameters[] = {
     PROXMOX_END};
 static const ProxmoxParameter delete_parameters[] = {
     {"snapname", PROXMOX_STRING, TRUE, .gives = "snapshot"},
-    {"force", PROXMOX_BOOLEAN},
+    {"force", PROXMOX_BOOLEAN, .idle = TRUE},
     PROXMOX_END};
 static const ProxmoxParameter rollback_parameters[] = {
     {"snapname", PROXMOX_STRING, TRUE, .gives = "snapshot"},
-    {"start", PROXMOX_BOOLEAN},
+    {"start", PROXMOX_BOOLEAN, .gives = "start"},
     PROXMOX_END};
 
 #define SNAPSHOTS "/nodes/{node}/{kind}/{vmid}/snapshot"

@@ -21,6 +21,7 @@ json_t *proxmox_storage_make(const json_t *storage)
 {
     static const ProxmoxField fields[] = {{"storage", "id", PROXMOX_COPY},
                                           {"total", "total", PROXMOX_COPY},
+                                          {"shared", "shared", PROXMOX_BIT},
                                           {"used", "used", PROXMOX_COPY},
                                           PROXMOX_FIELDS_END};
     const char *type = wire_get_string(storage, "type", "");

@@ -42,6 +42,7 @@ static const struct {
     {"backup.all", "vzdump", "vzdump"},
     {"backup.restore", "qmrestore", "vzrestore"},
     {"volume.delete", "imgdel", "imgdel"},
+    {"image.put", "imgcopy", "imgcopy"},
     {"image.get", "download", "download"},
     {"node.drain", "migrateall", "migrateall"},
 };

@@ -10,6 +10,8 @@
 
 enum { XML_MAX = 4 << 20, DEVICES_MAX = 256, BOOT_KINDS_MAX = 4 };
 
+#define LABELLED "alias[starts-with(@name, 'ua-') and @name != 'ua-cloudinit']"
+
 /* Values of one side in words of the other; a value that no pair has stays as it is. */
 typedef struct {
     const char *ours, *theirs; /* theirs NULL: it is Proxmox's default, and left out */
@@ -67,6 +69,9 @@ static const Row disk_rows[] = {
     {"discard", "driver/@discard", TEXT, discards},
     {"aio", "driver/@io", TEXT, NULL},
     {"iothread", "driver/@iothread", PRESENT, NULL},
+    {"iothread",
+     "self::*[@device = 'disk' and target/@bus = 'scsi']/../controller/driver/@iothread",
+     PRESENT, NULL},
     {"serial", "serial", TEXT, NULL},
     {"ro", "readonly[../@device != 'cdrom']", PRESENT, NULL},
     {"ssd", "target/@rotation_rate[. = '1']", PRESENT, NULL},
@@ -197,13 +202,26 @@ static int target_index(const char *target)
     return index - 1;
 }
 
-char *proxmox_disk_key(const char *bus, const char *target)
+gboolean proxmox_key_is_disk(const char *key)
 {
-    static const char *const buses[] = {"virtio", "scsi", "sata", "ide"};
-    int index = target_index(target);
-    for (size_t i = 0; index >= 0 && i < G_N_ELEMENTS(buses); i++)
-        if (strcmp(buses[i], bus) == 0)
-            return g_strdup_printf("%s%d", bus, index);
+    return g_regex_match_simple("^((scsi|virtio|sata|ide|mp)[0-9]{1,3}|rootfs)$", key, 0, 0);
+}
+
+/* A disk that came by a key has that as its label. Any other is numbered by its letter, or gets
+ * the next key that is free; cloud-init's seed is where Proxmox has it. NULL: no key has its
+ * bus. */
+static char *disk_key(const Reader *reader, const char *alias, const char *bus,
+                      const char *target)
+{
+    const char *label = alias && g_str_has_prefix(alias, "ua-") ? alias + strlen("ua-") : "";
+    gboolean seed = strcmp(label, "cloudinit") == 0;
+    if (proxmox_key_is_disk(label))
+        return g_strdup(label);
+    for (int index = seed ? 2 : target_index(target); index >= 0; index++) {
+        g_autofree char *key = g_strdup_printf("%s%d", seed ? "ide" : bus, index);
+        if (!json_object_get(reader->made, key))
+            return proxmox_key_is_disk(key) ? g_steal_pointer(&key) : NULL;
+    }
     return NULL;
 }
 
@@ -259,9 +277,11 @@ static void read_disk(const Reader *reader, xmlNode *disk, int unused)
     g_autofree char *bus = find_text(reader->context, disk, "target/@bus");
     g_autofree char *target = find_text(reader->context, disk, "target/@dev");
     g_autofree char *source = NULL;
-    g_autofree char *key = bus ? proxmox_disk_key(bus, target) : NULL;
+    g_autofree char *alias = find_text(reader->context, disk, "alias/@name");
+    g_autofree char *key = bus && target ? disk_key(reader, alias, bus, target) : NULL;
     if (!key)
         return;
+    (void)json_object_set_new(reader->facts->disks, key, wire_string(target));
     for (size_t i = 0; !source && i < G_N_ELEMENTS(sources); i++)
         source = find_text(reader->context, disk, sources[i]);
     g_autofree char *volume =
@@ -429,7 +449,8 @@ static void read_domain(const Reader *reader)
     read_firmware(reader);
     read_system(reader);
     read_switches(reader);
-    each_device(reader, "devices/disk", read_disk);
+    each_device(reader, "devices/disk[" LABELLED "]", read_disk);
+    each_device(reader, "devices/disk[not(" LABELLED ")]", read_disk);
     each_device(reader, "devices/interface", read_nic);
     each_device(reader, "devices/serial", read_serial);
     each_device(reader, "devices/hostdev[@type = 'pci']", read_pci);

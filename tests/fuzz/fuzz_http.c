@@ -2,6 +2,7 @@
  * body. */
 #include "agent/api/head.h"
 #include "agent/api/http.h"
+#include "agent/api/upload.h"
 #include "backend/wire/message.h"
 
 #include <stdint.h>
@@ -28,6 +29,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                         strlen(body), &error);
     api_http_credentials(api_head_field(&head, "authorization"),
                          api_head_field(&head, "cookie"), &shown);
+    g_autofree char *boundary = api_upload_boundary(api_head_field(&head, "content-type"));
+    g_autoptr(json_t) fields = json_object();
+    if (boundary)
+        (void)api_upload_parse(body, boundary, fields);
     if (shown.ticket)
         g_free(api_http_csrf(shown.ticket));
     if ((params == NULL) == (error == NULL))

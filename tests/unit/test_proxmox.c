@@ -97,32 +97,26 @@ static void test_create(void)
     static const struct {
         const char *path, *params, *asked, *refused;
     } cases[] = {
-        {"/nodes/n1/qemu",
-         "{\"vmid\":\"105\",\"name\":\"web\",\"memory\":\"512\",\"scsi0\":\"fast:8,discard="
-         "on\","
-         "\"ide2\":\"local:iso/x.iso,media=cdrom\",\"net0\":\"e1000=52:54:00:00:00:01,"
-         "bridge=vmbr1,tag=7\"}",
-         "guest.create "
-         "{\"bridge\":\"vmbr1\",\"bus\":\"scsi\",\"discard\":true,\"disk\":8589934592,"
-         "\"iso\":\"local:x.iso\",\"mac\":\"52:54:00:00:00:01\",\"memory\":536870912,\"model\":"
-         "\"e1000\",\"name\":\"web\",\"number\":105,\"start\":false,\"storage\":\"fast\","
-         "\"type\":\"vm\",\"vlan\":7}@n1",
+        {"/nodes/n1/qemu", "{\"vmid\":\"105\",\"name\":\"web\",\"machine\":\"pc-q35-7.2\"}",
+         "guest.create {\"bridge\":\"none\",\"disk\":0,\"machine\":\"q35\",\"name\":\"web\","
+         "\"number\":105,\"type\":\"vm\"}@n1",
          NULL},
         /* As Ansible does. */
         {"/nodes/n1/lxc",
          "{\"vmid\":\"106\",\"hostname\":\"box\",\"ostemplate\":\"local:vztmpl/b.tar.gz\","
          "\"storage\":\"fast\",\"rootfs\":\"1\",\"swap\":\"0\",\"unprivileged\":\"0\","
          "\"force\":\"0\",\"password\":\"x\",\"cores\":\"1\"}",
-         "guest.create {\"cores\":1,\"disk\":1073741824,\"name\":\"box\",\"number\":106,"
-         "\"password\":\"x\",\"start\":false,\"storage\":\"fast\",\"swap\":0,\"template\":"
+         "guest.create "
+         "{\"bridge\":\"none\",\"cores\":1,\"disk\":1073741824,\"name\":\"box\",\"number\":106,"
+         "\"password\":\"x\",\"storage\":\"fast\",\"swap\":0,\"template\":"
          "\"local:b.tar.gz\",\"type\":\"ct\",\"unprivileged\":false}@n1",
          NULL},
-        {"/nodes/n1/qemu", "{\"vmid\":105,\"scsi0\":\"fast:8,ssd=1\"}", NULL, "scsi0"},
-        {"/nodes/n1/qemu", "{\"vmid\":105,\"scsi0\":\"fast:8\",\"scsi1\":\"fast:8\"}", NULL,
-         "scsi1"},
+        {"/nodes/n1/qemu", "{\"vmid\":105,\"scsi0\":\"fast:8,mbps_rd=10\"}", NULL, "scsi0"},
+        {"/nodes/n1/qemu", "{\"vmid\":105,\"scsi0\":\"fast:8\",\"scsi1\":\"fast:8,backup=0\"}",
+         NULL, "scsi1"},
         {"/nodes/n1/qemu", "{\"vmid\":105,\"scsi0\":\"fast:8\",\"net0\":\"virtio,firewall=1\"}",
          NULL, "net0"},
-        {"/nodes/n1/qemu", "{\"vmid\":105}", NULL, "scsi0"},
+        {"/nodes/n1/qemu", "{\"vmid\":105,\"cores\":9999}", NULL, "cores"},
     };
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         Agent agent = {.method = "guest.create",

@@ -1,0 +1,165 @@
+/* QEMU's agent in a VM: /nodes/{node}/qemu/{vmid}/agent. Its protocol has bytes in base64, and
+ * Proxmox's clients have them as text. */
+#include "backend/proxmox/row.h"
+
+#include <string.h>
+
+enum { READ_MAX = 1 << 20 /* bytes */ };
+
+static json_t *tell(const ProxmoxCall *call, GError **error)
+{
+    return proxmox_ask(call, "guest.agent_info",
+                       json_pack("{s:s,s:s}", "guest", call->guest, "command",
+                                 strrchr(call->row->path, '/') + 1),
+                       error);
+}
+
+/* Steals arguments. What the agent returns, a new reference. */
+static json_t *ask(const ProxmoxCall *call, const char *command, json_t *arguments,
+                   GError **error)
+{
+    g_autofree char *text = json_dumps(arguments, JSON_COMPACT);
+    json_decref(arguments);
+    g_autoptr(json_t) answer = proxmox_ask(call, "guest.agent",
+                                           json_pack("{s:s,s:s,s:s*}", "guest", call->guest,
+                                                     "command", command, "arguments", text),
+                                           error);
+    return json_incref(json_object_get(answer, "result"));
+}
+
+static json_t *encode(const ProxmoxCall *call, const char *parameter)
+{
+    const char *text = wire_get_string(call->params, parameter, NULL);
+    g_autofree char *encoded =
+        text ? g_base64_encode((const guchar *)text, strlen(text)) : NULL;
+    return encoded ? json_string(encoded) : NULL;
+}
+
+static void decode(json_t *made, const char *theirs, const json_t *source, const char *ours)
+{
+    const char *encoded = wire_get_string(source, ours, NULL);
+    gsize length = 0;
+    g_autofree guchar *bytes = encoded ? g_base64_decode(encoded, &length) : NULL;
+    g_autofree char *text =
+        bytes ? g_utf8_make_valid((const char *)bytes, (gssize)length) : NULL;
+    if (text)
+        json_object_set_new(made, theirs, json_string(text));
+}
+
+static json_t *exec(const ProxmoxCall *call, GError **error)
+{
+    json_t *words = json_object_get(call->params, "command"), *rest = json_copy(words);
+    json_array_remove(rest, 0);
+    return ask(call, "exec",
+               json_pack("{s:O,s:o,s:b,s:o*}", "path", json_array_get(words, 0), "arg", rest,
+                         "capture-output", TRUE, "input-data", encode(call, "input-data")),
+               error);
+}
+
+static json_t *exec_status(const ProxmoxCall *call, GError **error)
+{
+    static const ProxmoxField fields[] = {{"exited", "exited", PROXMOX_BIT},
+                                          {"exitcode", "exitcode", PROXMOX_COPY},
+                                          {"signal", "signal", PROXMOX_COPY},
+                                          {"out-truncated", "out-truncated", PROXMOX_FLAG},
+                                          {"err-truncated", "err-truncated", PROXMOX_FLAG},
+                                          PROXMOX_FIELDS_END};
+    g_autoptr(json_t) status =
+        ask(call, "exec-status",
+            json_pack("{s:O}", "pid", json_object_get(call->params, "pid")), error);
+    json_t *made = status ? json_object() : NULL;
+    proxmox_fields_add(made, status, fields);
+    decode(made, "out-data", status, "out-data");
+    decode(made, "err-data", status, "err-data");
+    return made;
+}
+
+/* Opens the file, has one command done with it, and closes it. Steals arguments. */
+static json_t *with_file(const ProxmoxCall *call, const char *mode, const char *command,
+                         json_t *arguments, GError **error)
+{
+    g_autoptr(json_t) given = arguments;
+    g_autoptr(json_t) handle =
+        ask(call, "file-open",
+            json_pack("{s:O,s:s}", "path", json_object_get(call->params, "file"), "mode", mode),
+            error);
+    if (!handle)
+        return NULL;
+    json_object_set(given, "handle", handle);
+    g_autoptr(json_t) result = ask(call, command, json_incref(given), error);
+    g_autoptr(json_t) closed =
+        ask(call, "file-close", json_pack("{s:O}", "handle", handle), result ? error : NULL);
+    return closed ? json_incref(result) : NULL;
+}
+
+static json_t *file_read(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) piece =
+        with_file(call, "rb", "file-read", json_pack("{s:i}", "count", READ_MAX), error);
+    if (!piece)
+        return NULL;
+    json_t *made = json_pack("{s:s,s:I}", "content", "", "bytes-read",
+                             (json_int_t)wire_get_integer(piece, "count", 0));
+    decode(made, "content", piece, "buf-b64");
+    if (!wire_get_boolean(piece, "eof", FALSE))
+        json_object_set_new(made, "truncated", json_integer(1));
+    return made;
+}
+
+static json_t *file_write(const ProxmoxCall *call, GError **error)
+{
+    json_t *content = wire_get_boolean(call->params, "encode", TRUE)
+                          ? encode(call, "content")
+                          : json_incref(json_object_get(call->params, "content"));
+    json_decref(
+        with_file(call, "wb", "file-write", json_pack("{s:o}", "buf-b64", content), error));
+    return NULL;
+}
+
+static json_t *set_password(const ProxmoxCall *call, GError **error)
+{
+    json_t *result =
+        ask(call, "set-user-password",
+            json_pack("{s:O,s:o,s:b}", "username", json_object_get(call->params, "username"),
+                      "password", encode(call, "password"), "crypted",
+                      wire_get_boolean(call->params, "crypted", FALSE)),
+            error);
+    return result ? json_pack("{s:o}", "result", result) : NULL;
+}
+
+static const ProxmoxParameter exec_parameters[] = {
+    {"command", PROXMOX_ARRAY, TRUE}, {"input-data", PROXMOX_STRING}, PROXMOX_END};
+static const ProxmoxParameter status_parameters[] = {{"pid", PROXMOX_INTEGER, TRUE},
+                                                     PROXMOX_END};
+static const ProxmoxParameter read_parameters[] = {{"file", PROXMOX_STRING, TRUE}, PROXMOX_END};
+static const ProxmoxParameter write_parameters[] = {{"file", PROXMOX_STRING, TRUE},
+                                                    {"content", PROXMOX_STRING, TRUE},
+                                                    {"encode", PROXMOX_BOOLEAN},
+                                                    PROXMOX_END};
+static const ProxmoxParameter password_parameters[] = {{"username", PROXMOX_STRING, TRUE},
+                                                       {"password", PROXMOX_STRING, TRUE},
+                                                       {"crypted", PROXMOX_BOOLEAN},
+                                                       PROXMOX_END};
+
+#define AGENT "/nodes/{node}/{qemu}/{vmid}/agent/"
+
+const ProxmoxRow proxmox_rows_agent[] = {
+    {"POST", AGENT "ping", .answer = tell, .help = "whether a VM's agent answers"},
+    {"GET", AGENT "info", .answer = tell, .help = "what a VM's agent can do"},
+    {"GET", AGENT "get-osinfo", .answer = tell, .help = "the system in a VM"},
+    {"GET", AGENT "get-host-name", .answer = tell, .help = "the host name in a VM"},
+    {"GET", AGENT "get-fsinfo", .answer = tell, .help = "the file systems in a VM"},
+    {"GET", AGENT "get-time", .answer = tell, .help = "the time in a VM"},
+    {"GET", AGENT "network-get-interfaces", .answer = tell,
+     .help = "the network interfaces in a VM"},
+    {"POST", AGENT "exec", exec_parameters, .answer = exec, .help = "starts a program in a VM"},
+    {"GET", AGENT "exec-status", status_parameters, .answer = exec_status,
+     .help = "what came of such a program"},
+    {"GET", AGENT "file-read", read_parameters, .answer = file_read,
+     .help = "the first MiB of a file in a VM"},
+    {"POST", AGENT "file-write", write_parameters, .answer = file_write,
+     .help = "writes a file in a VM"},
+    {"POST", AGENT "set-user-password", password_parameters, .answer = set_password,
+     .help = "sets a password in a VM"},
+    {.verb = NULL},
+};
