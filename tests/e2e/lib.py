@@ -270,6 +270,11 @@ class Lab:
     def rpc(self, node="node1", **options):
         return Rpc(self, node, **options)
 
+    def role(self, user, node="node1"):
+        """The role that a new session of this user gets."""
+        with contextlib.closing(self.rpc(node, user=user)) as session:
+            return session.hello["role"]
+
     def fault(self, act, daemon, node="node1"):
         self("fault", act, node, daemon)
 

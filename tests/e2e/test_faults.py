@@ -230,16 +230,16 @@ def reload(lab, rpc):
     check("a broken configuration is reported with its place", eventually(
         lambda: "not reloaded" in lab.sh("grep 'gantryd.yaml:[0-9]*:[0-9]*' /var/log/gantryd.log; :")),
         lab.sh("tail -n 5 /var/log/gantryd.log"))
-    same("and not used", "viewer", lab.rpc(user="viewer").hello["role"])
+    same("and not used", "viewer", lab.role("viewer"))
     same("nor good to --check", 2, lab.try_run("gantryd", "--check", CONFIG).returncode)
     lab.run("tee", CONFIG, input=good.replace("users: [operator]", "users: [operator, viewer]"))
     lab.fault("hup", "gantryd")
-    becomes("a good one is used", "operator", lambda: lab.rpc(user="viewer").hello["role"])
+    becomes("a good one is used", "operator", lambda: lab.role("viewer"))
     same("by the same process", before, lab.agent_pid())
     same("whose sessions go on", {}, rpc.call("session.ping"))
     lab.run("tee", CONFIG, input=good)
     lab.fault("hup", "gantryd")
-    becomes("and the first again", "viewer", lambda: lab.rpc(user="viewer").hello["role"])
+    becomes("and the first again", "viewer", lambda: lab.role("viewer"))
 
 
 def stop(lab):

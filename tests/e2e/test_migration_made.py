@@ -17,7 +17,7 @@ def shell(lab, node, script):
 
 def move(what, rpc, guest, source, target, **more):
     done(what, rpc[source], "guest.migrate", guest=guest, node=target, **more)
-    eventually(lambda: (found := rpc[target].guest(guest)) and not found["task"])
+    eventually(lambda: (found := rpc[target].guest(guest)) and not found.get("task"))
 
 
 def container(lab, rpc):

@@ -155,7 +155,7 @@ def dead_node(lab, api):
 def test(lab):
     lab.vm("v1")
     lab("guest", "node2", "ct", "c1")
-    eventually(lambda: len(lab.rpc().call("cluster.guests")["guests"]) == 2)
+    eventually(lambda rpc=lab.rpc(): len(rpc.call("cluster.guests")["guests"]) == 2)
     serve(lab)
     api = Api(lab, "first")
     nonsense(lab, api)

@@ -50,7 +50,7 @@ def proxmoxer(lab, secret):
     upid = p("p.nodes('node1').qemu(100).status.start.post()")
     same("it starts a VM", "OK", p.ended("node1", upid)["exitstatus"])
     same("which runs", "running", lab.domstate("v1"))
-    check("its agent is there", eventually(lambda: lab.rpc().guest("v1")["agent"]))
+    check("its agent is there", eventually(lambda rpc=lab.rpc(): rpc.guest("v1")["agent"]))
     holds("and is not started again", "500 Internal Server Error: VM 100 already running",
           p.ask("p.nodes('node1').qemu(100).status.start.post()"))
     holds("an operator deletes nothing", "403", p.ask("p.nodes('node2').lxc(101).delete()"))
@@ -109,7 +109,7 @@ def taken_back(lab, p):
 def test(lab):
     lab.vm("v1")
     lab("guest", "node2", "ct", "c1")
-    eventually(lambda: len(lab.rpc().call("cluster.guests")["guests"]) == 2)
+    eventually(lambda rpc=lab.rpc(): len(rpc.call("cluster.guests")["guests"]) == 2)
     serve(lab)
     words(lab)
     token = lab.run("gantry", "token", "add", "test", "--role", "admin")

@@ -110,7 +110,7 @@ def proxmoxer(lab):
 def test(lab):
     lab.vm("v1")
     lab("guest", "node2", "ct", "c1")
-    eventually(lambda: len(lab.rpc().call("cluster.guests")["guests"]) == 2)
+    eventually(lambda rpc=lab.rpc(): len(rpc.call("cluster.guests")["guests"]) == 2)
     shell(lab)
     copies(lab, proxmoxer(lab))
 

@@ -207,6 +207,7 @@ def died(lab, rpc, other):
          {key: one["size"] for key, one in volumes(other, "ours").items()})
     same("with nothing beside it", volume.partition("/")[2], lab.sh("ls -A /srv/shared/images"))
     done("it is deleted", other, "volume.delete", volume=volume, confirm=volume)
+    eventually(lambda: all((node["store"] or {}).get("state") == "working" for node in rpc.call("cluster.status")["nodes"]))
     rpc.call("storage.remove", storage="ours", confirm="ours")
     lab.sh("rm /srv/local/plain/import/big.raw")
     return rpc

@@ -143,7 +143,7 @@ def roles(lab, nodes):
     said = lab.try_run("runuser", "-u", "anna", "--", "gantry", "guest", "ls", node="node3")
     check("who has no role sees nothing", said.returncode == 3 and "role" in said.stderr, said.stderr)
     works("a role is given on another node", lab.try_run("gantry", "role", "set", "anna", "viewer"))
-    becomes("and holds", "viewer", lambda: lab.rpc("node3", user="anna").hello["role"]
+    becomes("and holds", "viewer", lambda: lab.role("anna", "node3")
             if lab.try_run("runuser", "-u", "anna", "--", "gantry", "whoami", node="node3").returncode == 0 else None)
     anna = lab.rpc("node3", user="anna")
     refused("it is only that role", "not-allowed", "needs the role operator", anna, "guest.start", guest="c3")
