@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# long: it judges how soon answers come, which needs a machine that has little else to do
 """test_proxmox_faults.py - Proxmox's API on bad days: whatever is sent, and whoever is dead, hung, slow
 or restarting, a client soon reads a clear answer in the form that it knows."""
 import json
