@@ -133,6 +133,9 @@ static void print_path(const json_t *data)
         {"status", "GET", kind "/%s/status/current", NULL, print_status},                      \
         {"config", "GET", kind "/%s/config", NULL, print_keys},                                \
         {"set", "PUT", kind "/%s/config", NULL, NULL},                                         \
+        {"snapshot", "POST", kind "/%s/snapshot", "snapname", NULL},                           \
+        {"clone", "POST", kind "/%s/clone", "newid", NULL},                                    \
+        {"template", "POST", kind "/%s/template", NULL, NULL},                                 \
         {"destroy", "DELETE", kind "/%s", NULL, NULL},                                         \
     {                                                                                          \
         "migrate", "POST", kind "/%s/migrate", "target", NULL                                  \

@@ -6,6 +6,7 @@ import time
 import lib
 from lib import becomes, check, done, eventually, holds, note, same
 from migration import share
+from terminal import Terminal
 
 NODES = ("node1", "node2", "node3")
 
@@ -23,11 +24,26 @@ def rows(rpc, name):
     return [guest["node"] for guest in rpc.call("cluster.guests")["guests"] if guest["name"] == name]
 
 
+def in_console():
+    """The guest is taken out, and put back."""
+    with Terminal("node1") as console:
+        console.shows("3/3 nodes")
+        console.go("V", r"db +node1 +running +running +5")
+        console.type(":", "end high", "Enter")
+        console.shows("stays off when its node")
+        console.go("y", "No guest is under high availability")
+        console.go("2", "^ Guests")
+        console.go("H", "Priority")
+        console.type("5", "Enter")
+        console.shows("make highly available: done")
+
+
 def add(lab, rpc):
     lab.vm("db")
     share(lab, "db")
     done("the guest starts", rpc, "guest.start", guest="db")
     same("all nodes could start it", {}, rpc.call("ha.add", guest="db", priority=5))
+    in_console()
     listed = rpc.call("ha.list")["guests"]
     same("it is under high availability", [("db", "node1", True, 5)],
          [(g["name"], g["node"], g["wanted"], g["priority"]) for g in listed])

@@ -75,6 +75,8 @@ static const ActionAsk ask_address[] = {
     {"Number of the link", false}, {"The new address", false}, {NULL, false}};
 static const ActionAsk ask_off[] = {{"Its node's name, to be sure that it is off", false},
                                     {NULL, false}};
+static const ActionAsk ask_priority[] = {{"Priority: higher ones start first (0)", true},
+                                         {NULL, false}};
 static const ActionAsk ask_name[] = {{"The cluster's new name", false}, {NULL, false}};
 
 static const Action table[] = {
@@ -108,6 +110,9 @@ static const Action table[] = {
     {"storage.add", "add a storage", NULL, "A", ON_STORAGE | IN_ANY, DO_FORM, -1, DANGER_NONE,
      "storage.add", NULL, NULL, NULL, "a directory, btrfs, or a pool of Ceph, for the cluster",
      RUN_ON_NODE | RUN_AT_NODE, NULL},
+
+    {"pool.add", "add a pool", NULL, NULL, IN_ANY, DO_FORM, -1, DANGER_NONE, "pool.add", NULL,
+     NULL, NULL, "a named group of guests", RUN_ON_NODE | RUN_AT_NODE, NULL},
 
     {"backup.job.add", "add a backup job", NULL, NULL, IN_ANY, DO_FORM, -1, DANGER_NONE,
      "backup.job_add", NULL, NULL, NULL, "saves guests at certain times, each by its own node",
@@ -214,7 +219,7 @@ static const Action table[] = {
      GUEST_ACT_SNAPSHOT_DELETE, DANGER_NONE, "guest.snapshot_delete", NULL, NULL, NULL,
      "the guest and its other snapshots stay as they are", RUN_TAKES},
     {"guest.pool", "put into a pool", NULL, NULL, ON_GUEST, DO_NONE, -1, DANGER_NONE,
-     "guest.set", NULL, "pool", "Pool", "one that 'gantry pool add' has made"},
+     "guest.set", NULL, "pool", "Pool", "one that 'add a pool' has made"},
     {"guest.tags", "tag", "T", "T", ON_GUEST, DO_NONE, -1, DANGER_NONE, "guest.set", NULL,
      "tags", "Tags, with - before one to remove it", "add tags, or remove them: web -test"},
     RUN("guest.notes", "edit the notes", "N", ON_GUEST,
@@ -232,6 +237,12 @@ static const Action table[] = {
     {"guest.backup.delete", "delete a backup", NULL, NULL, ON_GUEST, DO_FORM, -1, DANGER_NONE,
      "backup.delete", NULL, NULL, NULL, "its space comes back with the next clean-up",
      RUN_TAKES | RUN_ON_NODE | RUN_ON_GUEST | RUN_AT_NODE, NULL},
+    {"ha.add", "make highly available", "H", "H", ON_GUEST, DO_RUN, -1, DANGER_NONE, "ha.add",
+     "-H {at} ha add {guest} --priority={0}", NULL, NULL,
+     "when its node is lost, it starts on another", RUN_ON_NODE | RUN_ON_GUEST | RUN_AT_NODE,
+     ask_priority},
+    {"ha.remove", "end high availability", NULL, NULL, ON_GUEST, DO_NONE, -1, DANGER_ASK,
+     "ha.remove", NULL, NULL, NULL, "it goes on running, and stays off when its node is lost"},
     {"node.drain", "drain", NULL, "d", ON_NODE, DO_MOVE, -1, DANGER_NONE, "node.drain", NULL,
      NULL, NULL, "move all its guests away; shows a plan first",
      RUN_ON_NODE | RUN_AT_NODE | RUN_CLUSTERED, NULL},
@@ -327,6 +338,7 @@ static const Action table[] = {
     VIEW("consoles", "9", IN_ANY, "the open consoles and shells"),
     VIEW("cluster", "C", IN_ANY, "the cluster: votes, nodes, links, what is wrong"),
     VIEW("backups", "b", IN_ANY, "backup jobs, and guests that none of them saves"),
+    VIEW("ha", "V", IN_ANY, "the guests under high availability"),
     VIEW("audit", "A", IN_ANY, "who did what, on all nodes"),
     VIEW("messages", "M", IN_ANY, "what was said at the bottom, and the logs"),
     VIEW("setup", "I", IN_ANY, "what a new machine needs: name, network, time, keys, storage"),
@@ -516,7 +528,9 @@ static char *refusal_of_run(const Action *action, const Model *model, const Mode
         why = g_strdup("it is in no cluster");
     if (!why && action->needs & RUN_MISSING && node->connection == MODEL_CONNECTION_UP &&
         !node->lost)
-        why = g_strdup("it is there: it can leave the cluster by itself");
+        why = g_strdup(action->needs & RUN_ON_GUEST
+                           ? "its node is there: migrate it"
+                           : "it is there: it can leave the cluster by itself");
     return why;
 }
 
@@ -583,7 +597,8 @@ bool action_is_for(const Action *action, const ModelObject *object)
 char *action_refusal(const Action *action, const Model *model, const ModelObject *object,
                      bool readonly)
 {
-    if (object && !(action->where & (1u << object->kind)) && !(action->where & IN_ANY))
+    /* An act without a place belongs to a view, which chooses its node. */
+    if (object && action->where && !(action->where & (IN_ANY | 1u << object->kind)))
         return g_strdup("not for this");
     const ModelNode *node = object ? model_node(model, object->node) : NULL;
     if (!action->method && (!action_opens_object(action) || action->command == DO_OPEN))

@@ -15,7 +15,7 @@ typedef struct {
     const Action *action;
     char *node;  /* by name: its place may be another's when the person is through */
     char *about; /* "vm/100 web", or the node */
-    json_t *params, *offers, *now;
+    json_t *params, *offers, *now, *running;
 } Asking;
 
 static void asking_free(gpointer data)
@@ -24,6 +24,7 @@ static void asking_free(gpointer data)
     json_decref(asking->params);
     json_decref(asking->offers);
     json_decref(asking->now);
+    json_decref(asking->running);
     g_free(asking->node);
     g_free(asking->about);
     g_free(asking);
@@ -152,6 +153,7 @@ static void show_form(Asking *asking, const char *problem)
                                                     .command = command,
                                                     .given = asking->params,
                                                     .now = asking->now,
+                                                    .running = asking->running,
                                                     .offers = asking->offers,
                                                     .problem = problem,
                                                     .assigns = asking->action->form != NULL,
@@ -220,6 +222,10 @@ static void take_fields(Asking *asking, const json_t *result)
         return;
     json_object_set(fields, "type", json_object_get(result, "type"));
     asking->now = json_incref(fields);
+    asking->running = json_incref(json_object_get(result, "pending"));
+    const char *name;
+    json_t *value;
+    json_object_foreach(asking->running, name, value) offer(asking->offers, "revert", name);
     json_object_set(asking->params, "digest", json_object_get(result, "digest"));
 }
 

@@ -73,8 +73,8 @@ static char *say_end(const Result *result)
     const Verb *verb = verb_of(result->method);
     const char *name = result->name ? result->name : "";
     if (result->count == 1 && result->failed)
-        return g_strdup_printf("Can't %s %s: %s", verb->plain ? verb->plain : result->label,
-                               name, result->errors->str);
+        return g_strdup_printf("Can't %s%s%s: %s", verb->plain ? verb->plain : result->label,
+                               *name ? " " : "", name, result->errors->str);
     if (result->count == 1)
         return verb->done && *name ? g_strdup_printf("%s %s", name, verb->done)
                                    : g_strdup_printf("%s: done", result->label);

@@ -269,8 +269,22 @@ static void ask_for_columns(const Act *act)
     json_object_set_new(params, p->name, fields);
 }
 
+static json_t *ask_one(const Act *act, GError **error)
+{
+    Connection *connection = act_find_connection(act, error);
+    guint deadline = g_str_equal(act->method->name, "task.wait") ? 0 : ANSWER_DEADLINE;
+    return connection ? client_call(act->client, connection, act->method->name, parameters(act),
+                                    deadline, error)
+                      : NULL;
+}
+
 gboolean act_list(const Act *act, GError **error)
 {
+    const WireParameter *guest = wire_parameter_find(act->method, "guest");
+    if (guest && guest->required) {
+        g_autoptr(json_t) result = ask_one(act, error);
+        return result && act_print(act, json_object_get(result, act->command->key));
+    }
     ask_for_columns(act);
     if (act->command->kind != COMMAND_SAME &&
         !client_add_peers(act->client, act->options, error))
@@ -281,15 +295,6 @@ gboolean act_list(const Act *act, GError **error)
     if (json_array_size(rows) > 0 || (*act->status == 0 && !is_told))
         act_print(act, rows);
     return TRUE;
-}
-
-static json_t *ask_one(const Act *act, GError **error)
-{
-    Connection *connection = act_find_connection(act, error);
-    guint deadline = g_str_equal(act->method->name, "task.wait") ? 0 : ANSWER_DEADLINE;
-    return connection ? client_call(act->client, connection, act->method->name, parameters(act),
-                                    deadline, error)
-                      : NULL;
 }
 
 gboolean act_show(const Act *act, GError **error)

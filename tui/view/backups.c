@@ -55,13 +55,9 @@ static char *say_time(const json_t *job, const char *key)
 static void draw_row(Screen *screen, int row, Box box, Role first, Role rest,
                      const char *const *cells)
 {
-    static const int widths[] = {10, 12, 14, 10, 9, 9};
-    int column = 2;
-    for (guint i = 0; i < G_N_ELEMENTS(widths); i++) {
-        draw_field(screen, row, column, widths[i], i ? rest : first, ALIGN_LEFT, cells[i]);
-        column += widths[i] + 1;
-    }
-    draw_text(screen, row, column, box.columns - column - 1, rest, cells[G_N_ELEMENTS(widths)]);
+    static const int widths[] = {10, 12, 14, 10, 9, 9, 0};
+    box.row = row;
+    list_draw_cells(screen, box, widths, first, rest, cells);
 }
 
 static void draw_job(const BackupsView *view, Screen *screen, int row, Box box, guint index,
@@ -123,7 +119,7 @@ static void draw_uncovered(const json_t *guests, Screen *screen, int row, Box bo
 static void backups_draw(gpointer data, Screen *screen, Box box)
 {
     static const char *const titles[] = {"Job",  "When", "Guests", "Keeps",
-                                         "Next", "Last", "Went"};
+                                         "Next", "Last", "Result"};
     BackupsView *view = data;
     const json_t *jobs = json_object_get(view->answer.value, "jobs");
     int row = box.row, end = box.row + box.rows, rows = MAX(box.rows / 2, 1);

@@ -14,6 +14,7 @@ view_sources += files(
   'events.c',
   'guest.c',
   'guests.c',
+  'ha.c',
   'help.c',
   'history.c',
   'links.c',

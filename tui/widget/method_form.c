@@ -17,6 +17,8 @@ typedef struct {
     bool typed;    /* other text than the choices may be typed */
     bool fixed;    /* it is given, and not asked for */
     char *before;  /* what it has when nobody touches it */
+    char *waits;   /* says what holds until the next start; NULL: no change waits */
+    bool edited;
     guint page;
     Input input;
 } Field;
@@ -249,7 +251,9 @@ static char *list_changes(const MethodForm *form)
     GString *text = g_string_new(NULL);
     for (guint i = 0; i < form->fields->len; i++) {
         const Field *field = field_at(form, i);
-        if (!field->fixed && !is_untouched(form, field) &&
+        bool device = field->row->required &&
+                      json_is_object(json_object_get(form->setup.now, field->input.text->str));
+        if (!field->fixed && !device && !is_untouched(form, field) &&
             wire_parameter_applies(field->row, form->chosen))
             g_string_append_printf(text, "%s: %s -> %s\n", field->row->label,
                                    *field->before ? field->before : "nothing",
@@ -284,6 +288,10 @@ static void draw_one(const Field *field, bool current, Screen *screen, int row, 
     int column = inside.column + label + 2, columns = inside.columns - label - 4;
     draw_field(screen, row, inside.column + 1, label, current ? ROLE_ACCENT : ROLE_TEXT,
                ALIGN_LEFT, name);
+    if (field->waits) {
+        columns /= 2;
+        draw_text(screen, row, column + columns + 1, columns - 1, ROLE_WARNING, field->waits);
+    }
     if (field->choices && !field->typed)
         draw_printf(screen, row, column, columns, current ? ROLE_SELECTED : ROLE_TEXT,
                     current ? "< %s >" : "%s", field->input.text->str);
@@ -441,6 +449,11 @@ static bool field_key(MethodForm *form, Key key)
     Field *field = form->at < form->fields->len ? field_at(form, form->at) : NULL;
     if (!field)
         return false;
+    /* Nobody means 2G512 or 18 cores: a first digit begins another number. */
+    bool number = field->row->type == WIRE_TYPE_BYTES || field->row->type == WIRE_TYPE_INTEGER;
+    if (number && !field->edited && key >= '0' && key <= '9')
+        input_set(&field->input, "");
+    field->edited = true;
     if (!field->choices)
         return input_key(&field->input, key);
     if (field->typed && key != K_LEFT && key != K_RIGHT)
@@ -520,6 +533,7 @@ static void form_free(Overlay *overlay)
         input_clear(&field_at(form, i)->input);
         g_free(field_at(form, i)->choices);
         g_free(field_at(form, i)->before);
+        g_free(field_at(form, i)->waits);
     }
     if (form->setup.free_user)
         form->setup.free_user(form->setup.user);
@@ -546,6 +560,11 @@ static void add_fields(MethodForm *form, const json_t *given)
                        .typed = !row->choices && !is_switch(row),
                        .fixed = text && !row->label,
                        .page = form->page_count - 1};
+        const json_t *running = json_object_get(form->setup.running, row->name);
+        g_autofree char *old =
+            json_is_null(running) ? NULL : wire_parameter_to_text(row, running);
+        if (running)
+            field.waits = g_strdup_printf("pending, now %s", old ? old : "unset");
         input_init(&field.input, text ? text : field.before);
         field.input.hidden = row->secret;
         if (field.choices && row->required && !*field.input.text->str) {

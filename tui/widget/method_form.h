@@ -22,6 +22,7 @@ typedef struct {
     const char *command; /* the words before the parameters: "gantry -H node1 guest create" */
     const json_t *given; /* values to begin with, or NULL; without a label they are not asked */
     const json_t *now;   /* what the fields are, where only changes are asked for; or NULL */
+    const json_t *running; /* of fields whose change waits, what holds meanwhile; may be NULL */
     const json_t
         *offers;         /* what a parameter may be here: {"storage": ["local", ..]}, or NULL */
     const char *problem; /* what an agent said of them, or NULL: then the summary is shown */
