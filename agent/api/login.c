@@ -93,7 +93,7 @@ static gboolean own_key(const char *state, guint8 *key, GError **error)
             (void)close(made);
         /* Another login may have made one meanwhile: that one counts. */
         if (good)
-            (void)link(fresh, path);
+            (void)!link(fresh, path);
         (void)unlink(fresh);
         file = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
     }

@@ -43,12 +43,18 @@ static gboolean prune_group(const Datastore *store, const PruneKeep *keep, GPtrA
     return TRUE;
 }
 
+static const json_t *identity_of(const Backup *backup)
+{
+    const json_t *words = backup_words(backup->manifest),
+                 *uuid = json_object_get(words, "uuid");
+    return uuid ? uuid : json_object_get(words, "native");
+}
+
 /* The number of a guest that was deleted goes to the next one that is made, whose backups must
  * not push out the last ones of the first. */
 static gboolean are_of_one_guest(const Backup *one, const Backup *other)
 {
-    const json_t *first = json_object_get(backup_words(one->manifest), "native");
-    const json_t *second = json_object_get(backup_words(other->manifest), "native");
+    const json_t *first = identity_of(one), *second = identity_of(other);
     return g_str_equal(one->group, other->group) &&
            (!one->manifest || !other->manifest || first == second || json_equal(first, second));
 }

@@ -164,6 +164,7 @@ gboolean backup_restore_run(const TaskRequest *request, const Job *job, json_t *
                                   .disks = json_object_get(request->params, "disks"),
                                   .same_macs =
                                       wire_get_boolean(request->params, "same_macs", FALSE),
+                                  .trusted = wire_get_boolean(request->params, "trust", FALSE),
                                   .make = make_volume,
                                   .user = &creation,
                                   .note = creation.volumes.note,

@@ -62,6 +62,13 @@ static void choose_addresses(GuestKind kind, json_t *params)
 
 static gboolean check_source(GuestKind kind, const json_t *params, GError **error)
 {
+    int bytes = (int)MIN(wire_get_integer(params, "disk", 0), 1 << 20);
+    if (bytes > 0 && bytes < 1 << 20) {
+        wire_error_set_field(error, WIRE_ERROR_PARAMS, "disk",
+                             "a disk of %d bytes is too small: give its unit, as in %dG", bytes,
+                             bytes);
+        return FALSE;
+    }
     if (kind == GUEST_KIND_VM || json_object_get(params, "template"))
         return TRUE;
     wire_error_set_field(error, WIRE_ERROR_PARAMS, "template",

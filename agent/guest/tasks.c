@@ -122,7 +122,8 @@ gboolean guest_task_run(const GuestDriver *const *drivers, const TaskRequest *re
                          result, &failure))
         return TRUE;
     /* The driver knows it by its native identifier only, which tells people little. */
-    if (g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND))
+    if (g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND) &&
+        g_strcmp0(wire_error_field(failure), "snapshot") != 0)
         g_prefix_error(&failure, "%s %s has gone: ", request->object, request->name);
     g_propagate_error(error, g_steal_pointer(&failure));
     return FALSE;

@@ -399,11 +399,23 @@ static const struct {
     {STORAGE_TEMPLATE, "template", {".tar", ".tar.gz", ".tar.xz", ".tar.zst", ".tgz"}},
 };
 
+/* vm-101-disk-0 is somebody's disk, and nothing to make others from. */
+static gboolean has_owner(const char *name)
+{
+    return (g_str_has_prefix(name, "vm-") || g_str_has_prefix(name, "ct-")) &&
+           g_ascii_isdigit(name[3]);
+}
+
 /* "import/debian-13.qcow2" is meant by itself, by its last part, and by that without ending. */
 static gboolean is_meant(const char *volume, const char *text, StorageContent content)
 {
     const char *slash = strrchr(volume, '/'), *last = slash ? slash + 1 : volume;
     size_t length = strlen(text), kind = 0;
+    /* An operator may change CDs, and must not read another guest's disk as one. */
+    if (content == STORAGE_ISO &&
+        (has_owner(last) || !g_regex_match_simple("\\.iso$|^(template/)?iso/", volume,
+                                                  G_REGEX_CASELESS | G_REGEX_RAW, 0)))
+        return FALSE;
     if (strcmp(volume, text) == 0 || strcmp(last, text) == 0)
         return TRUE;
     while (kinds[kind].content != content)
@@ -602,13 +614,6 @@ json_t *guest_volumes_spare(const json_t *catalog, const char *guest, const json
         storage_listing_clear(&listing);
     }
     return spare;
-}
-
-/* vm-101-disk-0 is somebody's disk, and nothing to make others from. */
-static gboolean has_owner(const char *name)
-{
-    return (g_str_has_prefix(name, "vm-") || g_str_has_prefix(name, "ct-")) &&
-           g_ascii_isdigit(name[3]);
 }
 
 static void add_media(json_t *media, const json_t *storage, const StorageDriver *driver,

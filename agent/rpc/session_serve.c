@@ -28,6 +28,21 @@ static gboolean may_call(const Session *session, const WireMethod *method, GErro
     return FALSE;
 }
 
+static gboolean may_give(const Session *session, const WireMethod *method, const json_t *params,
+                         GError **error)
+{
+    const Identity *identity = session->identity;
+    for (const WireParameter *row = method->parameters; row && row->name; row++)
+        if (row->admin && identity->role != WIRE_ROLE_ADMIN &&
+            json_object_get(params, row->name)) {
+            wire_error_set_field(error, WIRE_ERROR_NOT_ALLOWED, row->name,
+                                 "%s with %s needs the role admin, %s is %s", method->name,
+                                 row->name, identity->user, wire_role_name(identity->role));
+            return FALSE;
+        }
+    return TRUE;
+}
+
 /* Other agents do only what some person asked for there. */
 static gboolean may_change_again(const Session *session, const WireMethod *method,
                                  GError **error)
@@ -87,6 +102,7 @@ void session_serve(Session *session, const WireMessage *message)
     session->identity->role = session_role_now(session, session->identity, NULL);
     Request *request = session_request(session, message, method);
     if (!may_call(session, method, &error) ||
+        !may_give(session, method, message->params, &error) ||
         !wire_method_check(method, message->params, &error) ||
         !request_is_known(request->agent, method, &error) ||
         !may_change_again(session, method, &error)) {

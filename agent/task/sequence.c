@@ -1,5 +1,6 @@
 #include "agent/task/sequence.h"
 
+#include "agent/guest/configure.h"
 #include "agent/task/ask.h"
 #include "agent/task/start.h"
 #include "backend/wire/error.h"
@@ -32,7 +33,7 @@ static gboolean check_step(const Request *request, const json_t *step, GError **
 {
     const char *name = wire_get_string(step, "method", "");
     const WireMethod *method = wire_method_find(name);
-    const json_t *params = json_object_get(step, "params");
+    json_t *params = json_object_get(step, "params");
     if (!method || !may_be_step(method) || !json_is_object(params))
         wire_error_set_field(error, WIRE_ERROR_PARAMS, "steps",
                              "'%s' is no step: a step changes a guest or waits, and has params",
@@ -41,8 +42,9 @@ static gboolean check_step(const Request *request, const json_t *step, GError **
         wire_error_set(error, WIRE_ERROR_NOT_ALLOWED, "%s needs the role %s, %s is %s", name,
                        wire_role_name(method->role), request->user,
                        wire_role_name(request->role));
-    else
-        return wire_method_check(method, params, error);
+    else /* the steps go to the disk, where a password is a hash */
+        return wire_method_check(method, params, error) &&
+               (!json_object_get(params, "password") || guest_configure_prepare(params, error));
     return FALSE;
 }
 
@@ -55,6 +57,8 @@ static gboolean check(TaskStart *start, GError **error)
             (undo && !check_step(start->request, undo, error)))
             return FALSE;
     }
+    g_autofree char *text = json_dumps(steps, JSON_COMPACT);
+    json_object_set_new(start->params, "steps", wire_string(text));
     task_start_set_object(start, "", wire_get_string(start->params, "title", ""), "");
     return steps != NULL;
 }

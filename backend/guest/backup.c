@@ -44,3 +44,14 @@ BackupIndex *guest_backup_known(const GuestBackup *backup, const char *file)
         }
     return g_steal_pointer(&index);
 }
+
+gboolean guest_restore_permits(const GuestRestore *restore, const char *what, GError **error)
+{
+    if (!what || restore->trusted)
+        return TRUE;
+    wire_error_set_field(error, WIRE_ERROR_STATE, "trust",
+                         "the guest in %s lets this node run a program, by '%.200s'. If you "
+                         "know that, restore it with --trust",
+                         restore->backup, what);
+    return FALSE;
+}

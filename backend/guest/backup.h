@@ -48,6 +48,7 @@ typedef struct GuestRestore {
      * keeps them. */
     const json_t *disks;
     gboolean same_macs; /* it keeps the old one's MAC addresses */
+    gboolean trusted;   /* its definition may name programs that the node runs */
     /* Makes an empty volume, which the caller removes again unless a definition comes to name
      * it. old: where the saved one was, a path or pool/image; may be NULL. */
     gboolean (*make)(const struct GuestRestore *restore, int role, const char *old,
@@ -56,6 +57,11 @@ typedef struct GuestRestore {
     json_t *note; /* the task's; the driver may add to it */
     const Job *job;
 } GuestRestore;
+
+/* The definition has this, by which the node would run a program as root (NULL: it has nothing
+ * of the kind). Whoever can write to the storage may have put it there, so a person must trust
+ * it. */
+gboolean guest_restore_permits(const GuestRestore *restore, const char *what, GError **error);
 
 /* How guests of one kind are saved and restored: one table a driver, beside its GuestDriver. */
 typedef struct GuestSaver {

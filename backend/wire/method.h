@@ -36,6 +36,7 @@ typedef struct {
     const char *help;
     bool secret;   /* nobody reads its value again: wire_method_redact() */
     bool verbatim; /* a list whose words may begin with a dash: a program's arguments */
+    bool admin;    /* only an administrator may give it, whoever may call the method */
 
     /* For long rows, whose form has pages. All may be NULL. */
     const char *label;   /* for people; the name when absent */

@@ -368,11 +368,36 @@ static KvmXml *read_definition(const GuestRestore *restore, KvmXml *present, GEr
                 : NULL;
 }
 
+/* What in a definition has the node run something besides the system's QEMU; or NULL. */
+static const char *find_program(const KvmXml *xml)
+{
+    static const char qemu[] = "^(/usr)?/(bin|libexec)/(qemu-system-\\w+|qemu-kvm|kvm)$";
+    static const char *const programs[] = {"script", "downscript", "binary"};
+    const xmlNode *domain = kvm_xml_root(xml);
+    for (const xmlNode *part = domain->children; part; part = part->next) {
+        if (xmlStrEqual(part->name, (const xmlChar *)"commandline"))
+            return "qemu:commandline";
+        if (!xmlStrEqual(part->name, (const xmlChar *)"devices"))
+            continue;
+        const char *emulator = kvm_xml_text(kvm_xml_child(part, "emulator"));
+        if (emulator && !g_regex_match_simple(qemu, emulator, 0, 0))
+            return emulator;
+        for (const xmlNode *device = part->children; device; device = device->next)
+            for (size_t i = 0; i < G_N_ELEMENTS(programs); i++) {
+                const char *path =
+                    kvm_xml_attribute(kvm_xml_child(device, programs[i]), "path");
+                if (path)
+                    return path;
+            }
+    }
+    return NULL;
+}
+
 static gboolean restore_as(const GuestRestore *restore, KvmConnection *connection,
                            KvmXml *present, GError **error)
 {
     g_autoptr(KvmXml) xml = read_definition(restore, present, error);
-    if (!xml)
+    if (!xml || !guest_restore_permits(restore, find_program(xml), error))
         return FALSE;
     const json_t *words = backup_words(restore->manifest);
     g_autofree char *random = g_uuid_string_random();

@@ -48,9 +48,9 @@ gboolean lxc_snapshot_recover(const GuestSettings *settings, const char *native,
                               GError **error);
 /* The names of those that there are, and of what an interrupted act left: a new array. */
 GPtrArray *lxc_snapshot_names(const char *native);
-/* Where the files of one are; NULL when it has none outside of its container's directory.
- * Caller frees. */
-char *lxc_snapshot_files(const char *native, const char *snapshot);
+/* The paths of one's copies, of the root file system and of each volume. The caller frees them.
+ */
+GPtrArray *lxc_snapshot_files(const char *native, const char *snapshot);
 /* All of them go, for good. Can be done again. */
 gboolean lxc_snapshots_remove(const char *native, const Job *job, GError **error);
 /* create.c: see GuestDriver. */

@@ -310,6 +310,9 @@ static gboolean lxc_backup(const GuestSettings *settings, const char *native,
             "only containers whose root file system is a directory can be saved so far");
         return FALSE;
     }
+    g_autofree char *uuid = lxc_config_uuid(config);
+    if (uuid)
+        json_object_set_new(backup->words, "uuid", json_string(uuid));
     gboolean good = backup_writer_add_blob(backup->writer, "lxc.conf.blob", config,
                                            strlen(config), error) &&
                     open_trees(&saving, mounts, error) && read_all(&saving, error) &&
@@ -397,6 +400,20 @@ static unsigned root_user(const char *config)
     return 0;
 }
 
+/* Hooks, scripts, and included files that may have some; but not those that come with LXC. */
+static gboolean check_programs(const GuestRestore *restore, const char *config, GError **error)
+{
+    static const char program[] = "^\\s*lxc\\.(hook|include|net\\S*script)";
+    static const char shipped[] = "^[^=]*=\\s*/usr/share/lxc(fs)?(/\\w[\\w.-]*)+/?\\s*$";
+    g_autofree char *valid = g_utf8_make_valid(config, -1);
+    g_auto(GStrv) lines = g_strsplit_set(valid, "\r\n", -1);
+    for (char **line = lines; *line; line++)
+        if (g_regex_match_simple(program, *line, 0, 0) &&
+            !g_regex_match_simple(shipped, *line, 0, 0))
+            return guest_restore_permits(restore, *line, error);
+    return TRUE;
+}
+
 /* Fills new volumes; the configuration that names them. */
 static GString *restore_files(const GuestRestore *restore, const char *present, GError **error)
 {
@@ -405,6 +422,8 @@ static GString *restore_files(const GuestRestore *restore, const char *present, 
     if (!blob)
         return NULL;
     g_autofree char *text = g_strndup(g_bytes_get_data(blob, NULL), g_bytes_get_size(blob));
+    if (!check_programs(restore, text, error))
+        return NULL;
     g_autoptr(GString) config = g_string_new(text);
     g_autoptr(GPtrArray) mounts = lxc_mounts_read(config->str);
     const StorageWish wish = {
@@ -438,7 +457,9 @@ static gboolean restore_beside(const GuestRestore *restore, GError **error)
         return FALSE;
     }
     g_autoptr(GString) config = restore_files(restore, NULL, error);
-    return config && lxc_config_create(restore->native, config->str, error);
+    /* It would come up beside the old one, with that one's address. */
+    g_autofree char *text = config ? lxc_config_drop(config->str, "lxc.start.auto", "1") : NULL;
+    return text && lxc_config_create(restore->native, text, error);
 }
 
 /* Its configuration names the new files from one moment to the next, and the old ones stay. */

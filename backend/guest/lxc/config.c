@@ -286,3 +286,23 @@ gboolean lxc_config_write(int directory, const char *before, const char *text, G
     (void)fsync(directory);
     return TRUE;
 }
+
+#define UUID_COMMENT "# gantry uuid "
+#define UUID_LENGTH  36
+
+char *lxc_config_uuid(const char *text)
+{
+    const char *found = strstr(text, UUID_COMMENT);
+    g_autofree char *uuid = found ? g_strndup(found + strlen(UUID_COMMENT), UUID_LENGTH) : NULL;
+    return uuid && g_uuid_string_is_valid(uuid) ? g_steal_pointer(&uuid) : NULL;
+}
+
+char *lxc_config_set_uuid(const char *text, const char *uuid)
+{
+    g_autofree char *old = lxc_config_uuid(text);
+    if (!old)
+        return g_strconcat(UUID_COMMENT, uuid, "\n", text, NULL);
+    GString *changed = g_string_new(text);
+    (void)g_string_replace(changed, old, uuid, 1);
+    return g_string_free(changed, FALSE);
+}

@@ -39,6 +39,12 @@ GStrv lxc_config_all(const char *text, const char *key);
 char *lxc_config_add(const char *text, const char *key, const char *value);
 char *lxc_config_drop(const char *text, const char *key, const char *value);
 
+/* liblxc knows a container by its name alone, which the next one may have, too. So one that
+ * Gantry makes has a UUID, in a comment: the text with this one, and the one of a text, or
+ * NULL. */
+char *lxc_config_set_uuid(const char *text, const char *uuid);
+char *lxc_config_uuid(const char *text);
+
 /* The text for a container whose directory moved: in values (not in comments) the
  * path is replaced where it stands as a whole path or the beginning of one, and
  * lxc.uts.name where it was the old name. */

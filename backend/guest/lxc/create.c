@@ -3,6 +3,7 @@
 #include "backend/guest/lxc/fields.h"
 #include "backend/guest/lxc/root.h"
 
+#include "backend/guest/lxc/config.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -62,7 +63,8 @@ gboolean lxc_config_create(const char *native, const char *text, GError **error)
         return storage_failure(native, error);
     if (chmod(native, 0711) < 0)
         return storage_failure(native, error);
-    if (g_file_set_contents_full(path, text, -1,
+    g_autofree char *uuid = g_uuid_string_random(), *own = lxc_config_set_uuid(text, uuid);
+    if (g_file_set_contents_full(path, own, -1,
                                  G_FILE_SET_CONTENTS_CONSISTENT | G_FILE_SET_CONTENTS_DURABLE,
                                  0640, &failure))
         return TRUE;

@@ -76,11 +76,8 @@ static GPtrArray *find_paths(LxcHandle *handle, const char *native)
 static void add_snapshots(GPtrArray *paths, const char *native)
 {
     g_autoptr(GPtrArray) snapshots = lxc_snapshot_names(native);
-    for (guint i = 0; i < snapshots->len; i++) {
-        char *files = lxc_snapshot_files(native, snapshots->pdata[i]);
-        if (files)
-            g_ptr_array_add(paths, files);
-    }
+    for (guint i = 0; i < snapshots->len; i++)
+        g_ptr_array_extend_and_steal(paths, lxc_snapshot_files(native, snapshots->pdata[i]));
 }
 
 /* Whether nobody else needs anything of that, or of its snapshots. */
@@ -102,12 +99,14 @@ static void name_snapshots(const char *native, json_t *files)
     g_autoptr(GPtrArray) snapshots = lxc_snapshot_names(native);
     for (guint i = 0; i < snapshots->len; i++) {
         const char *name = snapshots->pdata[i];
-        g_autofree char *path = lxc_snapshot_files(native, name);
+        g_autoptr(GPtrArray) copies = lxc_snapshot_files(native, name);
         g_autofree char *why = g_strdup_printf("its snapshot '%s'", name);
-        if (!path)
-            path = g_build_filename(native, "snaps", name, NULL);
-        json_array_append_new(
-            files, json_pack("{s:o,s:o}", "path", wire_string(path), "why", wire_string(why)));
+        if (copies->len == 0)
+            g_ptr_array_add(copies, g_build_filename(native, "snaps", name, NULL));
+        for (guint k = 0; k < copies->len; k++)
+            json_array_append_new(files,
+                                  json_pack("{s:o,s:o}", "path", wire_string(copies->pdata[k]),
+                                            "why", wire_string(why)));
     }
 }
 

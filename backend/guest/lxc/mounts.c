@@ -7,11 +7,11 @@
 /* The directory that a line of fstab(5) mounts, and where it does (NULL: it mounts none). */
 static char *read_entry(const char *entry, char **source)
 {
-    g_auto(GStrv) words = g_strsplit_set(entry, " \t", -1);
+    g_auto(GStrv) words = g_regex_split_simple("[ \t]+", entry, G_REGEX_RAW, 0);
     if (g_strv_length(words) < 4 || *words[0] != '/' || !strstr(words[3], "bind"))
         return NULL;
-    g_autofree char *inside = g_strcompress(words[1]);
-    *source = g_strcompress(words[0]);
+    g_autofree char *inside = g_strcompress(words[1]), *path = g_strcompress(words[0]);
+    *source = g_canonicalize_filename(path, "/");
     return g_strconcat("/", inside + strspn(inside, "/"), NULL);
 }
 
@@ -21,7 +21,7 @@ char *lxc_mounts_root(const char *config)
     const char *path = value ? value : "";
     if (g_str_has_prefix(path, "dir:") || g_str_has_prefix(path, "btrfs:"))
         path = strchr(path, ':') + 1;
-    return *path == '/' && !strchr(path, ':') ? g_strdup(path) : NULL;
+    return *path == '/' && !strchr(path, ':') ? g_canonicalize_filename(path, "/") : NULL;
 }
 
 gboolean lxc_mounts_is_volume(const char *source)
@@ -61,6 +61,14 @@ const LxcMount *lxc_mounts_find(const GPtrArray *mounts, const char *inside)
 {
     for (guint i = 0; i < mounts->len; i++)
         if (strcmp(((const LxcMount *)mounts->pdata[i])->inside, inside) == 0)
+            return mounts->pdata[i];
+    return NULL;
+}
+
+const LxcMount *lxc_mounts_find_source(const GPtrArray *mounts, const char *source)
+{
+    for (guint i = 0; i < mounts->len; i++)
+        if (strcmp(((const LxcMount *)mounts->pdata[i])->source, source) == 0)
             return mounts->pdata[i];
     return NULL;
 }

@@ -26,6 +26,7 @@ char *lxc_mounts_root(const char *config);
 GPtrArray *lxc_mounts_read(const char *config);
 /* Borrowed, or NULL. */
 const LxcMount *lxc_mounts_find(const GPtrArray *mounts, const char *inside);
+const LxcMount *lxc_mounts_find_source(const GPtrArray *mounts, const char *source);
 
 /* The configuration with one more, */
 char *lxc_mounts_add(const char *config, const char *inside, const char *source);

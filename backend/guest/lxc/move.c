@@ -4,6 +4,7 @@
 #include "backend/guest/lxc/config.h"
 #include "backend/guest/lxc/inspect.h"
 #include "backend/guest/lxc/mounts.h"
+#include "backend/guest/lxc/needs.h"
 #include "backend/guest/lxc/root.h"
 #include "backend/wire/error.h"
 
@@ -51,6 +52,34 @@ static void offer_trees(LxcHandle *handle, MoveOffer *offer, MoveVerdict *verdic
         tree->format = g_strdup("tree");
         tree->owner = root.st_uid;
         tree->allocation = tree->size = tree_bytes(tree->path);
+    }
+}
+
+static gboolean is_offered(const MoveOffer *offer, const char *path)
+{
+    for (guint i = 0; i < offer->disks->len; i++)
+        if (strcmp(((const MoveDisk *)offer->disks->pdata[i])->path, path) == 0)
+            return TRUE;
+    return FALSE;
+}
+
+/* The container's directory is removed here, so nothing that the container uses may stay in it.
+ */
+static void look_at_directory(const MoveOffer *offer, MoveVerdict *verdict)
+{
+    g_autofree char *logless = lxc_config_set(offer->definition, "lxc.log.file", "");
+    g_autofree char *config = lxc_config_set(logless, "lxc.console.logfile", "");
+    g_autoptr(GuestNeeds) needs = guest_needs_new(NULL);
+    (void)guest_needs_begin(needs, GUEST_KIND_CT, offer->native, offer->name);
+    (void)lxc_definition_needs(config, needs, NULL);
+    g_autoptr(GDir) listing = g_dir_open(offer->native, 0, NULL);
+    const char *name;
+    while (listing && (name = g_dir_read_name(listing))) {
+        g_autofree char *path = g_build_filename(offer->native, name, NULL);
+        g_autofree char *whom = is_offered(offer, path) ? NULL : guest_needs_find(needs, path);
+        if (whom)
+            move_verdict_add(verdict, "put that into a volume, or where both nodes have it",
+                             "it uses %s, which would not move with it", path);
     }
 }
 
@@ -114,6 +143,7 @@ MoveOffer *lxc_move_offer(const GuestSettings *settings, const char *native,
     look_at_state(found, offer, verdict);
     look_at_past(native, verdict);
     offer_trees(handle, offer, verdict);
+    look_at_directory(offer, verdict);
     return g_steal_pointer(&offer);
 }
 

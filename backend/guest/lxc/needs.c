@@ -1,5 +1,6 @@
 #include "backend/guest/lxc/needs.h"
 
+#include "backend/guest/lxc/act.h"
 #include "backend/guest/lxc/config.h"
 #include "backend/guest/lxc/container.h"
 #include "backend/wire/error.h"
@@ -157,6 +158,9 @@ static void add_snapshots(GuestNeeds *needs, const char *native)
         g_autofree char *config = g_build_filename(snapshots, name, "config", NULL);
         Reading reading = {.needs = needs};
         add_file(&reading, config);
+        g_autoptr(GPtrArray) copies = lxc_snapshot_files(native, name);
+        for (guint i = 0; i < copies->len; i++)
+            guest_needs_add_tree(needs, copies->pdata[i]);
     }
 }
 

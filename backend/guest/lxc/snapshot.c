@@ -11,7 +11,11 @@
  * long.
  *
  * With its config there is a snapshot: it is written last and removed first. The note of each
- * act is {"snapshot": S, "runs": B}, and each step can be done again. */
+ * act is {"snapshot": S, "runs": B}, and each step can be done again.
+ *
+ * A rollback first makes a new tree beside each volume, which may fail and harms nothing. Then
+ * its note gets "staged", the inodes of those trees, and they change places with the volumes.
+ * By the inodes a recovery knows which ones have. */
 #include "backend/guest/lxc/act.h"
 #include "backend/guest/lxc/config.h"
 
@@ -82,10 +86,11 @@ static gboolean work_open(Work *work, GError **error)
     return FALSE;
 }
 
-static gboolean leave_note(const Work *work, gboolean runs, GError **error)
+static gboolean leave_note(const Work *work, gboolean runs, json_t *staged, GError **error)
 {
     g_autoptr(json_t) note =
-        json_pack("{s:o,s:b}", "snapshot", wire_string(work->snapshot), "runs", runs);
+        json_pack("{s:o,s:b,s:O*}", "snapshot", wire_string(work->snapshot), "runs", runs,
+                  "staged", staged);
     return job_note(work->job, note, error);
 }
 
@@ -97,6 +102,15 @@ static gboolean act(const Work *work, GuestAct which, GError **error)
         lxc_act(work->settings, work->native, which, none, work->job, &result, error);
     json_decref(result);
     return done;
+}
+
+static gboolean fail_unknown(const Work *work, GError **error)
+{
+    wire_error_set_field(
+        error, WIRE_ERROR_NOT_FOUND, "snapshot",
+        "container '%s' has no snapshot '%s'; 'gantry guest snapshots' lists them", work->name,
+        work->snapshot);
+    return FALSE;
 }
 
 /* ---- trees ---- */
@@ -136,13 +150,15 @@ static gboolean shares_blocks(const char *root)
     return can;
 }
 
-/* Its root file system and its further volumes, as LxcMount. */
+/* Its root file system and its further volumes, each once, as LxcMount. */
 static GPtrArray *own_mounts(const char *config)
 {
     GPtrArray *mounts = lxc_mounts_read(config);
-    for (guint i = mounts->len; i-- > 0;)
-        if (!((const LxcMount *)mounts->pdata[i])->own)
+    for (guint i = mounts->len; i-- > 0;) {
+        const LxcMount *mount = mounts->pdata[i];
+        if (!mount->own || lxc_mounts_find_source(mounts, mount->source) != mount)
             g_ptr_array_remove_index(mounts, i);
+    }
     return mounts;
 }
 
@@ -150,12 +166,6 @@ static char *copy_of(const Work *work, const LxcMount *mount)
 {
     return mount->entry ? g_strconcat(mount->source, ".", work->snapshot, NULL)
                         : g_strdup(work->copy);
-}
-
-static GStrv read_volumes(const Work *work)
-{
-    g_autofree char *file = g_build_filename(work->place, "volumes", NULL), *text = NULL;
-    return g_strsplit(g_file_get_contents(file, &text, NULL, NULL) ? text : "", "\n", -1);
 }
 
 /* ---- taking one ---- */
@@ -213,17 +223,17 @@ static gboolean release(const Work *work, GError **error)
 {
     g_autofree char *above = g_build_filename(work->native, "snaps", NULL);
     g_autofree char *config = g_build_filename(work->place, "config", NULL);
+    g_autoptr(GPtrArray) copies = lxc_snapshot_files(work->native, work->snapshot);
     if (unlink(config) < 0 && errno != ENOENT) {
         wire_error_set(error, WIRE_ERROR_STORAGE, "%s can't be removed: %s", config,
                        g_strerror(errno));
         return FALSE;
     }
     job_progress(work->job, -1, "deleting its files");
-    g_auto(GStrv) volumes = read_volumes(work);
-    for (char **copy = volumes; *copy; copy++)
-        if (**copy == '/' && !remove_tree(*copy, error))
+    for (guint i = 0; i < copies->len; i++)
+        if (!remove_tree(copies->pdata[i], error))
             return FALSE;
-    if ((work->copy && !remove_tree(work->copy, error)) || !remove_tree(work->place, error))
+    if (!remove_tree(work->place, error))
         return FALSE;
     (void)rmdir(above);
     return TRUE;
@@ -241,7 +251,7 @@ GPtrArray *lxc_snapshot_names(const char *native)
 }
 
 /* Of one that is half deleted, too, whose configuration is gone: see work_open(). */
-char *lxc_snapshot_files(const char *native, const char *snapshot)
+static char *find_root_copy(const char *native, const char *snapshot)
 {
     g_autofree char *place = g_build_filename(native, "snaps", snapshot, NULL);
     g_autofree char *file = g_build_filename(native, "config", NULL), *text = NULL;
@@ -254,13 +264,29 @@ char *lxc_snapshot_files(const char *native, const char *snapshot)
     return root ? g_strconcat(root, ".", snapshot, NULL) : NULL;
 }
 
+GPtrArray *lxc_snapshot_files(const char *native, const char *snapshot)
+{
+    GPtrArray *copies = g_ptr_array_new_with_free_func(g_free);
+    char *root = find_root_copy(native, snapshot);
+    if (root)
+        g_ptr_array_add(copies, root);
+    g_autofree char *file = g_build_filename(native, "snaps", snapshot, "volumes", NULL),
+                    *text = NULL;
+    g_auto(GStrv) lines =
+        g_strsplit(g_file_get_contents(file, &text, NULL, NULL) ? text : "", "\n", -1);
+    for (char **line = lines; *line; line++)
+        if (**line == '/')
+            g_ptr_array_add(copies, g_strdup(*line));
+    return copies;
+}
+
 gboolean lxc_snapshots_remove(const char *native, const Job *job, GError **error)
 {
     g_autoptr(GPtrArray) names = lxc_snapshot_names(native);
     for (guint i = 0; i < names->len; i++) {
         g_auto(Work) work = {.native = native, .job = job, .directory = -1};
         work.place = g_build_filename(native, "snaps", names->pdata[i], NULL);
-        work.copy = lxc_snapshot_files(native, names->pdata[i]);
+        work.snapshot = names->pdata[i];
         if (!release(&work, error))
             return FALSE;
         job_log(job, "its snapshot '%s' is deleted", (const char *)names->pdata[i]);
@@ -302,7 +328,7 @@ static gboolean take(const Work *work, const json_t *params, GError **error)
                              "the memory of containers can't be taken, only that of VMs");
         return FALSE;
     }
-    if (!check_taking(work, runs, error) || !leave_note(work, runs, error) ||
+    if (!check_taking(work, runs, error) || !leave_note(work, runs, NULL, error) ||
         !make_place(work, error))
         return FALSE;
     gboolean still = runs && act(work, GUEST_ACT_PAUSE, NULL);
@@ -319,25 +345,101 @@ static gboolean take(const Work *work, const json_t *params, GError **error)
 /* ---- back to one ---- */
 
 /* Another container may live in the same files, or a disk be among them. */
-static gboolean is_alone(const Work *work, GPtrArray *paths, GError **error)
+static gboolean is_alone(const Work *work, const GPtrArray *paths, GError **error)
 {
     const GuestNeedsQuestion question = {
         .paths = paths, .kind = GUEST_KIND_CT, .native = work->native};
-    if (guest_needs_allow(work->settings, &question, error))
-        return TRUE;
-    g_prefix_error(error, "container '%s' can't go back to '%s': ", work->name, work->snapshot);
-    return FALSE;
+    return guest_needs_allow(work->settings, &question, error);
 }
 
-/* The files change places in one step, so there is always a whole tree. A volume that was
- * deleted since is there again. */
-static gboolean put_files_back(const Work *work, const GPtrArray *copies,
-                               const GPtrArray *places, GError **error)
+typedef struct {
+    char *config;      /* that the container gets */
+    GPtrArray *copies; /* the snapshot's trees, */
+    GPtrArray *stages; /* where each is copied to, */
+    GPtrArray *places; /* and the volume that it becomes */
+    json_t *staged;    /* the inode of each stage; NULL: not all are whole */
+} Way;
+
+static void way_clear(Way *way)
 {
-    for (guint i = 0; i < copies->len; i++) {
-        const char *place = places->pdata[i];
-        g_autofree char *new = g_strconcat(place, ".gantry-rollback", NULL);
-        if (!remove_tree(new, error) || !copy_tree(work, copies->pdata[i], new, error))
+    g_free(way->config);
+    g_ptr_array_unref(way->copies);
+    g_ptr_array_unref(way->stages);
+    g_ptr_array_unref(way->places);
+    json_decref(way->staged);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Way, way_clear)
+
+/* Which copy goes where, by the configuration of then. */
+static Way plan_way_back(const Work *work, const char *old)
+{
+    g_autofree char *root = lxc_config_find(work->config, "lxc.rootfs.path");
+    Way way = {lxc_config_set(old, "lxc.rootfs.path", root),
+               g_ptr_array_new_with_free_func(g_free), g_ptr_array_new_with_free_func(g_free),
+               g_ptr_array_new_with_free_func(g_free)};
+    g_autoptr(GPtrArray) mounts = own_mounts(way.config);
+    g_autoptr(GPtrArray) taken = lxc_snapshot_files(work->native, work->snapshot);
+    for (guint i = 0; i < mounts->len; i++) {
+        const LxcMount *mount = mounts->pdata[i];
+        g_autofree char *copy = copy_of(work, mount),
+                        *above = g_path_get_dirname(mount->source);
+        g_autofree char *base = g_path_get_basename(mount->source);
+        if (!g_ptr_array_find_with_equal_func(taken, copy, g_str_equal, NULL))
+            continue;
+        g_ptr_array_add(way.copies, g_steal_pointer(&copy));
+        g_ptr_array_add(way.stages, g_strdup_printf("%s/.gantry-rollback-%s", above, base));
+        g_ptr_array_add(way.places, g_strdup(mount->source));
+    }
+    return way;
+}
+
+/* Who detaches a volume is told that it stays. One that was deleted since is there again. */
+static gboolean spares_detached(const Work *work, const Way *way, GError **error)
+{
+    g_autoptr(GPtrArray) mounts = own_mounts(work->config);
+    for (guint i = 0; i < way->places->len; i++) {
+        const char *place = way->places->pdata[i];
+        if (access(place, F_OK) == 0 && !lxc_mounts_find_source(mounts, place)) {
+            wire_error_set(error, WIRE_ERROR_STATE,
+                           "that would overwrite the detached volume %s; attach it again first",
+                           place);
+            return FALSE;
+        }
+    }
+    return TRUE;
+}
+
+static json_int_t inode_of(const char *path)
+{
+    struct stat status;
+    return lstat(path, &status) == 0 ? (json_int_t)status.st_ino : -1;
+}
+
+static gboolean stage(const Work *work, Way *way, gboolean runs, GError **error)
+{
+    g_autoptr(json_t) staged = json_array();
+    if (!leave_note(work, runs, NULL, error))
+        return FALSE;
+    for (guint i = 0; i < way->copies->len; i++) {
+        const char *new = way->stages->pdata[i];
+        if (!remove_tree(new, error) || !copy_tree(work, way->copies->pdata[i], new, error))
+            return FALSE;
+        json_array_append_new(staged, json_integer(inode_of(new)));
+    }
+    way->staged = json_incref(staged);
+    return leave_note(work, runs, staged, error);
+}
+
+/* Each staged tree that is at one of from changes places with what is at to. That is one step,
+ * so there is always a whole tree. */
+static gboolean exchange(const Work *work, const Way *way, const GPtrArray *from,
+                         const GPtrArray *to, GError **error)
+{
+    for (guint i = 0; i < from->len; i++) {
+        const char *new = from->pdata[i], *place = to->pdata[i];
+        if (inode_of(new) != json_integer_value(json_array_get(way->staged, i)))
+            continue;
+        if (lxc_monitor_listens(work->path, work->name) && !act(work, GUEST_ACT_STOP, error))
             return FALSE;
         if (renameat2(AT_FDCWD, new, AT_FDCWD, place,
                       access(place, F_OK) ? RENAME_NOREPLACE : RENAME_EXCHANGE) < 0) {
@@ -345,65 +447,59 @@ static gboolean put_files_back(const Work *work, const GPtrArray *copies,
                            place, g_strerror(errno));
             return FALSE;
         }
-        if (!remove_tree(new, error))
-            return FALSE;
     }
     return TRUE;
 }
 
-/* Which copy goes where, by the configuration of then. */
-static void plan_way_back(const Work *work, const char *config, GPtrArray *copies,
-                          GPtrArray *places)
+static gboolean switch_over(const Work *work, const Way *way, GError **error)
 {
-    g_autoptr(GPtrArray) mounts = own_mounts(config);
-    g_auto(GStrv) volumes = read_volumes(work);
-    for (guint i = 0; i < mounts->len; i++) {
-        const LxcMount *mount = mounts->pdata[i];
-        g_autofree char *copy = copy_of(work, mount);
-        if (mount->entry && !g_strv_contains((const char *const *)volumes, copy))
-            continue;
-        g_ptr_array_add(copies, g_steal_pointer(&copy));
-        g_ptr_array_add(places, g_strdup(mount->source));
-    }
+    if (exchange(work, way, way->stages, way->places, error) &&
+        (strcmp(work->config, way->config) == 0 ||
+         lxc_config_write(work->directory, work->config, way->config, error)))
+        return TRUE;
+    (void)exchange(work, way, way->places, way->stages, NULL);
+    return FALSE;
 }
 
+/* No note stays, however it ends: a recovery at some later time would cost what the container
+ * has written since. params are a call's, or a note. */
 static gboolean roll_back(const Work *work, const json_t *params, GError **error)
 {
     g_autofree char *old = snapshot_config(work);
-    gboolean runs = lxc_monitor_listens(work->path, work->name);
-    gboolean wanted = runs || wire_get_boolean(params, "runs", FALSE) ||
-                      wire_get_boolean(params, "start", FALSE);
-    if (!old || access(work->copy, F_OK) != 0) {
-        wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "snapshot",
-                             "container '%s' has no snapshot '%s'; 'gantry guest snapshots' "
-                             "lists them",
-                             work->name, work->snapshot);
+    gboolean recovers = json_object_get(params, "runs") != NULL;
+    gboolean wanted = lxc_monitor_listens(work->path, work->name) ||
+                      wire_get_boolean(params, recovers ? "runs" : "start", FALSE);
+    if (!old || access(work->copy, F_OK) != 0)
+        return fail_unknown(work, error);
+    g_auto(Way) way = plan_way_back(work, old);
+    way.staged = json_incref(json_object_get(params, "staged"));
+    if (!recovers &&
+        (!spares_detached(work, &way, error) || !is_alone(work, way.places, error))) {
+        g_prefix_error(error, "container '%s' can't go back to '%s': ", work->name,
+                       work->snapshot);
         return FALSE;
     }
-    g_autofree char *root = lxc_config_find(work->config, "lxc.rootfs.path");
-    g_autofree char *config = lxc_config_set(old, "lxc.rootfs.path", root);
-    g_autoptr(GPtrArray) copies = g_ptr_array_new_with_free_func(g_free);
-    g_autoptr(GPtrArray) places = g_ptr_array_new_with_free_func(g_free);
-    plan_way_back(work, config, copies, places);
-    return is_alone(work, places, error) && leave_note(work, wanted, error) &&
-           (!runs || act(work, GUEST_ACT_STOP, error)) &&
-           put_files_back(work, copies, places, error) &&
-           lxc_config_write(work->directory, work->config, config, error) &&
-           (!wanted || act(work, GUEST_ACT_START, error)) && job_note(work->job, NULL, error);
+    gboolean good = recovers || stage(work, &way, wanted, error);
+    if (good && way.staged)
+        good = switch_over(work, &way, error) &&
+               (!wanted || lxc_monitor_listens(work->path, work->name) ||
+                act(work, GUEST_ACT_START, error));
+    for (guint i = 0; i < way.stages->len; i++)
+        good = remove_tree(way.stages->pdata[i], good ? error : NULL) && good;
+    return job_note(work->job, NULL, good ? error : NULL) && good;
 }
 
 /* ---- the acts ---- */
 
 static gboolean forget(const Work *work, GError **error)
 {
-    if (access(work->place, F_OK) == 0)
-        return leave_note(work, FALSE, error) && release(work, error) &&
-               job_note(work->job, NULL, error);
-    wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "snapshot",
-                         "container '%s' has no snapshot '%s'; 'gantry guest snapshots' lists "
-                         "them",
-                         work->name, work->snapshot);
-    return FALSE;
+    if (access(work->place, F_OK) != 0)
+        return fail_unknown(work, error);
+    /* Nobody has come to use one that was never whole. */
+    g_autofree char *whole = snapshot_config(work);
+    g_autoptr(GPtrArray) copies = lxc_snapshot_files(work->native, work->snapshot);
+    return (!whole || is_alone(work, copies, error)) && leave_note(work, FALSE, NULL, error) &&
+           release(work, error) && job_note(work->job, NULL, error);
 }
 
 gboolean lxc_snapshot_act(const GuestSettings *settings, const char *native, GuestAct which,
@@ -458,7 +554,10 @@ gboolean lxc_snapshot_recover(const GuestSettings *settings, const char *native,
         return FALSE;
     }
     *outcome = which == GUEST_ACT_ROLLBACK
-                   ? g_strdup_printf("container '%s' is back at '%s'", base, snapshot)
+                   ? g_strdup_printf(json_object_get(note, "staged")
+                                         ? "container '%s' is back at '%s'"
+                                         : "container '%s' is unchanged, and not back at '%s'",
+                                     base, snapshot)
                    : g_strdup_printf("nothing is left of the snapshot '%s' of container '%s'",
                                      snapshot, base);
     return job_note(job, NULL, error);

@@ -132,7 +132,8 @@ static gboolean run_tar(const char *const *words, int archive, const char *name,
         good = follow(process, archive, job, &status, error);
     if (good && status) {
         char text[SAID_MAX + 1] = "";
-        (void)pread(said, text, SAID_MAX, 0);
+        if (pread(said, text, SAID_MAX, 0) <= 0)
+            g_strlcpy(text, "tar does not say why", sizeof text);
         g_autofree char *valid = g_utf8_make_valid(g_strchomp(text), -1);
         wire_error_set(error, WIRE_ERROR_FAILED, "%s can't be unpacked: %s", name, valid);
         good = FALSE;

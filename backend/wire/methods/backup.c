@@ -81,7 +81,8 @@ static const WireParameter run_parameters[] = {
 /* Which backups of a guest stay once it has a new one. */
 #define KEEP(name, text)                                                                       \
     {                                                                                          \
-        "keep_" name, WIRE_TYPE_INTEGER, false, 0, 1000, .label = "Keep " name, .help = (text) \
+        "keep_" name, WIRE_TYPE_INTEGER, false, 0, 1000, .admin = true, .label = "Keep " name, \
+                                                         .help = (text)                        \
     }
 #define RETENTION                                                                              \
     {"keep_last",                                                                              \
@@ -89,6 +90,7 @@ static const WireParameter run_parameters[] = {
      false,                                                                                    \
      0,                                                                                        \
      1000,                                                                                     \
+     .admin = true,                                                                            \
      .label = "Keep last",                                                                     \
      .page = "Keep",                                                                           \
      .help = "keep so many of a guest's newest backups; without any rule all are kept"},       \
@@ -127,6 +129,8 @@ static const WireParameter restore_parameters[] = {
      .help = "only these disks of a VM, as vda,vdb: the new one has no others"},
     {"same_macs", WIRE_TYPE_BOOLEAN, false, .label = "Same MACs",
      .help = "with the old one's MAC addresses, for when that is gone"},
+    {"trust", WIRE_TYPE_BOOLEAN, false, .label = "Trust its hooks",
+     .help = "its definition may name programs that the node runs as root"},
     STORAGE,
     END_OF_PARAMETERS};
 
@@ -134,7 +138,7 @@ static const WireParameter delete_parameters[] = {BACKUP, STORAGE, END_OF_PARAME
 
 static const WireParameter set_parameters[] = {
     BACKUP,
-    {"protected", WIRE_TYPE_BOOLEAN, false, .label = "Protected",
+    {"protected", WIRE_TYPE_BOOLEAN, false, .admin = true, .label = "Protected",
      .help = "may not be deleted, also not by pruning"},
     {"notes", WIRE_TYPE_STRING, false, 0, 4096, .help = "free text"},
     STORAGE,

@@ -45,7 +45,7 @@ static const WireParameter guest_parameters[] = {GUEST, END_OF_PARAMETERS};
 static const WireParameter add_parameters[] = {
     GUEST,
     {"size", WIRE_TYPE_BYTES, true, MIB, 64 * TIB, .label = "Size",
-     .help = "20G; of a container's where the storage can limit it"},
+     .help = "as 20G; not every storage can hold a container to it"},
     {"storage", WIRE_TYPE_STRING, false, 1, 64, .label = "Storage",
      .help = "where it is made; the first that may hold it when absent"},
     FORMAT,

@@ -88,8 +88,8 @@ static const WireParameter snapshot_parameters[] = {
 
 #define SNAPSHOT                                                                               \
     {                                                                                          \
-        "snapshot", WIRE_TYPE_STRING, true, 1, 128,                                            \
-            .label = "Snapshot", .help = "its name, as guest.snapshots lists it"               \
+        "snapshot", WIRE_TYPE_STRING, true, 1, 128, .label = "Snapshot",                       \
+                                                    .help = "the snapshot's name"              \
     }
 static const WireParameter one_snapshot_parameters[] = {GUEST, SNAPSHOT, END_OF_PARAMETERS};
 
