@@ -219,10 +219,11 @@ static void test_methods_have_commands(void)
         "cluster.device_remove", "cluster.address", "cluster.link_add", "cluster.link_remove",
         "cluster.rename", "guest.plan", /* guest migrate */
         "guest.migrate", "cluster.settings", "cluster.console", "cluster.console_set",
-        "image.put",       /* after a file's sum is known */
-        "ha.start",        /* the manager calls it */
-        "network.plan",    /* network set, add and remove */
-        "guest.configure", /* guest set */
+        "image.put",                                        /* after a file's sum is known */
+        "ha.start",                                         /* the manager calls it */
+        "network.plan",                                     /* network set, add and remove */
+        "guest.configure", "guest.set",                     /* guest set */
+        "guest.agent", "guest.agent_info", "task.sequence", /* Proxmox's API */
         NULL};
     for (const WireMethod *m = wire_methods(); m->name; m++) {
         gboolean found = m->role == WIRE_ROLE_PEER || g_strv_contains(inner, m->name);
