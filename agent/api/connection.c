@@ -275,6 +275,8 @@ void api_connection_start(struct bufferevent *channel, const char *address,
                                   .upload = -1};
     bufferevent_setcb(channel, on_read, on_written, on_event, connection);
     bufferevent_setwatermark(channel, EV_READ, 0, API_HEAD_MAX + API_BODY_MAX);
+    /* Else a large answer takes a turn of the loop for every 16 KiB. */
+    (void)bufferevent_set_max_single_write(channel, 1 << 20);
     bufferevent_set_timeouts(channel, &idle, &idle);
     (void)bufferevent_enable(channel, EV_READ | EV_WRITE);
 }

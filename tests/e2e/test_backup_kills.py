@@ -52,6 +52,7 @@ def one_round(lab, rpc, chance, number, good):
         rpc.send(other, last=KEPT)
         time.sleep(chance.random() * 0.05)
         rpc = lab.agent_restart("kill")
+        lib.eventually(lambda: all(map(rpc.guest, GUESTS)))
     else:
         params = {"backup": good["c1"][-1], "name": f"r{number}"} if other == "backup.restore" else {}
         tasks[rpc.call(other, **params)["task"]] = None

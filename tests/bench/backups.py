@@ -1,0 +1,83 @@
+"""Backups of a disk of 4 GiB beside borg and restic, which read the same raw image; and the way back beside zstd."""
+import json
+import random
+import time
+
+from place import say
+from replicated import Cluster
+from table import Row
+
+HOME = '/srv/shared/bench'
+IMAGE = f'{HOME}/disk.raw'
+PLACES, PIECE = 192, 220 << 10  # of what changes: 1% of the disk
+# Programs and libraries, bytes that can't be packed, and zeros.
+FILL = f'{{ tar -c /usr/lib /usr/share /usr/bin 2>/dev/null | head -c 2304M; head -c 512M /dev/urandom; }} >{IMAGE}; truncate -s 4G {IMAGE}'
+DOMAIN = f"""<domain type='qemu'><name>big</name><memory unit='MiB'>64</memory><os><type>hvm</type></os><devices>
+    <disk type='file'><driver type='raw'/><source file='{IMAGE}'/><target dev='vda'/></disk></devices></domain>"""
+WAYS = {'ours': 'gantry -H local backup run big --storage bench',
+        'borg': f'borg create -C zstd,1 --chunker-params fixed,4194304 {HOME}/borg::{{now}} {IMAGE}',
+        'restic': f'restic -q -r {HOME}/restic backup {IMAGE}'}
+# Beside a command: the most memory that a task's process has had, in KiB.
+PEAK = 'while [ -d /proc/$! ]; do grep -hs VmHWM /proc/$(pgrep -xn gantryd-task)/status || :; sleep 0.5; done; wait $!'
+
+
+def shell(cluster, script, **options):
+    return cluster.lab('run', 'node1', 'env', 'RESTIC_PASSWORD=bench', 'bash', '-ec', script, **options)
+
+
+def busy():
+    """Seconds of all processors: ours works in several processes, QEMU among them."""
+    with open('/proc/stat', encoding='ascii') as figures:
+        user, nice, system, _, _, irq, soft = map(int, figures.readline().split()[1:8])
+    return (user + nice + system + irq + soft) / 100
+
+
+def timed(cluster, script):
+    """Seconds by the clock, and of the processors."""
+    shell(cluster, 'sync')
+    begun, before = time.monotonic(), busy()
+    shell(cluster, script)
+    took = time.monotonic() - begun, busy() - before
+    say(f'{took[0]:.1f} s, {took[1]:.1f} s of processors: {script}')
+    return took
+
+
+def change(cluster):
+    """Through QEMU, as the guest would."""
+    chance = random.Random(17)
+    writes = [f'qemu-io -d virtio-disk0/virtio-backend "write -P {chance.randrange(1, 256)} {chance.randrange(2800) << 20} {PIECE}"'
+              for _ in range(PLACES)]
+    said = shell(cluster, 'xargs -0 virsh -q', input=';'.join(f"qemu-monitor-command big --hmp '{write}'" for write in writes))
+    if 'rror' in said:
+        raise RuntimeError(said)
+
+
+def peak(cluster, guest):
+    said = shell(cluster, f'gantry -H local backup run {guest} --storage local >/dev/null & {PEAK}')
+    return max(int(line.split()[1]) for line in said.splitlines()) / 1024
+
+
+def backups(place):
+    """a paused VM whose disk is the image"""
+    with Cluster(place, 1) as cluster:
+        shell(cluster, f'mkdir {HOME}; {FILL}; borg init -e none {HOME}/borg; restic -q -r {HOME}/restic init; '
+              f'gantry -H local storage add bench dir --path {HOME}; virsh -q define /dev/stdin; virsh -q start --paused big; '
+              'until gantry -H local guest ls | grep -q paused; do sleep 0.2; done', input=DOMAIN)
+        first = {name: timed(cluster, way) for name, way in WAYS.items()}
+        change(cluster)
+        second = {name: timed(cluster, way) for name, way in WAYS.items()}
+        last = max(one['id'] for one in json.loads(shell(cluster, 'gantry -H local api backup.list'))['backups'])
+        shell(cluster, f'zstd -q -1 {IMAGE}')
+        back = timed(cluster, f'gantry -H local backup restore {last} --storage bench --to bench')
+        unpacked = timed(cluster, f'zstd -qd {IMAGE}.zst -o {HOME}/back.raw && sync {HOME}/back.raw')
+        shell(cluster, f'qemu-img compare -q {HOME}/back.raw {HOME}/images/*.qcow2')
+        better = [min(('borg', 'restic'), key=lambda name, i=i: second[name][i]) for i in (0, 1)]
+        return [Row('first backup of 4 GiB, processors', 's', first['ours'][1], None, 'borg', first['borg'][1], ratio=1),
+                Row('the same by the clock', 's', first['ours'][0], None, 'borg', first['borg'][0]),
+                Row('second, after 1% has changed, processors', 's', second['ours'][1], None, better[1], second[better[1]][1], ratio=0.5),
+                Row('the same by the clock', 's', second['ours'][0], None, better[0], second[better[0]][0], ratio=0.5),
+                Row('restore', 's', back[0], None, 'zstd -d', unpacked[0], ratio=1),
+                Row('memory of a first backup, at the most', 'MiB', peak(cluster, 'big'), 128)]
+
+
+GROUPS = {'backups': backups}
