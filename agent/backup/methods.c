@@ -125,14 +125,25 @@ static gpointer run_list(gpointer data, GError **error)
     const Work *work = data;
     const char *wanted = wire_get_string(work->params, "storage", NULL), *name;
     g_autoptr(json_t) backups = json_array();
+    g_autoptr(GError) unread = NULL;
     json_t *storage;
     if (wanted && !list_storage(work, wanted, backups, error))
         return NULL;
     json_object_foreach(work->storages, name, storage)
     {
-        g_autofree char *path = wanted ? NULL : backup_place(work->storages, name, NULL, NULL);
+        g_autoptr(GError) failure = NULL;
+        g_autofree char *path =
+            wanted ? NULL : backup_place(work->storages, name, NULL, &failure);
+        if (failure && !unread && wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
+            unread = g_steal_pointer(&failure);
         if (path && !list_storage(work, name, backups, error))
             return NULL;
+    }
+    /* Nobody shall believe that the backups are gone while their server is. */
+    if (unread && json_array_size(backups) == 0) {
+        g_propagate_prefixed_error(error, g_steal_pointer(&unread),
+                                   "no backup was found, but not all storages could be read: ");
+        return NULL;
     }
     return json_pack("{s:O}", "backups", backups);
 }

@@ -4,6 +4,7 @@
 up, checked and restored, and one of these processes is killed at a moment of chance: no backup that was
 said to be good is ever unreadable. Then single bits flip all over the store, and each is found."""
 import random
+import re
 import sys
 import time
 
@@ -62,7 +63,7 @@ def one_round(lab, rpc, chance, number, good):
         ended = rpc.receive(rpc.send("task.wait", task=task), lib.TASK)
         if ended["state"] == "done" and guest:
             good[guest].append(ended["result"]["backup"])
-        elif ended["state"] != "done" and "killed" not in ended["error"]:
+        elif ended["state"] != "done" and not re.search("killed|signal 9", ended["error"]):
             check(f"round {number}: what was not killed ends well", False, ended)
     return rpc
 

@@ -39,6 +39,7 @@ def vm(lab, rpc, other):
     done("it has a snapshot", rpc, "guest.snapshot", guest="web", name="old")
     done("and runs", rpc, "guest.start", guest="web", paused=True)
     refused("no backup goes into an empty mount point", "unavailable", "mounted", rpc, "backup.run", guest="web", storage="usb")
+    holds("nor is it said to have none", "not all storages could be read", rpc.refusal("backup.list").message)
     backup = save("it is saved", rpc, "web")
     rpc.task("guest.stop", guest="web")
     refused("its snapshots are not restored over", "state", "has snapshots", rpc, "backup.restore", backup=backup, over="web")
