@@ -45,6 +45,8 @@ mmdebstrap --variant=minbase --components=main,contrib --include="$packages" \
     --essential-hook="$prepare" --customize-hook="$finish" --skip=cleanup/apt/lists \
     "$suite" root "$mirror"
 
+[ "${VMLAB_ZFS:-yes}" = yes ] || exit 0
+
 # ZFS's modules are compiled for the machine's kernel, and kept without what has compiled them.
 inside() { chroot root env DEBIAN_FRONTEND=noninteractive LC_ALL=C "$@"; }
 kernel=$(basename root/lib/modules/*)
