@@ -348,7 +348,7 @@ static void clear_one(const MoveSource *source, const json_t *entry)
     g_autoptr(GError) error = NULL;
     GuestFile meant = {(dev_t)wire_get_integer(entry, "device", 0),
                        (ino_t)wire_get_integer(entry, "inode", 0)};
-    gboolean gone = strcmp(path, source->request->native) == 0
+    gboolean gone = source->driver->mover->clear && strcmp(path, source->request->native) == 0
                         ? source->driver->mover->clear(path, &error)
                         : guest_volumes_remove_at(source->request, path, meant, &error);
     job_log(source->job, gone ? "removed %s, which is on %s now" : "%s stays here: %s", path,
