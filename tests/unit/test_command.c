@@ -6,6 +6,7 @@
 #include "tui/command/help.h"
 #include "tui/command/numbers.h"
 #include "tui/command/output.h"
+#include "tui/command/picture.h"
 #include "tui/command/table.h"
 
 #include <locale.h>
@@ -234,6 +235,28 @@ static void test_methods_have_commands(void)
     }
 }
 
+/* A screen as Debian's installer draws it, with a line more than there is room for. */
+static void test_picture(void)
+{
+    static const gunichar letters[] = {'g', 0x2502 /* the side of a frame */, 0x416};
+    guint32 pixels[G_N_ELEMENTS(letters) * 128];
+    g_autofree char *font = NULL;
+    if (!g_file_get_contents(PICTURE_UNIFONT, &font, NULL, NULL)) {
+        g_test_skip("it needs the package unifont");
+        return;
+    }
+    for (size_t i = 0; i < G_N_ELEMENTS(letters); i++) {
+        g_autofree char *head = g_strdup_printf("\n%04X:", letters[i]);
+        const char *digits = strstr(font, head) + strlen(head);
+        for (size_t k = 0; k < 128; k++)
+            pixels[i * 128 + k] =
+                g_ascii_xdigit_value(digits[k / 4]) & (8 >> k % 4) ? 0 : 0xaaaaaa;
+    }
+    g_auto(GStrv) lines = picture_lines(&(Picture){8, 48, pixels}, 2, 80, TRUE);
+    g_assert_true(g_str_has_suffix(lines[0], "g"));
+    g_assert_true(g_str_has_suffix(lines[1], "Ж"));
+}
+
 static void test_table_output(void)
 {
     static const CommandColumn columns[] = {{"name", "NAME", AS_TEXT},
@@ -317,5 +340,6 @@ int main(int argc, char **argv)
     g_test_add_func("/command/output/object", test_object_output);
     g_test_add_func("/command/output/yaml", test_yaml_output);
     g_test_add_func("/command/join", test_join);
+    g_test_add_func("/picture/unifont", test_picture);
     return g_test_run();
 }

@@ -5,6 +5,7 @@
 enum {
     HIGH = 16,
     WIDE = 8,
+    DIGITS = 2 * HIGH,
     NEAR = 20 /* pixels that a cursor or another font may differ in */
 };
 
@@ -63,6 +64,45 @@ static int distance(const guint8 *lines, const guint8 *letter, guint8 turned)
     return count;
 }
 
+/* Latin, Greek, Cyrillic, punctuation, arrows and frames. Terminals would turn or join other
+ * scripts, and signs of mathematics look like frames. */
+static gboolean is_wanted(gunichar letter)
+{
+    return (letter < 0x530 || (letter >= 0x1e00 && letter < 0x2200) ||
+            (letter >= 0x2500 && letter < 0x2600)) &&
+           g_unichar_isgraph(letter) && !g_unichar_iszerowidth(letter) &&
+           !g_unichar_iswide(letter);
+}
+
+/* Unifont's letters of one column, by their lines in hexadecimal digits. Its file has a line
+ * "0041:0000...00" for each; of letters that look alike the first one counts. */
+static GHashTable *read_unifont(void)
+{
+    GHashTable *letters = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
+    g_autofree char *text = NULL;
+    if (!g_file_get_contents(PICTURE_UNIFONT, &text, NULL, NULL))
+        return letters;
+    for (char *rest = text, *line, *shape; (line = strsep(&rest, "\n"));) {
+        gunichar letter = (gunichar)g_ascii_strtoull(line, &shape, 16);
+        if (*shape++ == ':' && strlen(shape) == DIGITS && is_wanted(letter) &&
+            !g_hash_table_contains(letters, shape))
+            g_hash_table_insert(letters, g_strdup(shape),
+                                g_ucs4_to_utf8(&letter, 1, NULL, NULL, NULL));
+    }
+    return letters;
+}
+
+static const char *find_in_unifont(const guint8 *lines, guint8 turned)
+{
+    static GHashTable *letters;
+    char shape[DIGITS + 1];
+    if (!letters)
+        letters = read_unifont();
+    for (size_t i = 0; i < HIGH; i++)
+        g_snprintf(shape + 2 * i, 3, "%02X", (unsigned)(lines[i] ^ turned));
+    return g_hash_table_lookup(letters, shape);
+}
+
 static gboolean find_letter(const guint8 *lines, Cell *cell)
 {
     int best = NEAR + 1;
@@ -77,6 +117,13 @@ static gboolean find_letter(const guint8 *lines, Cell *cell)
             cell->front = turned ? first : second;
             cell->back = turned ? second : first;
         }
+    for (int turned = 0; turned < 2 && best > 0; turned++) {
+        const char *letter = find_in_unifont(lines, turned ? 0xff : 0);
+        if (letter) {
+            *cell = (Cell){letter, turned ? first : second, turned ? second : first};
+            return TRUE;
+        }
+    }
     return best <= NEAR;
 }
 
@@ -122,34 +169,30 @@ static Cell *read_text(const Picture *picture, int wide, int *rows, int *columns
     return NULL;
 }
 
-static gboolean is_blank(const Cell *cell)
+/* It has nothing but the sides of a frame. */
+static gboolean is_empty(const Cell *cells, int row, int width)
 {
-    return !cell->letter || *cell->letter == ' ';
-}
-
-/* When there are more lines than rows, the last ones that have something. */
-static int first_line(const Cell *cells, int lines, int columns, int rows)
-{
-    int last = lines;
-    while (last > rows) {
-        for (int i = 0; i < columns; i++)
-            if (!is_blank(&cells[(last - 1) * columns + i]))
-                return last - rows;
-        last--;
+    for (int i = 0; i < width; i++) {
+        const char *letter = cells[row * width + i].letter;
+        if (letter && !strstr(" │║", letter))
+            return FALSE;
     }
-    return 0;
+    return TRUE;
 }
 
+/* Of more lines than there are rows the empty ones go, the lowest first; then those at the top.
+ */
 static void put_text(GPtrArray *lines, const Cell *cells, int count, int width, int rows,
                      int columns, gboolean full)
 {
-    int top = first_line(cells, count, width, rows);
-    for (int row = top; row < count && row < top + rows; row++) {
+    for (int row = count - 1; row >= 0 && (int)lines->len < rows; row--) {
+        if ((int)lines->len + row >= rows && is_empty(cells, row, width))
+            continue;
         GString *line = g_string_new(NULL);
         for (int i = 0; i < MIN(width, columns); i++)
             put_cell(line, &cells[row * width + i], i ? &cells[row * width + i - 1] : NULL,
                      full);
-        g_ptr_array_add(lines, g_string_free(line, FALSE));
+        g_ptr_array_insert(lines, 0, g_string_free(line, FALSE));
     }
 }
 

@@ -5,11 +5,14 @@
  * as letters in their colours; that needs no more room than the text itself. What is no text
  * becomes blocks, two pixels each, scaled to the terminal.
  *
- * Pure: pixels in, text out.
+ * Two fonts are known: VGA's, and GNU Unifont, in which Debian's installer writes. That one is
+ * read from the system's file, once, where it is installed. For one thread.
  */
 #pragma once
 
 #include <glib.h>
+
+#define PICTURE_UNIFONT "/usr/share/unifont/unifont.hex"
 
 typedef struct {
     int width, height;
