@@ -275,6 +275,8 @@ MASKS = [
     (r" *(?<![\d.])\d+\.\d+[\w.+]*-[\w.+-]+ *", " KERNEL "),
     (r"10\.77\.\d+\.", "10.77.N."),
     (r"fe80::\S+", "LINKLOCAL"),
+    # The columns of links share what their addresses leave, whose lengths are of chance.
+    (r"^(.  +)(Link↑ .*|\w+ +node\d +up .*)", lambda row: row[1] + " ".join(row[2].split())),
     (r"\bveth\w{6}\b", "vethNNNNNN"),
     (rf"(?<![\w/.#])(?:{NUMBER}{UNIT})(?![\w/.:])", "#"),
     (r"(?<=[ │])-(?=[ │]|$)", "#"),  # not known
@@ -294,15 +296,14 @@ def mask(screen):
     return "\n".join(lines) + "\n"
 
 
-def golden(name, screen):
-    """Compares with screens/NAME.txt; REGOLD=1 writes it anew."""
+def golden(name, look):
+    """Waits until look() gives screens/NAME.txt, as a frame may be half drawn; REGOLD=1 writes it anew."""
     path = os.path.join(HERE, "screens", name + ".txt")
-    found = mask(screen)
     if os.environ.get("REGOLD"):
         with open(path, "w", encoding="utf-8") as file:
-            file.write(found)
+            file.write(mask(look()))
     with open(path, encoding="utf-8") as file:
         expected = file.read()
-    if expected != found:
-        raise Failed("\n".join(difflib.unified_diff(expected.split("\n"), found.split("\n"),
-                                                    name + ".txt", "the screen", lineterm="")))
+    until(lambda: mask(look()) == expected,
+          lambda: "\n".join(difflib.unified_diff(expected.split("\n"), mask(look()).split("\n"),
+                                                 name + ".txt", "the screen", lineterm="")))

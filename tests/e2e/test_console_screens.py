@@ -74,13 +74,14 @@ def compare(size):
                         console.escape()
                     else:
                         console.type(key)
-                screen = console.shows(*patterns)
-                if rows:
-                    screen = "\n".join(screen.split("\n")[:rows]) + "\n"
+                console.shows(*patterns)
+
+                def look(rows=rows):
+                    return "\n".join(console.lines()[:rows])
                 if size == "80x24":
-                    golden(f"{name}-{size}", screen)
-                elif "…" in screen and name not in LONG:
-                    raise Failed(screen)
+                    golden(f"{name}-{size}", look)
+                elif "…" in look() and name not in LONG:
+                    raise Failed(look())
 
 
 def main():

@@ -65,9 +65,11 @@ static void draw_entry(const HaView *view, Screen *screen, Box line, guint index
     const ModelGuest *guest = guest_at(view, index);
     const char *wanted = guest_state_name(
         wire_get_boolean(entry, "wanted", FALSE) ? GUEST_STATE_RUNNING : GUEST_STATE_STOPPED);
-    const char *state = guest && !guest->base.recalled && !guest->stale_since
-                            ? guest_state_name((GuestState)guest->state)
-                            : "unknown";
+    const char *state =
+        guest && !guest->base.recalled &&
+                !model_is_stale(console_model(view->answer.console), &guest->base, NULL)
+            ? guest_state_name((GuestState)guest->state)
+            : "unknown";
     g_autofree char *priority =
         g_strdup_printf("%d", (int)wire_get_integer(entry, "priority", 0));
     g_autofree char *unfit = say_unfit(entry);
