@@ -29,9 +29,15 @@ def snapshots(lab, rpc):
     for name in ("one", "gantry-rollback"):
         done(f"back to {name}", rpc, "guest.rollback", guest="box", snapshot=name)
     same("with both", "old\nold", lab.run("cat", f"{ROOT}/file", f"{DATA}/file"))
+    rpc.task("guest.rollback", guest="box", snapshot="one")
+    for name in ("middle", "branch"):
+        rpc.task("guest.snapshot", guest="box", name=name)
+    rpc.task("guest.snapshot_delete", guest="box", snapshot="middle")
+    same("snapshots are a tree", {"one": (None, False), "gantry-rollback": ("one", False), "branch": ("one", True)},
+         {one["name"]: (one.get("parent"), one["current"]) for one in rpc.call("guest.snapshots", guest="box")["snapshots"]})
     done("the volume is detached", rpc, "guest.disk_detach", guest="box", disk="/srv")
     refused("no rollback overwrites it", "state", "detached", rpc, "guest.rollback", guest="box", snapshot="one")
-    for name in ("one", "gantry-rollback"):
+    for name in ("one", "gantry-rollback", "branch"):
         done(f"{name} is deleted", rpc, "guest.snapshot_delete", guest="box", snapshot=name)
 
 

@@ -48,6 +48,8 @@ gboolean lxc_snapshot_recover(const GuestSettings *settings, const char *native,
                               GError **error);
 /* The names of those that there are, and of what an interrupted act left: a new array. */
 GPtrArray *lxc_snapshot_names(const char *native);
+/* The snapshot that a snapshot or a container came after, by its directory; or NULL. */
+char *lxc_snapshot_parent(const char *directory);
 /* The paths of one's copies, of the root file system and of each volume. The caller frees them.
  */
 GPtrArray *lxc_snapshot_files(const char *native, const char *snapshot);

@@ -1,5 +1,6 @@
 #include "backend/guest/lxc/describe.h"
 
+#include "backend/guest/lxc/act.h"
 #include "backend/guest/lxc/config.h"
 #include "backend/guest/lxc/inspect.h"
 #include "backend/guest/lxc/process.h"
@@ -304,11 +305,17 @@ static json_t *describe_snapshots(LxcHandle *handle)
     json_t *array = json_array();
     struct lxc_snapshot *list = NULL;
     int count = handle->snapshot_list(handle, &list);
+    g_autofree char *native = g_build_filename(handle->config_path, handle->name, NULL);
+    g_autofree char *current = lxc_snapshot_parent(native);
     for (int i = 0; i < count; i++) {
-        (void)json_array_append_new(array, json_pack("{s:o, s:o, s:o}", "name",
-                                                     wire_string(list[i].name), "created",
-                                                     read_time(list[i].timestamp), "comment",
-                                                     read_comment(list[i].comment_pathname)));
+        g_autofree char *place = g_build_filename(native, "snaps", list[i].name, NULL);
+        g_autofree char *parent = lxc_snapshot_parent(place);
+        (void)json_array_append_new(
+            array, json_pack("{s:o, s:o, s:o, s:o*, s:b}", "name", wire_string(list[i].name),
+                             "created", read_time(list[i].timestamp), "comment",
+                             read_comment(list[i].comment_pathname), "parent",
+                             parent ? wire_string(parent) : NULL, "current",
+                             g_strcmp0(current, list[i].name) == 0));
         list[i].free(&list[i]);
     }
     free(list); /* liblxc's */

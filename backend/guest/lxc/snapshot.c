@@ -3,6 +3,8 @@
  *   LXCPATH/NAME/snaps/SNAPSHOT/config   the configuration, which names the copy of its files
  *                              /ts       when, /comment: why
  *                              /volumes  the copies of its further volumes, one a line
+ *                              /parent   a link that names the snapshot that it came after
+ *   LXCPATH/NAME/parent                  the one that the present state came after
  *   ROOT.SNAPSHOT, VOLUME.SNAPSHOT       each copy lies beside its original
  *
  * liblxc takes them of containers that do not run only, and reads every file for it. Here the
@@ -168,6 +170,40 @@ static char *copy_of(const Work *work, const LxcMount *mount)
                         : g_strdup(work->copy);
 }
 
+/* ---- which came after which ---- */
+
+char *lxc_snapshot_parent(const char *directory)
+{
+    g_autofree char *path = g_build_filename(directory, "parent", NULL);
+    return g_file_read_link(path, NULL);
+}
+
+/* It only tells people, and no files depend on it: no act fails for it. */
+static void set_parent(const char *directory, const char *parent)
+{
+    g_autofree char *path = g_build_filename(directory, "parent", NULL),
+                    *old = lxc_snapshot_parent(directory);
+    if (old)
+        (void)unlink(path);
+    if (parent)
+        (void)!symlink(parent, path);
+}
+
+/* What came after this snapshot comes after its parent from now on. */
+static void hand_down(const Work *work)
+{
+    g_autofree char *parent = lxc_snapshot_parent(work->place);
+    g_autoptr(GPtrArray) names = lxc_snapshot_names(work->native);
+    for (guint i = 0; i <= names->len; i++) {
+        g_autofree char *child =
+            i < names->len ? g_build_filename(work->native, "snaps", names->pdata[i], NULL)
+                           : g_strdup(work->native);
+        g_autofree char *its = lxc_snapshot_parent(child);
+        if (g_strcmp0(its, work->snapshot) == 0)
+            set_parent(child, parent);
+    }
+}
+
 /* ---- taking one ---- */
 
 static gboolean write_text(const Work *work, const char *name, const char *text, GError **error)
@@ -214,6 +250,9 @@ static gboolean write_record(const Work *work, const char *description, GError *
     g_autofree char *time = g_date_time_format(now, "%Y:%m:%d %H:%M:%S");
     g_autofree char *root = g_strconcat("dir:", work->copy, NULL);
     g_autofree char *config = lxc_config_set(work->config, "lxc.rootfs.path", root);
+    g_autofree char *parent = lxc_snapshot_parent(work->native);
+    set_parent(work->place, parent);
+    set_parent(work->native, work->snapshot);
     return write_text(work, "ts", time, error) &&
            (!description || write_text(work, "comment", description, error)) &&
            write_text(work, "config", config, error);
@@ -229,6 +268,7 @@ static gboolean release(const Work *work, GError **error)
                        g_strerror(errno));
         return FALSE;
     }
+    hand_down(work);
     job_progress(work->job, -1, "deleting its files");
     for (guint i = 0; i < copies->len; i++)
         if (!remove_tree(copies->pdata[i], error))
@@ -455,8 +495,10 @@ static gboolean switch_over(const Work *work, const Way *way, GError **error)
 {
     if (exchange(work, way, way->stages, way->places, error) &&
         (strcmp(work->config, way->config) == 0 ||
-         lxc_config_write(work->directory, work->config, way->config, error)))
+         lxc_config_write(work->directory, work->config, way->config, error))) {
+        set_parent(work->native, work->snapshot);
         return TRUE;
+    }
     (void)exchange(work, way, way->places, way->stages, NULL);
     return FALSE;
 }
