@@ -251,7 +251,9 @@ static void on_read(struct bufferevent *channel, void *user)
 static void on_written(struct bufferevent *channel, void *user)
 {
     ApiConnection *connection = user;
-    if (connection->stage == ENDING && !connection->linger)
+    /* The news may be of "100 Continue", and older than the answer. */
+    if (connection->stage == ENDING && !connection->linger &&
+        evbuffer_get_length(bufferevent_get_output(channel)) == 0)
         say_goodbye(connection);
 }
 
