@@ -186,9 +186,10 @@ static gboolean listen_at(Server *server, GError **error)
 int api_server_run(const ApiServerSettings *settings)
 {
     g_autoptr(GError) error = NULL;
-    Server server = {.settings = settings,
-                     .base = event_base_new(),
-                     .tls = make_tls(settings->certificate, &error)};
+    static Server server; /* as long as the process: workers may be busy when it ends */
+    server = (Server){.settings = settings,
+                      .base = event_base_new(),
+                      .tls = make_tls(settings->certificate, &error)};
     if (!server.tls || !listen_at(&server, &error)) {
         (void)fprintf(stderr, "gantry-api: %s\n", error->message);
         return 1;
