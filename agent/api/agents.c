@@ -35,7 +35,7 @@ struct ApiAgents {
     gint64 looked; /* when the greeting's members were, in monotonic microseconds */
     json_t *greeting;
     GPtrArray *sessions;
-    guint patience; /* seconds for a single question */
+    gboolean listing; /* the present questions go to several nodes */
     ProxmoxAgents way;
 };
 
@@ -151,7 +151,7 @@ static Session *find_session(ApiAgents *agents, const char *node, GError **error
         if (g_strcmp0(session->node, node) == 0)
             return session;
     }
-    if (!node || api_silence_may_ask(node))
+    if (!node || api_silence_may_ask(node, !agents->listing))
         return open_session(agents, node, error);
     wire_error_set(error, WIRE_ERROR_TIMEOUT, "%s does not answer", node);
     return NULL;
@@ -201,7 +201,7 @@ static gboolean take_message(Session *session, const WireMessage *message, Pendi
         }
         session->greeting = json_incref(message->result);
         if (session->node)
-            api_silence_note(session->node, FALSE);
+            api_silence_end(session->node);
         return send_questions(session, pending, count);
     }
     for (guint i = 0; i < count; i++)
@@ -278,17 +278,18 @@ static void await_some(ApiAgents *agents, Pending *pending, guint count, gint64 
 static void drop_late(ApiAgents *agents, Pending *pending, guint count, gint64 deadline)
 {
     gint64 now = g_get_monotonic_time();
+    gint64 patience = agents->listing ? API_GREETING_SECONDS : SILENCE_HUNG_SECONDS;
     for (guint i = 0; i < count; i++) {
         Session *session = pending[i].session;
         g_autoptr(GError) error = NULL;
         if (!session)
             continue;
         gboolean silent = session->node && !session->greeting &&
-                          now > session->opened + (gint64)API_GREETING_SECONDS * G_USEC_PER_SEC;
+                          now > session->opened + patience * G_USEC_PER_SEC;
         if (!silent && now < deadline)
             continue;
         if (silent)
-            api_silence_note(session->node, TRUE);
+            api_silence_begin(session->node, session->opened);
         wire_error_set(&error, WIRE_ERROR_TIMEOUT, "%s does not answer",
                        session->node ? session->node : "gantryd");
         drop_session(agents, session, error, pending, count);
@@ -350,9 +351,12 @@ static void ask(ProxmoxQuestion *questions, guint count, gpointer user)
     ApiAgents *agents = user;
     ProxmoxQuestion look = {0};
     g_autofree Pending *pending = g_new0(Pending, count + 1);
+    agents->listing = FALSE;
+    for (guint i = 1; i < count; i++)
+        agents->listing |= g_strcmp0(questions[i].node, questions[0].node) != 0;
     gint64 deadline =
         g_get_monotonic_time() +
-        (gint64)(count > 1 ? API_LIST_SECONDS : agents->patience) * G_USEC_PER_SEC;
+        (gint64)(agents->listing ? API_LIST_SECONDS : API_CALL_SECONDS) * G_USEC_PER_SEC;
     drop_ended(agents);
     for (guint i = 0; i < count; i++) {
         pending[i].question = &questions[i];
@@ -395,7 +399,6 @@ ApiAgents *api_agents_new(const char *socket, const char *client, json_t *login)
     agents->socket = g_strdup(socket);
     agents->client = g_strdup(client);
     agents->login = login;
-    agents->patience = API_CALL_SECONDS;
     agents->sessions = g_ptr_array_new_with_free_func(session_free);
     agents->way = (ProxmoxAgents){.ask = ask, .greeting = greeting, .user = agents};
     return agents;
@@ -411,11 +414,6 @@ void api_agents_free(ApiAgents *agents)
     json_decref(agents->login);
     json_decref(agents->greeting);
     g_free(agents);
-}
-
-void api_agents_hurry(ApiAgents *agents, gboolean hurry)
-{
-    agents->patience = hurry ? API_LIST_SECONDS : API_CALL_SECONDS;
 }
 
 const ProxmoxAgents *api_agents_way(ApiAgents *agents)

@@ -10,9 +10,9 @@
 
 #include "backend/proxmox/api.h"
 
-#define API_GREETING_SECONDS 2  /* for another node's hello */
-#define API_LIST_SECONDS     4  /* for each of many questions: clients wait 5 s */
-#define API_CALL_SECONDS     25 /* for a single one */
+#define API_GREETING_SECONDS 2  /* for another node's hello, where many are asked */
+#define API_LIST_SECONDS     4  /* where many nodes are asked: clients wait 5 s */
+#define API_CALL_SECONDS     25 /* where one node is asked */
 #define API_STREAM_SECONDS   120
 
 typedef struct ApiAgents ApiAgents;
@@ -22,9 +22,6 @@ typedef struct ApiAgents ApiAgents;
 ApiAgents *api_agents_new(const char *socket, const char *client, json_t *login);
 void api_agents_free(ApiAgents *agents);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(ApiAgents, api_agents_free)
-
-/* A single question that only reads need not take longer than one of many. */
-void api_agents_hurry(ApiAgents *agents, gboolean hurry);
 
 /* Borrowed. */
 const ProxmoxAgents *api_agents_way(ApiAgents *agents);

@@ -225,7 +225,6 @@ static void call_as_person(ApiPool *pool, const ApiRequest *request, ProxmoxAnsw
     if (!check_shown(request, answer))
         return;
     ApiAgents *agents = api_pool_take(pool, shown);
-    api_agents_hurry(agents, strcmp(request->verb, "GET") == 0);
     if (request->boundary)
         call_with_file(request, agents, answer);
     else

@@ -1,15 +1,19 @@
 /* api/silence - nodes of the cluster whose agents did not even greet.
  *
- * A hung agent takes as long as a question may, from everybody who asks. So who found it silent
- * notes it, and only one in SILENCE_SECONDS tries again. Known to the whole process; for any
- * thread.
+ * A hung agent would cost everybody who asks it the whole time limit. So whoever found it
+ * silent notes that, and only one caller in SILENCE_RETRY_SECONDS tries again. A busy agent is
+ * silent for a moment too: lists go on without it at once, but a call that needs this very
+ * node is refused only after SILENCE_HUNG_SECONDS. Known to the whole process; for any thread.
  */
 #pragma once
 
 #include <glib.h>
 
-#define SILENCE_SECONDS 5
+#define SILENCE_RETRY_SECONDS 5
+#define SILENCE_HUNG_SECONDS  15
 
-/* FALSE: it was silent just now. TRUE for a silent one means that the caller tries it. */
-gboolean api_silence_may_ask(const char *node);
-void api_silence_note(const char *node, gboolean silent);
+/* TRUE: the caller asks the node. needed: the call fails without this node. */
+gboolean api_silence_may_ask(const char *node, gboolean needed);
+/* since: when the caller began to wait, monotonic. */
+void api_silence_begin(const char *node, gint64 since);
+void api_silence_end(const char *node);
