@@ -25,16 +25,22 @@ static gboolean refuse(const DiskServer *server, const char *what, int reason, G
 
 static Nbd *open_disk(const DiskServer *server, const char *context, GError **error)
 {
-    g_autoptr(Nbd) nbd = nbd_create();
-    if (!nbd || nbd_set_export_name(nbd, server->name) < 0 ||
-        (context && nbd_add_meta_context(nbd, context) < 0) ||
-        nbd_connect_unix(nbd, server->socket) < 0) {
-        (void)refuse(server, "opened", 0, error);
-        return NULL;
+    /* QEMU hangs up on a client that stands still for ten seconds of its handshake. A backup
+     * has a low priority, and does so on a node that is very busy. */
+    for (int tries = 2;;) {
+        g_autoptr(Nbd) nbd = nbd_create();
+        if (nbd && nbd_set_export_name(nbd, server->name) == 0 &&
+            (!context || nbd_add_meta_context(nbd, context) == 0) &&
+            nbd_connect_unix(nbd, server->socket) == 0) {
+            /* What could not be read is not used. */
+            (void)nbd_set_pread_initialize(nbd, FALSE);
+            return g_steal_pointer(&nbd);
+        }
+        if (--tries == 0) {
+            (void)refuse(server, "opened", 0, error);
+            return NULL;
+        }
     }
-    /* What could not be read is not used. */
-    (void)nbd_set_pread_initialize(nbd, FALSE);
-    return g_steal_pointer(&nbd);
 }
 
 /* ---- bytes ---- */

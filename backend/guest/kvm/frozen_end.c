@@ -8,7 +8,7 @@
 #include <glib/gstdio.h>
 #include <string.h>
 
-enum { TRIES = 100, PAUSE_US = 50000 };
+enum { TRIES = 100, PAUSE_US = 50000, CONNECTIONS = 3 };
 
 char *kvm_frozen_node(const char *kind, const char *target)
 {
@@ -202,14 +202,19 @@ static KvmDomain *reach(KvmDomain *domain, KvmConnection **connection, GError **
 gboolean kvm_frozen_end(KvmFrozen *frozen, gboolean good, GError **error)
 {
     g_autoptr(json_t) all = kvm_frozen_describe(frozen);
-    g_autoptr(KvmConnection) connection = NULL;
     g_autoptr(GError) failure = NULL;
-    g_autoptr(KvmDomain) domain = reach(frozen->domain, &connection, &failure);
-    if (domain)
-        end_from(domain, all, good, frozen->backup->job);
+    /* When libvirtd ends in the middle, the next one does the rest. */
+    for (int i = 0; i < CONNECTIONS; i++) {
+        g_autoptr(KvmConnection) connection = NULL;
+        g_autoptr(KvmDomain) domain = reach(frozen->domain, &connection, &failure);
+        if (domain)
+            end_from(domain, all, good, frozen->backup->job);
+        if (!domain || virDomainIsActive(domain) >= 0)
+            break;
+    }
     for (guint i = 0; frozen->disks && i < frozen->disks->len; i++)
         kvm_frozen_drop_scratch(frozen->disks->pdata[i]);
-    if (domain || wire_error_code(failure) == WIRE_ERROR_NOT_FOUND)
+    if (!failure || wire_error_code(failure) == WIRE_ERROR_NOT_FOUND)
         return TRUE;
     g_propagate_error(error, g_steal_pointer(&failure));
     return FALSE;
