@@ -58,7 +58,7 @@ build() { # DIRECTORY OPTIONS...
 
 build_fuzz() { # DIRECTORY
     local targets
-    [ -e "$1/build.ninja" ] || CC=clang meson setup "$1" -Dfuzz=true \
+    [ -e "$1/build.ninja" ] || CC="ccache clang" meson setup "$1" -Dfuzz=true -Doptimization=1 \
         -Db_sanitize=address,undefined -Db_lundef=false || return
     targets=$(ninja -C "$1" -t targets all | sed -n 's|^\(tests/fuzz/fuzz-[^:./]*\):.*|\1|p')
     # shellcheck disable=SC2086 # a list of names
@@ -102,13 +102,6 @@ tests_of() { # e2e|long
     done
 }
 
-# Every line of C, of all programs and tests, as build-test/ compiles it.
-tidy() {
-    [ -e build-test/build.ninja ] || meson setup build-test --werror >/dev/null || return
-    run-clang-tidy -quiet -p build-test -j "$(nproc)" 2>/dev/null | grep -E -A4 '(error|warning): '
-    return "${PIPESTATUS[0]}"
-}
-
 check() { # TITLE COMMAND...: a step that counts as a test
     if step "$@"; then passed=$((passed + 1)); else failed=$((failed + 1)); fi
 }
@@ -118,7 +111,7 @@ lint() {
         tests/lab/lab tests/lab/lib/* tests/e2e/run tests/e2e/*.sh
     check "the code's shape" tests/lib/shape.sh
     check "clang-format" find agent backend conf man tests tui -name '*.[ch]' -exec clang-format --dry-run -Werror {} +
-    check "clang-tidy" tidy
+    check "clang-tidy" tests/lib/tidy.py build-test
 }
 
 export CCACHE_NOHASHDIR=1 # test_install.sh builds the same objects once more
@@ -126,10 +119,10 @@ export ASAN_OPTIONS=${ASAN_OPTIONS:-detect_stack_use_after_return=1:strict_strin
 export UBSAN_OPTIONS=${UBSAN_OPTIONS:-print_stacktrace=1:halt_on_error=1}
 
 need "Installing what is missing" packages_install packages.txt console agent host lab test || exit
-if wanted lint; then lint; fi
-if wanted unit || wanted sim || wanted e2e || wanted long; then
+if wanted lint || wanted unit || wanted sim || wanted e2e || wanted long; then
     need "Building" build build-test || exit
 fi
+if wanted lint; then lint; fi
 if wanted unit; then suite "Unit tests" build-test unit; fi
 if wanted sim; then suite "Simulated cluster" build-test sim; fi
 if wanted sanitize || wanted e2e || wanted long; then
@@ -139,7 +132,7 @@ if wanted sanitize; then suite "Unit tests with sanitizers" build-test-sanitize 
 for part in e2e long; do
     wanted $part || continue
     mapfile -t tests < <(tests_of $part)
-    if [ $part = long ]; then limit=7200; else limit=1500; fi
+    if [ $part = long ]; then limit=7200; else limit=2400; fi
     e2e "${tests[@]}"
 done
 if wanted long; then check "Whole machines" tests/vmlab/vmlab test; fi

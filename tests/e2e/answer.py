@@ -14,7 +14,7 @@ import select
 import sys
 import time
 
-LIMIT = 30.0
+LIMIT = 120.0
 
 
 def main():

@@ -1,7 +1,7 @@
 """cluster.py - nodes of a cluster, for the tests of clusters: what agents say, and corosync's own tools."""
 from lib import becomes, check, eventually, same
 
-CLUSTER = 90.0  # corosync takes its time to agree, on a busy machine more
+CLUSTER = 240.0  # corosync takes its time to agree, on a busy machine more
 
 
 class Node:

@@ -28,8 +28,8 @@ BUILD = os.path.realpath(os.environ.get("BUILD", os.path.join(HERE, "../../build
 os.environ["BUILD"] = BUILD
 os.environ.setdefault("LAB", f"e{os.getpid()}")
 
-SLOW = 90.0  # what must happen does so within this on the busiest machine
-TASK = 300.0  # and a task, which may copy disks, within this
+SLOW = 240.0  # what must happen does so within this on the busiest machine
+TASK = 600.0  # and a task, which may copy disks, within this
 
 
 # ---- results ----
@@ -68,13 +68,19 @@ def skip(what, why):
 
 
 def eventually(ask, seconds=SLOW):
-    """Asks until the answer is true; the last answer, true or not."""
-    end = time.monotonic() + seconds
+    """Asks until the answer is true; the last answer, true or not. A question that costs much is asked less often as
+    time goes by: it takes the processor from the very thing that it waits for."""
+    start = time.monotonic()
     while True:
+        asked = time.monotonic()
         answer = ask()
-        if answer or time.monotonic() > end:
+        now = time.monotonic()
+        if answer:
             return answer
-        time.sleep(0.05)
+        if now > start + seconds:
+            note(f"waited {seconds} s in vain, at line {traceback.extract_stack(limit=2)[0].lineno}")
+            return answer
+        time.sleep(max(0.05, min(4 * (now - asked), (now - start) / 3, 3)))
 
 
 def becomes(what, expected, ask, seconds=SLOW):
@@ -92,7 +98,7 @@ def within(what, act, ask):
     machine: it is noted, and the median of all is judged in the end."""
     act()
     start = time.monotonic()
-    seen = eventually(ask, 20)
+    seen = eventually(ask)
     took = time.monotonic() - start
     check(what, seen, f"not within {took:.2f} s")
     note(f"noticed after {took:.2f} s")

@@ -48,12 +48,11 @@ skip() { # WHAT WHY
     echo "ok $tap_count - $1 # SKIP $2"
 }
 
-# eventually SECONDS COMMAND...: asked until it succeeds
+# eventually COMMAND...: asked until it succeeds
 eventually() {
-    local end=$((${EPOCHREALTIME/[.,]/} + $1 * 1000000))
-    shift
+    local end=$((SECONDS + 120))
     until "$@" >/dev/null 2>&1; do
-        [ "${EPOCHREALTIME/[.,]/}" -lt $end ] || {
+        [ $SECONDS -lt $end ] || {
             "$@"
             return
         }

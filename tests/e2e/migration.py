@@ -6,7 +6,7 @@ import json
 from lib import becomes, check, done, eventually, note, same
 
 NODES = ("node1", "node2")
-MOVE = 240.0  # until a move has ended, whatever broke
+MOVE = 480.0  # until a move has ended, whatever broke
 
 
 def other(node):
@@ -102,9 +102,9 @@ def counting(lab):
     site = Site(lab)
     for name in ("shared", "local"):
         lab.run("virsh", "start", name)
-        eventually(lambda n=name: site.agent_exec(
-            "node1", n, "/bin/sh", "-c", "(i=0; while :; do i=$((i+1)); echo $i >/run/counter.n; "
-            "mv /run/counter.n /run/counter; sleep 0.2; done) >/dev/null 2>&1 &") is not None)
+        check(f"{name} counts", eventually(lambda n=name: site.agent_exec(
+            "node1", n, "/bin/sh", "-c", "(i=0; while :; do i=$((i+1)); echo $i >/run/counter; "
+            "read -t 0.2 <&3; done) 3<>$(mkfifo /run/never; echo /run/never) >/dev/null 2>&1 &") is not None))
     return site
 
 

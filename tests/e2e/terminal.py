@@ -15,11 +15,13 @@ import sys
 import tempfile
 import time
 
+from lib import eventually
+
 HERE = os.path.dirname(os.path.realpath(__file__))
 BUILD = os.path.realpath(os.environ.get("BUILD", os.path.join(HERE, "../../build")))
 LAB = os.path.join(HERE, "../lab/lab")
 GANTRY = os.path.join(BUILD, "tui/gantry")
-PATIENCE = float(os.environ.get("PATIENCE", "90"))
+PATIENCE = float(os.environ.get("PATIENCE", "240"))
 ESC = "\033"
 
 
@@ -27,14 +29,11 @@ class Failed(Exception):
     """What a check that did not hold has to say."""
 
 
-def until(condition, what, patience=PATIENCE, pause=0.05):
+def until(condition, what, patience=PATIENCE):
     """Asks until the condition is true, and returns what it gave."""
-    end = time.monotonic() + patience
-    while not (found := condition()):
-        if time.monotonic() > end:
-            found = what() if callable(what) else what
-            raise Failed(f"not within {patience:g} s: {found}")
-        time.sleep(pause)
+    found = eventually(condition, patience)
+    if not found:
+        raise Failed(f"not within {patience:g} s: {what() if callable(what) else what}")
     return found
 
 

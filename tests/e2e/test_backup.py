@@ -53,13 +53,14 @@ def copy_paused(lab):
 # A VM's disks are frozen and nothing of them is read yet: then a socket appears.
 VM_FROZEN = 'glob.glob("/run/gantry-backup-*/nbd")'
 # Somebody has connected to it: the reading begins.
-VM_READ = 'open("/proc/net/unix").read().count("/run/gantry-backup-") > 1'
+VM_READ = 'any(" 03 " in line and "/run/gantry-backup-" in line for line in open("/proc/net/unix"))'
 # Stops the process of the next backup at a moment. Prints the process.
 HOLD = """
 import glob, os, signal, time
 print("ready", flush=True)
-end = time.monotonic() + 60
-while not (MOMENT) and time.monotonic() < end: pass
+os.nice(-20)
+end = time.monotonic() + 240
+while not (MOMENT) and time.monotonic() < end: time.sleep(0.002)
 for name in glob.glob("/proc/[0-9]*/comm"):
     if open(name).read().strip() == "gantryd-task":
         os.kill(int(name.split("/")[2]), signal.SIGSTOP)

@@ -64,7 +64,7 @@ def by_hand(lab, rpc):
 def by_the_clock(lab, rpc):
     """The agent can't start while the time passes: its configuration is broken for so long."""
     before = job(rpc)["last"]
-    due = datetime.datetime.now() + datetime.timedelta(seconds=6)
+    due = datetime.datetime.now() + datetime.timedelta(seconds=15)
     rpc.call("backup.job_set", name="nightly", when=due.strftime("%H:%M:%S"), node="node1")
     lab.sh("cp $1 $1.good; echo 'no: such: thing' >$1", CONFIG)
     lab.fault("kill", "gantryd")
@@ -171,7 +171,7 @@ def test(lab):
     nearly_full(lab, rpc)
     in_console()
     check("when the failure is over, that is told, too",
-          eventually(lambda: "over: the schedule nightly failed" in text_of(lab, MAIL), 90), text_of(lab, MAIL))
+          eventually(lambda: "over: the schedule nightly failed" in text_of(lab, MAIL)), text_of(lab, MAIL))
     same("each message came once", 1, len(re.findall(r" \d\d:\d\d error: the schedule nightly failed", text_of(lab, MAIL))))
 
 

@@ -7,7 +7,7 @@ import sys
 from terminal import Failed, Lab, Tap, Terminal, until
 
 tap = Tap()
-CLUSTER = 90.0  # until corosync has agreed, or has lost a node
+CLUSTER = 240.0  # until corosync has agreed, or has lost a node
 SECRET = "open sesame"
 
 

@@ -11,7 +11,7 @@ import time
 from terminal import LAB, Failed, Lab, Tap, Terminal, until
 
 tap = Tap()
-CLUSTER = 90.0  # until corosync has agreed, or has lost a node
+CLUSTER = 240.0  # until corosync has agreed, or has lost a node
 
 
 def gantry(*words, check=True):
@@ -160,7 +160,7 @@ def dying(lab, console):
     console.go("2", "^ Guests", r"web3 +node3 +● ")
     power(lab, "node3", "down")
     with tap.check("a dead node is shown as soon as corosync knows"):
-        until(lambda: "node3" not in seen_by_corosync(lab), "corosync sees it still", CLUSTER, 0.02)
+        until(lambda: "node3" not in seen_by_corosync(lab), "corosync sees it still", CLUSTER)
         known = time.monotonic()
         console.shows(r"quorate 2/3", r"2/3 nodes", r"web3 +node3 +◌ ", patience=CLUSTER)
         took = time.monotonic() - known

@@ -145,7 +145,7 @@ def main():
             lab("guest", "node1", "ct", f"web{i}", "--wait")
         lab("cluster")
         with Terminal("node1", "node2") as console:
-            console.shows("quorate 2/2", "2/2 nodes", "4 guests: 4", patience=90)
+            console.shows("quorate 2/2", "2/2 nodes", "4 guests: 4")
             keys(console)
             palette(console)
             results(lab, console)

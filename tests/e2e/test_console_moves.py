@@ -6,7 +6,7 @@ import sys
 from terminal import Lab, Tap, Terminal, until
 
 tap = Tap()
-MOVE = 120.0  # until guests have moved
+MOVE = 480.0  # until guests have moved
 ALL = ("db1", "web1", "web2")
 
 
@@ -103,7 +103,7 @@ def draining(lab, console):
         all_are_on(lab, "node1")
         console.shows(r"node2 +● up .* 0 +0 ", patience=MOVE)
     with tap.check("and its guests come back"):
-        until(lambda: "running" not in lab.run("node2", "gantry", "task", "ls"), "a task is left", MOVE, 1)
+        until(lambda: "running" not in lab.run("node2", "gantry", "task", "ls"), "a task is left", MOVE)
         console.go("a", "┌ node2")
         console.go("u", "┌ Undrain node2: 3 guests", "Enter migrate 2 of 3")
         console.go("d", "disks: yes", "Enter migrate 3 guests")

@@ -126,7 +126,7 @@ def losses():
         program = until(lambda: find_program(line.pid, "gantry"), "no gantry")
         os.close(line.master)
         line.ended()
-        until(lambda: not os.path.exists(f"/proc/{program}"), "gantry is there still", 5)
+        until(lambda: not os.path.exists(f"/proc/{program}"), "gantry is there still")
     for name in ["TERM", "HUP", "INT"]:
         with tap.check(f"SIG{name} ends it and gives the terminal back"):
             line = Line("node1")

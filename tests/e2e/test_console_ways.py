@@ -7,7 +7,7 @@ import sys
 from terminal import Failed, Lab, Tap, Terminal, until
 
 tap = Tap()
-CLUSTER = 90.0
+CLUSTER = 240.0
 
 
 def ssh_config(lab):

@@ -134,7 +134,7 @@ def of_a_container(lab):
     def resized():
         shell.type("stty size\n")
         return shell.expect("44 99", 1)
-    check("a change of which reaches it", eventually(resized, 20), shell.seen)
+    check("a change of which reaches it", eventually(resized), shell.seen)
     shell.type("exit\n")
     same("its end ends the command", 0, shell.ended())
     check("and restores the terminal", not shell.is_raw())
@@ -146,7 +146,7 @@ def of_a_container(lab):
     eventually(lambda: lab.try_run("pgrep", "-f", "sleep 4321").returncode == 0)
     os.kill(lost.pid, signal.SIGHUP)
     check("when the terminal goes, so does the shell",
-          eventually(lambda: lab.try_run("pgrep", "-f", "^sleep 4321").returncode != 0, 20))
+          eventually(lambda: lab.try_run("pgrep", "-f", "^sleep 4321").returncode != 0))
 
 
 def programs(lab):

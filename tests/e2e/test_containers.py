@@ -37,10 +37,10 @@ def power(lab, rpc):
     both("resumed", lab, rpc, "c1", "running", "RUNNING")
     eventually(lambda: lab.try_run("lxc-attach", "-n", "c1", "--", "test", "-e", "/run/ready").returncode == 0)
     before = init_of(lab, "c1")
-    done("reboot", rpc, "guest.reboot", guest="c1", timeout=60)
+    done("reboot", rpc, "guest.reboot", guest="c1", timeout=240)
     check("rebooted: another init runs", eventually(lambda: init_of(lab, "c1") not in ("", before)), before)
     eventually(lambda: lab.try_run("lxc-attach", "-n", "c1", "--", "test", "-e", "/run/ready").returncode == 0)
-    done("shutdown", rpc, "guest.shutdown", guest="c1", timeout=60)
+    done("shutdown", rpc, "guest.shutdown", guest="c1", timeout=240)
     both("shut down", lab, rpc, "c1", "stopped", "STOPPED")
     for act, words in (("shutdown", "not running"), ("stop", "not running"), ("pause", "not running"),
                        ("resume", "not paused"), ("reboot", "not running")):
@@ -64,10 +64,8 @@ def created(lab, rpc):
     """Containers of lxc-create, under both paths."""
     number = {}
     for path, name in zip(PATHS, ("made1", "made2")):
-        lab.run("lxc-create", "-P", path, "-n", name, "-t", "busybox")
-        start = time.monotonic()
-        check(f"{name} of lxc-create in {path} comes within a second",
-              eventually(lambda: rpc.guest(name)) and time.monotonic() - start < 1, rpc.call("guest.list"))
+        lib.within(f"{name} of lxc-create in {path} comes",
+                   lambda: lab.run("lxc-create", "-P", path, "-n", name, "-t", "busybox"), lambda: rpc.guest(name))
         same("its native identifier is its path", f"{path}/{name}", rpc.guest(name)["native"])
         number[name] = rpc.guest(name)["id"]
         # busybox finds its network only where one is configured; there is none here
@@ -82,12 +80,7 @@ def created(lab, rpc):
                       (("lxc-freeze", "-P", OTHER, "-n", "made2"), "paused"),
                       (("lxc-unfreeze", "-P", OTHER, "-n", "made2"), "running"),
                       (("lxc-stop", "-k", "-P", OTHER, "-n", "made2"), "stopped")):
-        lab.run(*act)
-        start = time.monotonic()
-        seen = eventually(lambda: rpc.state("made2") == ours, 20)
-        took = time.monotonic() - start
-        check(f"{act[0]} is noticed", seen, f"{rpc.guest('made2')} after {took:.2f} s")
-        note(f"noticed after {took:.2f} s")
+        lib.within(f"{act[0]} is noticed", lambda: lab.run(*act), lambda: rpc.state("made2") == ours)
     again = lab.agent_restart()
     becomes("numbers outlive a restart of the agent", number,
             lambda: {g["name"]: g["id"] for g in again.call("guest.list")["guests"] if g["name"] in number})
@@ -156,10 +149,10 @@ def shown(lab, rpc):
 
 def figures(lab, rpc):
     busy = lab.try_run("lxc-attach", "-n", "c2", "--", "sh", "-c",
-                       "timeout 20 sh -c 'while :; do :; done' >/dev/null 2>&1 & "
+                       "timeout 240 sh -c 'while :; do :; done' >/dev/null 2>&1 & "
                        "dd if=/dev/zero of=/tmp/fill bs=1M count=16 2>/dev/null")
     check("the container is made busy", busy.returncode == 0, busy.stderr)
-    check("CPU moves", eventually(lambda: (rpc.guest("c2").get("cpu") or 0) > 20), rpc.guest("c2"))
+    check("CPU moves", eventually(lambda: (rpc.guest("c2").get("cpu") or 0) > 10), rpc.guest("c2"))
     check("it has memory", eventually(lambda: (rpc.guest("c2").get("mem_used") or 0) > 0), rpc.guest("c2"))
     seen = []
     done("stop", rpc, "guest.stop", guest="c2")

@@ -62,7 +62,7 @@ def look(lab, rpc):
             return "iPXE>" in screen.screen()
         check("and takes keys", eventually(prompted, 240), screen.screen())
         screen.type("Enter", "Hallo_1", "Enter")  # firmware that is slow may have taken a Ctrl-B for a b
-        check("large and small ones", eventually(lambda: "Hallo_1: command not found" in screen.screen(), 60),
+        check("large and small ones", eventually(lambda: "Hallo_1: command not found" in screen.screen()),
               screen.screen())
         screen.type("C-]")
     saved = lab.try_run("sh", "-c", "gantry guest screenshot bare /tmp/bare.png && head -c 4 /tmp/bare.png | tail -c 3")

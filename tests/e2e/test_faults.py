@@ -55,7 +55,7 @@ def libvirt_hangs(lab, rpc, usual):
     try:
         shown = rpc.send("guest.show", guest="v1")
         quick("libvirtd stopped", measure(rpc, 4), usual)
-        becomes("its VMs are shown as stale", True, lambda: bool(rpc.guest("v1").get("stale_since")), 20)
+        becomes("its VMs are shown as stale", True, lambda: bool(rpc.guest("v1").get("stale_since")))
         check("with their age", 0 < time.time() - rpc.guest("v1")["stale_since"] < 60, rpc.guest("v1"))
         same("containers are not", None, rpc.guest("c1").get("stale_since"))
         same("the node says which driver is silent", ("stale", "ok"), (driver(rpc, "kvm"), driver(rpc, "lxc")))
@@ -85,7 +85,7 @@ def libvirt_dies(lab, rpc):
             lambda: {g["id"]: (g["name"], g["state"]) for g in rpc.call("guest.list")["guests"]})
     check("nor started anew", abs(rpc.guest("v1")["started"] - started) <= 1, rpc.guest("v1"))
     lab.virsh("suspend", "v1")
-    becomes("events come again", "paused", lambda: rpc.state("v1"), 10)
+    becomes("events come again", "paused", lambda: rpc.state("v1"))
     lab.virsh("resume", "v1")
     becomes("and figures", True, lambda: rpc.state("v1") == "running" and rpc.guest("v1").get("cpu") is not None)
 
@@ -157,7 +157,7 @@ def storage_hangs(lab, rpc, usual):
     server.stdin.close()
     server.wait()
     lab.try_run("umount", "-l", "/srv/hang")
-    becomes("afterwards it is available", "available", lambda: storage(rpc, "hang").get("state"), 90)
+    becomes("afterwards it is available", "available", lambda: storage(rpc, "hang").get("state"))
     becomes("and not stale", None, lambda: storage(rpc, "hang").get("stale_since"))
 
 

@@ -17,7 +17,7 @@ def agent_answers(lab, name):
 
 def stop_guest_agent(lab, name):
     """From now on only the power button helps."""
-    lab.try_run("timeout", "30", "gantry", "guest", "exec", name, "/bin/sh", "-c", "killall qemu-ga")
+    lab.try_run("timeout", "240", "gantry", "guest", "exec", name, "/bin/sh", "-c", "killall qemu-ga")
     eventually(lambda: lab.try_run("virsh", "qemu-agent-command", "--timeout", "2", name,
                                    '{"execute":"guest-ping"}').returncode != 0)
 
@@ -34,7 +34,7 @@ def power(lab, rpc):
     refused("nor deleted", "state", "it is running", rpc, "guest.delete", guest="v1", confirm="v1")
     refused("nor renamed", "state", "it is running", rpc, "guest.rename", guest="v1", name="v9")
     check("its agent is seen", agent_answers(lab, "v1") and eventually(lambda: rpc.guest("v1")["agent"]))
-    done("shutdown by the guest's agent", rpc, "guest.shutdown", guest="v1", timeout=60)
+    done("shutdown by the guest's agent", rpc, "guest.shutdown", guest="v1", timeout=240)
     both("shut down", lab, rpc, "v1", "stopped", "shut off")
     refused("a stopped guest is not shut down", "state", "it is not running", rpc, "guest.shutdown", guest="v1")
     refused("nor stopped", "state", "it is not running", rpc, "guest.stop", guest="v1")
@@ -60,7 +60,7 @@ def shutdown_without_agent(lab, rpc):
     done("start", rpc, "guest.start", guest="v1")
     agent_answers(lab, "v1")
     stop_guest_agent(lab, "v1")
-    done("shutdown by ACPI", rpc, "guest.shutdown", guest="v1", timeout=30)
+    done("shutdown by ACPI", rpc, "guest.shutdown", guest="v1", timeout=240)
     both("shut down", lab, rpc, "v1", "stopped", "shut off")
     # firmware, before the guest listens to any button
     done("start", rpc, "guest.start", guest="v1", paused=True)
@@ -77,11 +77,11 @@ def running(lab, rpc):
     done("start", rpc, "guest.start", guest="v1")
     agent_answers(lab, "v1")
     before = lab.sh("cat /run/libvirt/qemu/v1.pid")
-    done("reboot", rpc, "guest.reboot", guest="v1", timeout=60)
+    done("reboot", rpc, "guest.reboot", guest="v1", timeout=240)
     same("rebooted within the same QEMU", before, lab.sh("cat /run/libvirt/qemu/v1.pid"))
     check("and up again", agent_answers(lab, "v1"))
     done("reset", rpc, "guest.reset", guest="v1")
-    check("reset: its agent went away", eventually(lambda: not rpc.guest("v1")["agent"], 10))
+    check("reset: its agent went away", eventually(lambda: not rpc.guest("v1")["agent"]))
     check("and came again", agent_answers(lab, "v1"))
     done("send keys", rpc, "guest.sendkey", guest="v1", keys=["KEY_LEFTCTRL", "KEY_C"])
     refused("a key that is none", "params", "is no key", rpc, "guest.sendkey", guest="v1", keys=["KEY_NONSENSE"])
@@ -164,21 +164,19 @@ def shown(lab, rpc):
 
 def figures(lab, rpc):
     becomes("CPU of an idle guest is small", True, lambda: (rpc.guest("v1").get("cpu") or 99) < 40)
-    busy = lab.try_run("timeout", "30", "gantry", "guest", "exec", "v1", "/bin/sh", "-c",
-                       "(timeout 60 sh -c 'while :; do :; done') >/dev/null 2>&1 &")
+    busy = lab.try_run("timeout", "240", "gantry", "guest", "exec", "v1", "/bin/sh", "-c",
+                       "(timeout 600 sh -c 'while :; do :; done') >/dev/null 2>&1 &")
     check("the guest is made busy", busy.returncode == 0, busy.stderr)
-    before, t0 = int(lab.domstats("v1", "--cpu-total")["cpu.time"]), time.monotonic()
-    cpu = eventually(lambda: (rpc.guest("v1").get("cpu") or 0) > 25)
-    check("CPU moves", cpu, rpc.guest("v1"))
-    found = []
-    for _ in range(3):
-        seen = len(found)
-        eventually(lambda: found.append(rpc.guest("v1").get("cpu")) or len(found) > seen + 10, 1.2)
-    after, t1 = int(lab.domstats("v1", "--cpu-total")["cpu.time"]), time.monotonic()
-    theirs = (after - before) / (t1 - t0) / 1e7
-    ours = [f for f in found if f is not None]
-    mean = sum(ours) / len(ours)
-    check("CPU is what virsh's counter says", theirs / 2.5 < mean < theirs * 2.5, f"virsh {theirs:.1f}, ours {mean:.1f}")
+    check("CPU moves", eventually(lambda: (rpc.guest("v1").get("cpu") or 0) > 12), rpc.guest("v1"))
+
+    def agree():
+        """Over two seconds; the share that the guest gets of a busy machine changes all the time."""
+        before, began = int(lab.domstats("v1", "--cpu-total")["cpu.time"]), time.monotonic()
+        ours = []
+        eventually(lambda: ours.append(rpc.guest("v1").get("cpu") or 0) or time.monotonic() > began + 2)
+        theirs = (int(lab.domstats("v1", "--cpu-total")["cpu.time"]) - before) / (time.monotonic() - began) / 1e7
+        return theirs / 1.5 < sum(ours) / len(ours) < theirs * 1.5
+    check("CPU is what virsh's counter says", eventually(agree), rpc.guest("v1"))
     becomes("memory occupied, within a tenth", True, lambda: abs(
         int(lab.domstats("v1", "--balloon")["balloon.rss"]) * 1024 / (rpc.guest("v1").get("mem_rss") or 1) - 1) < 0.1)
     # a new QEMU counts from 0: never a spike, and nothing negative

@@ -136,7 +136,7 @@ def on_purpose(lab):
     becomes("a node that is shut down says so", home, lambda: back.call("ha.list").get("leaves"))
     lab.try_run("virsh", "destroy", "db", node=home)  # it is asked to shut down, but has hardly begun to boot
     same("and waits for them to leave", 0, leaving.wait(timeout=lib.SLOW))
-    check("they start elsewhere", eventually(lambda: runs_on(lab, "db", others), 60), runs_on(lab, "db"))
+    check("they start elsewhere", eventually(lambda: runs_on(lab, "db", others)), runs_on(lab, "db"))
     same("and end there", [], runs_on(lab, "db", [home]))
     lab.run("gantryd", "leave", "stay", node=home)
 
@@ -153,7 +153,7 @@ def outages(lab):
     done("it starts", rpc, "guest.start", guest="pot")
     for node in NODES:
         lab("fault", "partition", node)
-    check("when all links are cut the guest ends", eventually(lambda: not runs_on(lab, "db"), 60))
+    check("when all links are cut the guest ends", eventually(lambda: not runs_on(lab, "db")))
     becomes("so does the container", "STOPPED", lambda: lab.try_run("lxc-info", "-sHn", "pot", node=home).stdout.strip())
     past_the_agent(lab, home)
     for node in NODES:

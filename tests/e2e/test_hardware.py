@@ -151,7 +151,7 @@ def cancel_save(lab, rpc):
     agent = eventually(lambda: lab.try_run("virsh", "qemu-agent-command", "v1", '{"execute":"guest-ping"}')
                        .returncode == 0)
     check("the guest is up", agent)
-    fill = lab.try_run("timeout", "60", "gantry", "guest", "exec", "v1", "/bin/sh", "-c",
+    fill = lab.try_run("timeout", "240", "gantry", "guest", "exec", "v1", "/bin/sh", "-c",
                        "head -c 300M /dev/zero | tr '\\0' x >/run/fill")
     check("its memory is filled", fill.returncode == 0, fill.stderr)
     task, holder = held_save(lab, rpc)

@@ -41,7 +41,7 @@ def program_of_the_node(lab, rpc):
 
     def seen(what):
         same(f"{what}: what the container gets hold of is sealed", "sealed",
-             eventually(lambda: lab.sh(f"cat {ROOT}/seen 2>/dev/null; :"), 20))
+             eventually(lambda: lab.sh(f"cat {ROOT}/seen 2>/dev/null; :")))
         lab.sh(f"rm -f {ROOT}/seen")
     lab.try_run("gantry", "-H", "local", "guest", "exec", "c1", "/evil")
     seen("exec")

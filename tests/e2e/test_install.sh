@@ -139,8 +139,8 @@ same "bash completes a noun" guest "$(complete_bash gantry gue)"
 same "a verb" $'shutdown\nshow\nshell' "$(complete_bash gantry guest sh | sort -r)"
 same "an option" "--timeout" "$(complete_bash gantry guest shutdown web1 --ti)"
 same "a choice" stop "$(complete_bash gantry guest shutdown web1 --then s)"
-check "a guest's name" eventually 20 offers web1 gantry -H node1 guest shutdown w
-check "a guest's number" eventually 20 offers ct/100 gantry -H node1 guest shutdown ct/
+check "a guest's name" eventually offers web1 gantry -H node1 guest shutdown w
+check "a guest's number" eventually offers ct/100 gantry -H node1 guest shutdown ct/
 same "nothing for a node that does not exist" "" "$(complete_bash gantry -H nowhere guest shutdown w)"
 if command -v zsh >/dev/null; then
     # A zsh on a terminal of its own, in which Tab is pressed.
@@ -155,7 +155,7 @@ if command -v zsh >/dev/null; then
             zpty -d z' zsh "$dest/usr/share/zsh/vendor-completions" "$@"
     }
     check "zsh completes a noun" complete_zsh "gantry gue" "guest "
-    check "and a guest's name" eventually 120 complete_zsh "gantry -H node1 guest shutdown w" "web1 "
+    check "and a guest's name" eventually complete_zsh "gantry -H node1 guest shutdown w" "web1 "
 else
     skip "zsh's completion" "zsh is not installed"
 fi

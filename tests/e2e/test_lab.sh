@@ -49,11 +49,11 @@ vm=$("$lab" guest node1 vm v1 --wait --serial2)
 check "a VM boots and its agent answers" "$lab" run node1 virsh qemu-agent-command v1 '{"execute":"guest-ping"}'
 check "it is reached at its address" pings "$vm"
 "$lab" run node1 virsh -q shutdown --mode acpi v1
-check "its power button works" eventually 30 domain_is v1 "shut off"
+check "its power button works" eventually domain_is v1 "shut off"
 "$lab" run node1 virsh -q start v1
-check "it starts again" eventually 60 "$lab" run node1 virsh qemu-agent-command v1 '{"execute":"guest-ping"}'
+check "it starts again" eventually "$lab" run node1 virsh qemu-agent-command v1 '{"execute":"guest-ping"}'
 "$lab" run node1 virsh -q shutdown --mode agent v1
-check "it shuts down by its agent" eventually 30 domain_is v1 "shut off"
+check "it shuts down by its agent" eventually domain_is v1 "shut off"
 "$lab" run node1 virsh -q start v1
 
 ct=$("$lab" guest node1 ct c1 --wait)
@@ -66,9 +66,9 @@ check "and is stopped then" container_is c1 STOPPED
 check "libvirtd stops" "$lab" fault stop node1 libvirtd
 check_fails "and does not answer" "$lab" run node1 timeout 2 virsh list
 check "it goes on" "$lab" fault cont node1 libvirtd
-check "and answers" eventually 10 "$lab" run node1 virsh list
+check "and answers" eventually "$lab" run node1 virsh list
 check "sshd is killed" "$lab" fault kill node1 sshd
-check "init starts it again" eventually 10 "$lab" ws ssh node1 true
+check "init starts it again" eventually "$lab" ws ssh node1 true
 
 # seconds that a command takes, times ten
 tenths() {
@@ -95,27 +95,27 @@ check "and it is fast" test "$(tenths dd if=/dev/zero of=/var/lib/gantry/probe b
 "$lab" run node1 sh -c 'truncate -s 8M /srv/local/lab-test.img && losetup -f /srv/local/lab-test.img'
 check "there is a loop device to forget" loops
 check "both labs go down" down_both
-check "nothing is left" eventually 5 nothing_left # pid 1 reaps when it likes
+check "nothing is left" eventually nothing_left # pid 1 reaps when it likes
 same "the machine's networks are as before" "$before" "$(lab_networks)"
 
 is_quorate() { "$lab" gantry -H "$1" cluster status | grep -q "quorate 2/2"; }
 check "several nodes come up as one cluster" "$lab" up 2
 check "quorate on the first" is_quorate node1
-check "and on the second" eventually 60 is_quorate node2
+check "and on the second" eventually is_quorate node2
 check "it goes down" "$lab" down
 
 "$lab" up --apart 3 >/dev/null 2>&1 &
 starting=$!
-eventually 10 test -e "$base/$LAB/switch.pid"
+eventually test -e "$base/$LAB/switch.pid"
 kill -TERM $starting
 wait $starting
-check "up that is interrupted leaves nothing" eventually 5 nothing_left
+check "up that is interrupted leaves nothing" eventually nothing_left
 
 "$lab" up --apart 3 >/dev/null 2>&1 &
 starting=$!
-eventually 10 test -e "$base/$LAB/ws.pid"
+eventually test -e "$base/$LAB/ws.pid"
 kill -KILL $starting
 wait $starting 2>/dev/null
 check "down ends a lab whose up was killed" "$lab" down
-check "nothing is left" eventually 5 nothing_left # pid 1 reaps when it likes
+check "nothing is left" eventually nothing_left # pid 1 reaps when it likes
 finish

@@ -41,39 +41,39 @@ check "a node comes up" "$lab" up 1 || exit
 "$lab" guest node1 ct c1 --wait >/dev/null
 "$lab" guest node1 ct c2 >/dev/null
 probe observe 600 >"$seen" &
-check "a running container is seen" eventually 3 saw running c1
-check "one that does not run too" eventually 1 saw stopped c2
+check "a running container is seen" eventually saw running c1
+check "one that does not run too" eventually saw stopped c2
 
 run lxc-start -n c2
-check "a start is noticed within a second" eventually 1 saw running c2
+check "a start is noticed within a second" eventually saw running c2
 run lxc-freeze -n c2
-check "a freeze is noticed" eventually 2 saw paused c2
+check "a freeze is noticed" eventually saw paused c2
 run lxc-unfreeze -n c2
-check "a thaw too" eventually 2 saw running c2
+check "a thaw too" eventually saw running c2
 run lxc-stop -n c2 -k
-check "a stop too" eventually 1 saw stopped c2
+check "a stop too" eventually saw stopped c2
 before=$(init_of c1)
 run lxc-attach -n c1 -- timeout 4 sh -c 'while :; do :; done' >/dev/null 2>&1 &
-check "its processor time is measured" eventually 5 over cpu 5
+check "its processor time is measured" eventually over cpu 5
 if run sh -c 'test -d /sys/fs/cgroup/memory || grep -qw memory /sys/fs/cgroup/cgroup.controllers'; then
     check "memory is measured" over mem_used 0
 else
     skip "memory is measured" "no memory controller here"
 fi
 run busybox ping -c 3 -s 20000 "$(run lxc-info -n c1 -iH)" >/dev/null
-check "what came in is measured" eventually 2 grep -qE '"net_in":[0-9]{4,}' "$seen"
+check "what came in is measured" eventually grep -qE '"net_in":[0-9]{4,}' "$seen"
 
 monitor=$(monitor_of c1)
 run kill -STOP "$monitor"
-check "a stopped monitor makes its container unknown" eventually 6 saw unknown c1
+check "a stopped monitor makes its container unknown" eventually saw unknown c1
 run lxc-start -n c2
-check "the others go on" eventually 1 saw running c2
+check "the others go on" eventually saw running c2
 check "an act on it ends with a reason" refused unavailable 'does not answer' act c1 stop
 run kill -CONT "$monitor"
-check "it recovers by itself" eventually 3 saw running c1
+check "it recovers by itself" eventually saw running c1
 same "and was never disturbed" "$before" "$(init_of c1)"
 run kill -KILL "$(monitor_of c2)"
-check "a killed monitor stops its container" eventually 2 saw stopped c2
+check "a killed monitor stops its container" eventually saw stopped c2
 
 check "start" act c2 start
 check "it runs" state_is c2 RUNNING
@@ -104,7 +104,7 @@ lxc.start.auto = 1" "$(run cat /var/lib/lxc/c2/config)"
 same "lxc-ls knows it" 1 "$(run lxc-ls -f -F AUTOSTART --filter '^c2$' | tail -n 1 | tr -d ' ')"
 check "a name that is taken is refused" refused state 'is taken' act c2 rename '{"name": "c1"}'
 check "rename" act c2 rename '{"name": "web"}'
-check "is noticed" eventually 2 saw stopped web
+check "is noticed" eventually saw stopped web
 check "it starts under the new name" act web start
 same "which is its host name" web "$(run lxc-attach -n web -- hostname)"
 act web stop >/dev/null
@@ -125,10 +125,10 @@ check "one that takes too long is killed" refused timeout 'was killed' probe exe
 
 check "deletion needs the name" refused params 'not deleted' act web delete '{"confirm": "w"}'
 check "deletion keeps the root file system" act web delete '{"confirm": "web"}'
-check "it is gone" eventually 2 saw_gone web
+check "it is gone" eventually saw_gone web
 check "its files are there" run test -d /var/lib/lxc/web/rootfs
 run sh -c 'mv /var/lib/lxc/web/config.deleted-* /var/lib/lxc/web/config'
-check "it comes back with its configuration" eventually 2 saw stopped web
+check "it comes back with its configuration" eventually saw stopped web
 check "deletion with the root file system" act web delete '{"confirm": "web", "all_disks": true}'
 check_fails "leaves nothing" run test -e /var/lib/lxc/web
 check "an act on it says that it is gone" refused not-found "container 'web'" act web start

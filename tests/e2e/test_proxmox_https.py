@@ -45,7 +45,7 @@ def words(lab):
 
 
 def proxmoxer(lab, secret):
-    p = Client(lab, host="node1", user="operator@pam", password="operator", verify_ssl=False, timeout=60)
+    p = Client(lab, host="node1", user="operator@pam", password="operator", verify_ssl=False, timeout=240)
     same("proxmoxer logs in by password", {"value": None}, p.opened)
     upid = p("p.nodes('node1').qemu(100).status.start.post()")
     same("it starts a VM", "OK", p.ended("node1", upid)["exitstatus"])
@@ -54,7 +54,7 @@ def proxmoxer(lab, secret):
     holds("and is not started again", "500 Internal Server Error: VM 100 already running",
           p.ask("p.nodes('node1').qemu(100).status.start.post()"))
     holds("an operator deletes nothing", "403", p.ask("p.nodes('node2').lxc(101).delete()"))
-    p = Client(lab, host="node1", user="root@pam", token_name="test", token_value=secret, verify_ssl=False, timeout=60)
+    p = Client(lab, host="node1", user="root@pam", token_name="test", token_value=secret, verify_ssl=False, timeout=240)
     config = p("p.nodes('node1').qemu(100).config.get()")
     same("and by token, and reads a definition", ("v1", 96, "local:v1.qcow2,discard=on,size=64M"),
          (config["name"], config["memory"], config["virtio0"]))
@@ -101,7 +101,7 @@ def taken_back(lab, p):
     lab.run("gantry", "token", "remove", "test")
     holds("a token that is taken back is good no more, at once", "401", p.ask("p.nodes.get()"))
     lab.agent_restart()
-    p = Client(lab, host="node1", user="operator@pam", password="operator", verify_ssl=False, timeout=60)
+    p = Client(lab, host="node1", user="operator@pam", password="operator", verify_ssl=False, timeout=240)
     becomes("after a restart of the agent it goes on", "node1",
             lambda: p.ask("p.nodes('node1').status.get()") and p("p.nodes.get()")[0]["node"])
 

@@ -81,7 +81,7 @@ def copies(lab, p):
 
 
 def proxmoxer(lab):
-    p = Client(lab, host="node1", backend="ssh_paramiko", user="root", timeout=60)
+    p = Client(lab, host="node1", backend="ssh_paramiko", user="root", timeout=240)
     same("proxmoxer connects by SSH", {"value": None}, p.opened)
     same("it lists the nodes", ["node1", "node2"], sorted(node["node"] for node in p("p.nodes.get()")))
     same("and a node's VMs", [("v1", "stopped")], [(vm["name"], vm["status"]) for vm in p("p.nodes('node1').qemu.get()")])

@@ -33,7 +33,7 @@ def change(lab, rpc):
 
 def screen(lab):
     """A viewer is somebody who speaks RFB; see the RFC 6143."""
-    said = lab.sh("""timeout 60 gantry guest display web 2>/tmp/display & for i in $(seq 100); do
+    said = lab.sh("""timeout 240 gantry guest display web 2>/tmp/display & for i in $(seq 1200); do
         port=$(sed -n 's/.*127.0.0.1:\\([0-9]*\\) .*/\\1/p' /tmp/display); [ -n "$port" ] && break; sleep 0.1; done
         python3 -c 'import socket, sys; print(socket.create_connection(("127.0.0.1", int(sys.argv[1]))).recv(12))' $port
         wait""")

@@ -43,7 +43,7 @@ config() {
 who='"user": "'
 
 # ---- keys ----
-check "the agent answers" eventually 20 gantry -H node1 whoami
+check "the agent answers" eventually gantry -H node1 whoami
 for user in viewer operator; do
     check "$user is $user" says 0 "\"role\": \"$user\"" gantry -H "$user@node1" -o json whoami
 done
@@ -190,7 +190,7 @@ on1 sed -i 's/^command="[^"]*" //' $keys_there
 gantry -H node1 event watch >/dev/null 2>"$home/watch.log" &
 watch=$!
 watching() { on1 pgrep -f '^gantryd bridge'; }
-check "a watch is open" eventually 10 watching
+check "a watch is open" eventually watching
 on1 pkill -f '^sshd: root@notty'
 wait $watch
 same "a lost connection ends a command with 4" 4 $?
@@ -202,25 +202,25 @@ mkfifo "$home/orders"
 "$lab" ws "$probe" node1 <"$home/orders" >"$home/probe.log" 2>&1 &
 exec 5>"$home/orders"
 states() { [ "$(awk '{print $1}' "$home/probe.log" | paste -sd ' ')" = "$1" ]; }
-check "a link is made" eventually 10 states 'connecting connected'
+check "a link is made" eventually states 'connecting connected'
 on1 pkill -f '^sshd: root@notty'
-check "lost, it comes back by itself" eventually 10 states 'connecting connected waiting connecting connected'
+check "lost, it comes back by itself" eventually states 'connecting connected waiting connecting connected'
 check "and said why it was lost" grep -q 'waiting node1: the connection was lost' "$home/probe.log"
 echo 'session.ping 200' >&5
 answered() { grep -q '^session.ping [0-9]* [0-9]*$' "$home/probe.log"; }
-check "calls are answered over it" eventually 30 answered
+check "calls are answered over it" eventually answered
 echo "# an answer over SSH takes $(awk '/^session.ping/ {print $2}' "$home/probe.log") microseconds (median)"
 exec 5>&-
 "$lab" ws "$probe" "$node1" node2 <"$home/orders" >"$home/probe.log" 2>&1 &
 exec 5>"$home/orders"
-check "a node through another's session" eventually 10 states 'connecting connected'
+check "a node through another's session" eventually states 'connecting connected'
 exec 5>&-
 wait
 
 # ---- consoles and programs ----
 "$lab" guest node1 ct c1 --start >/dev/null
 listed() { gantry -H node1 -o json guest ls | grep -q '"name": "c1"'; }
-check "a container is listed" eventually 10 listed
+check "a container is listed" eventually listed
 same "guest exec: input, output and status" "in 3" \
     "$(echo in | gantry -H node1 guest exec c1 sh -c 'cat; exit 3' | tr -d '\n'; echo " ${PIPESTATUS[1]}")"
 same "the same on the node itself" "in 3" \

@@ -147,7 +147,7 @@ def killed(lab, rpc, count):
         ended = rpc.call("task.wait", task=task)
         made = ended["state"] == "done" or "finished" in (ended["error"] or "")
         expected = {"resize": 1, "delete": 0 if made else 1}.get(act, int(made))
-        eventually(lambda wanted=expected: len(left_over(lab)) == wanted, 20)
+        eventually(lambda wanted=expected: len(left_over(lab)) == wanted)
         there = left_over(lab)
         if len(there) != expected:
             wrong.append((number, storage, act, ended["state"], ended["error"], there))
@@ -193,7 +193,7 @@ def died(lab, rpc, other):
     """node1 dies while it copies a volume; node2 makes one of that name; node1 comes back."""
     name = "vm-900-disk-8"
     rpc.call("storage.add", storage="ours", kind="dir", path="/srv/shared", shared=True)
-    becomes("both have it again", [True, True], lambda: [state(session, "ours") for session in (rpc, other)], 90)
+    becomes("both have it again", [True, True], lambda: [state(session, "ours") for session in (rpc, other)])
     lab.sh("yes | head -c 2G >/srv/local/plain/import/big.raw")
     task = rpc.call("volume.copy", volume="dir:import/big.raw", storage="ours", name=name)["task"]
     eventually(lambda: name in lab.sh("ls -A /srv/shared/images"))
@@ -255,7 +255,7 @@ def hanging(lab, rpc):
          storage="dead")
     lab.popen("run", "node1", f"/opt/gantry/build/{os.path.basename(program)}", "/srv/local/dead")
     becomes("which dies: it is silent, with its last figures", ["silent", True], lambda: [
-        [one["state"], one["total"] > 0] for one in rpc.call("storage.list")["storages"] if one["id"] == "dead"][0], 90)
+        [one["state"], one["total"] > 0] for one in rpc.call("storage.list")["storages"] if one["id"] == "dead"][0])
 
     def took():
         begun = time.monotonic()

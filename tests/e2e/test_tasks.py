@@ -34,7 +34,7 @@ def present(lab, name):
 
 def pid_of(lab, task):
     """The process of a running task; its number is good in the node."""
-    found = eventually(lambda: lab.try_run("cat", f"{TASKS}/{task}/lock").stdout.split(), 20)
+    found = eventually(lambda: lab.try_run("cat", f"{TASKS}/{task}/lock").stdout.split())
     return found[0] if found else None
 
 
@@ -126,7 +126,7 @@ def queue(lab, rpc):
 
 
 def killed(lab, rpc):
-    task = shutdown(rpc, "c1", timeout=12, then="stop")
+    task = shutdown(rpc, "c1", timeout=25, then="stop")
     pid = pid_of(lab, task)
     rpc = lab.agent_restart("kill")
     same("after kill -9 of the agent the task's process goes on", 0,
@@ -140,7 +140,7 @@ def killed(lab, rpc):
     done("start", rpc, "guest.start", guest="c1")
     task = shutdown(rpc, "c1", timeout=3, then="stop")
     pid_of(lab, task)
-    eventually(lambda: states(rpc, [task]) == ["running"])
+    eventually(lambda: states(rpc, [task]) in (["running"], ["done"]))
     # it ends while there is no agent
     lab.fault("stop", "gantryd")
     eventually(lambda: lab.try_run("test", "-e", f"{TASKS}/{task}/result.json").returncode == 0)

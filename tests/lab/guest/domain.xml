@@ -6,8 +6,8 @@
   <os>
     <type arch='x86_64' machine='q35'>hvm</type>
     <kernel>@IMAGES@/vmlinuz</kernel>
-    <initrd>@IMAGES@/initrd.gz</initrd>
-    <cmdline>console=ttyS0 quiet panic=1 lab.name=@NAME@ lab.addr=@ADDRESS@@TUNE@</cmdline>
+    <initrd>@IMAGES@/initrd</initrd>
+    <cmdline>@WORDS@ lab.name=@NAME@ lab.addr=@ADDRESS@@TUNE@</cmdline>
   </os>
   <features><acpi/><apic/>@FEATURES@</features>
   @CPU@

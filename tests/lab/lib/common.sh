@@ -21,11 +21,14 @@ elapsed() {
 
 # wait_for SECONDS COMMAND...: until the command succeeds, asked 20 times a second
 wait_for() {
-    local end=$((${EPOCHREALTIME/[.,]/} + $1 * 1000000))
+    local end=$((${EPOCHREALTIME/[.,]/} + $1 * 1000000)) pause=50 seconds
     shift
     while ! "$@" >/dev/null 2>&1; do
         [ "${EPOCHREALTIME/[.,]/}" -lt $end ] || return 1
-        sleep 0.05
+        # Ever less often: asking takes the processor from what is waited for.
+        printf -v seconds '%d.%03d' $((pause / 1000)) $((pause % 1000))
+        sleep "$seconds"
+        pause=$((pause < 1000 ? pause * 3 / 2 : pause))
     done
 }
 

@@ -52,10 +52,10 @@ guest_vm() {
     in_member "node$node" cp "/srv/lab/$images/data.qcow2" "$disk"
     sed "s|@TYPE@|$type|; s|@NAME@|$name|g; s|@UUID@|$(cat /proc/sys/kernel/random/uuid)|; s|@MEMORY@|$memory|
         s|@IMAGES@|/srv/lab/$images|; s|@ADDRESS@|$address|; s|@TUNE@|$tune|; s|@CPU@|$cpu|; s|@FEATURES@|$features|
-        s|@SERIAL2@|$serial2|" "$here/guest/domain.xml" |
+        s|@SERIAL2@|$serial2|; s|@WORDS@|$KERNEL_WORDS|" "$here/guest/domain.xml" |
         in_member "node$node" virsh -q define /dev/stdin >/dev/null
     [ -z "$start" ] || in_member "node$node" virsh -q start "$name" >/dev/null
-    [ -z "$wait" ] || wait_for 120 in_member "node$node" virsh qemu-agent-command "$name" '{"execute":"guest-ping"}' ||
+    [ -z "$wait" ] || wait_for 300 in_member "node$node" virsh qemu-agent-command "$name" '{"execute":"guest-ping"}' ||
         die "vm $name: its agent does not answer"
 }
 
@@ -67,6 +67,6 @@ guest_ct() {
             mkdir -p "$1/rootfs" && chmod 770 "$1" && tar -C "$1/rootfs" -xf "$2" && cat >"$1/config"' \
             sh "$dir" "/srv/lab/$images/rootfs.tar"
     [ -z "$start" ] || in_member "node$node" lxc-start -n "$name" -o "/var/log/lxc-$name.log" -l INFO
-    [ -z "$wait" ] || wait_for 30 in_member "node$node" lxc-attach -n "$name" -- test -e /run/ready ||
+    [ -z "$wait" ] || wait_for 180 in_member "node$node" lxc-attach -n "$name" -- test -e /run/ready ||
         die "ct $name is not ready"
 }

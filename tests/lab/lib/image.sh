@@ -2,11 +2,16 @@
 # image.sh - the tiny VM's kernel, initramfs and disk and the container's root, built
 # once and cached under a key of how they are made.
 #
-#   vmlinuz, initrd.gz   Debian's cloud kernel; busybox and qemu-guest-agent
+#   vmlinuz, initrd      Debian's cloud kernel; busybox and qemu-guest-agent
 #   data.qcow2           64 MiB of ext4, the guest's /data
 #   rootfs.tar           a busybox container
 #   cloud.qcow2          the same VM on a disk that boots by itself and reads cloud-init's seed
 #   lab.iso              and on a CD
+
+# An emulated kernel spends half of its boot on testing and hardening itself. The check of the timer
+# fails on a busy host.
+KERNEL_WORDS='console=ttyS0 quiet panic=1 no_timer_check cryptomgr.notests mitigations=off noreplace-smp nokaslr'
+KERNEL_WORDS+=' init_on_alloc=0 rodata=off audit=0 lsm=capability'
 
 image_key() {
     cat "$here/lib/image.sh" "$here"/guest/* "$(command -v busybox)" | sha256sum | cut -c1-16
@@ -109,7 +114,7 @@ image_initrd() {
     cp "$here/guest/vm-power" "$root/etc/acpi/power"
     cp "$here/guest/vm-shutdown" "$root/sbin/shutdown"
     ln -sf /sbin/init "$root/init"
-    (cd "$root" && find . | cpio -oH newc --quiet | gzip -1) >"$1/initrd.gz"
+    (cd "$root" && find . | cpio -oH newc --quiet) >"$1/initrd"
 }
 
 image_disk() {
@@ -129,10 +134,10 @@ image_container() {
 # Without loop devices: the file system is made from a directory, then put behind GRUB.
 image_cloud() {
     local work=$1/tmp/cloud grub=/usr/lib/grub/i386-pc
-    local boot='linux /vmlinuz console=ttyS0 quiet panic=1 tsc=unstable'
+    local boot="linux /vmlinuz $KERNEL_WORDS tsc=unstable"
     mkdir -p "$work/root/boot/grub"
-    cp "$1/vmlinuz" "$1/initrd.gz" "$work/root"
-    printf '%s\n' "$boot" 'initrd /initrd.gz' boot >"$work/root/boot/grub/grub.cfg"
+    cp "$1/vmlinuz" "$1/initrd" "$work/root"
+    printf '%s\n' "$boot" 'initrd /initrd' boot >"$work/root/boot/grub/grub.cfg"
     grub-mkrescue -d "$grub" -o "$1/lab.iso" "$work/root" 2>"$work/log" || {
         cat "$work/log" >&2
         return 1

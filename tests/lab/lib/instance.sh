@@ -91,22 +91,22 @@ instance_up() {
         cgroup_join ws
         exec setsid unshare --mount --net --pid --fork --kill-child "$here/lib/switch" "$count"
     ) </dev/null >"$DIR/switch.log" 2>&1 &
-    wait_for 60 alive "$DIR/ws.pid" || die "the switch did not start: $(cat "$DIR/switch.log")"
+    wait_for 180 alive "$DIR/ws.pid" || die "the switch did not start: $(cat "$DIR/switch.log")"
     say "switch and workstation"
     for ((n = 1; n <= count; n++)); do
-        wait_for 90 test -e "$DIR/node$n/ready" || die "node$n did not start: $(cat "$DIR/node$n/start.log")"
+        wait_for 180 test -e "$DIR/node$n/ready" || die "node$n did not start: $(cat "$DIR/node$n/start.log")"
         say "node$n: namespaces"
     done
     for ((n = 1; n <= count; n++)); do
-        wait_for 20 node_answers_ssh "$n" || die "node$n: no sshd"
-        wait_for 30 node_answers_libvirt "$n" || die "node$n: no libvirtd: $(tail -3 "$DIR/node$n/log/libvirtd.log")"
+        wait_for 180 node_answers_ssh "$n" || die "node$n: no sshd"
+        wait_for 180 node_answers_libvirt "$n" || die "node$n: no libvirtd: $(tail -3 "$DIR/node$n/log/libvirtd.log")"
         say "node$n: sshd, libvirtd"
     done
     touch "$DIR/up"
     trap - EXIT INT TERM HUP
     if [ -x "$BUILD/agent/gantryd" ]; then
         for ((n = 1; n <= count; n++)); do
-            wait_for 20 node_answers_agent "$n" ||
+            wait_for 180 node_answers_agent "$n" ||
                 echo "lab: node$n: gantryd does not listen: $(tail -n 1 "$DIR/node$n/log/gantryd.log")" >&2
         done
         say "gantryd"
