@@ -21,7 +21,7 @@ def where(lab):
 
 def all_are_on(lab, node):
     wanted = {name: [node] for name in ALL}
-    until(lambda: where(lab) == wanted, lambda: where(lab), MOVE, 0.5)
+    until(lambda: where(lab) == wanted, lambda: where(lab), MOVE)
     for name in ("web1", "web2"):
         until(lambda n=name: lab.ct_state(node, n) == "RUNNING", f"{name} does not run", MOVE)
 
@@ -65,7 +65,7 @@ def moving(lab, console):
         console.type("Enter")
         console.shows(r"web1 +node2 +● ", r"web2 +node2 +● ", r"db1 +node1 ", patience=MOVE)
         until(lambda: where(lab) == {"db1": ["node1"], "web1": ["node2"], "web2": ["node2"]},
-              lambda: where(lab), MOVE, 0.5)
+              lambda: where(lab), MOVE)
     with tap.check("those that are there already stay out of it"):
         console.go("*", "marked 3")
         console.go("m", "┌ Where shall 3 guests go")

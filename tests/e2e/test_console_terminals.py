@@ -40,7 +40,7 @@ class Line:
     def until(self, text):
         begin = len(self.output)
         until(lambda: self.read() and text in self.output[begin:],
-              lambda: f"no {text!r} in {self.output[-3000:]!r}", pause=0)
+              lambda: f"no {text!r} in {self.output[-3000:]!r}")
 
     def type(self, text):
         os.write(self.master, text)

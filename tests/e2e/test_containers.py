@@ -1,6 +1,5 @@
 #!/usr/bin/env python3
 """test_containers.py - every act on a container and all that is shown, compared with lxc-info and lxc-ls."""
-import time
 
 import lib
 from lib import becomes, check, done, eventually, note, refused, same
