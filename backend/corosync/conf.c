@@ -4,6 +4,8 @@
 
 #include <string.h>
 
+/* seqno_unchanged_const: the token goes round so often after each message before it rests. With
+ * corosync's 30, the store's heartbeats alone keep it running a hundred times a second. */
 static const char template[] = "# made by Gantry, which changes only what it is asked to\n"
                                "totem {\n"
                                "    version: 2\n"
@@ -14,6 +16,7 @@ static const char template[] = "# made by Gantry, which changes only what it is 
                                "    crypto_hash: sha256\n"
                                "    token: 2000\n"
                                "    token_coefficient: 100\n"
+                               "    seqno_unchanged_const: 6\n"
                                "}\n"
                                "\n"
                                "quorum {\n"

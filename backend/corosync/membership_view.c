@@ -101,16 +101,22 @@ static char *get_string(cmap_handle_t cmap, const char *key)
     return copy;
 }
 
+/* 0 when there is none. One question for any width: each wakes corosync. */
 static guint64 get_number(cmap_handle_t cmap, const char *key)
 {
-    guint64 wide = 0;
-    guint32 narrow = 0;
-    guint8 byte = 0;
-    if (cmap_get_uint64(cmap, key, &wide) == CS_OK)
-        return wide;
-    if (cmap_get_uint32(cmap, key, &narrow) == CS_OK)
-        return narrow;
-    return cmap_get_uint8(cmap, key, &byte) == CS_OK ? byte : 0;
+    union {
+        guint64 wide;
+        guint32 narrow;
+        guint8 byte;
+    } value = {0};
+    size_t size = sizeof value;
+    cmap_value_types_t type;
+    if (cmap_get(cmap, key, &value, &size, &type) != CS_OK)
+        return 0;
+    return type == CMAP_VALUETYPE_UINT64   ? value.wide
+           : type == CMAP_VALUETYPE_UINT32 ? value.narrow
+           : type == CMAP_VALUETYPE_UINT8  ? value.byte
+                                           : 0;
 }
 
 /* ---- a look ---- */
@@ -129,7 +135,7 @@ static MembershipNode *find_or_add(MembershipView *view, guint id)
     return node;
 }
 
-/* The nodes of corosync.conf as it is loaded: nodelist.node.POSITION.KEY */
+/* The nodes of corosync.conf as it is loaded: nodelist.node.POSITION.KEY, without gaps. */
 static void look_at_list(MembershipView *view, cmap_handle_t cmap)
 {
     char key[64];
@@ -137,7 +143,7 @@ static void look_at_list(MembershipView *view, cmap_handle_t cmap)
         g_snprintf(key, sizeof key, "nodelist.node.%u.nodeid", i);
         guint id = (guint)get_number(cmap, key);
         if (!id)
-            continue;
+            break;
         MembershipNode *node = find_or_add(view, id);
         g_snprintf(key, sizeof key, "nodelist.node.%u.name", i);
         char *name = get_string(cmap, key);
