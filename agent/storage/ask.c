@@ -17,7 +17,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { PIECE = 1 << 16, WAIT_MS = 200 };
+enum { PIECE = 1 << 16, WAIT_MS = 200, START_SECONDS = 120 };
 
 #define SILENCE "storage %s has not answered for %.0f s"
 
@@ -110,6 +110,7 @@ static Asker *asker_start(const char *name, GError **error)
         wire_error_set(error, WIRE_ERROR_FAILED, "storage %s can't be asked: %s", name,
                        g_strerror(errno));
     good = good && launch_start(&(Launch){.arguments = words,
+                                          .no_container = TRUE,
                                           .files = {to[0], from[1], complaints},
                                           .file_count = 3},
                                 &asker->pidfd, error);
@@ -171,8 +172,9 @@ static gboolean write_question(const Asker *asker, const char *act, const char *
 typedef enum { ANSWERED, HUNG_UP, SILENT } Answer;
 
 /* A line, without its end. */
-static Answer read_answer(const Asker *asker, gint64 end, GString *text)
+static Answer read_answer(const Asker *asker, guint seconds, GString *text)
 {
+    gint64 end = g_get_monotonic_time() + (gint64)seconds * G_USEC_PER_SEC;
     g_autofree char *piece = g_malloc(PIECE);
     for (;;) {
         gint64 left = (end - g_get_monotonic_time()) / 1000;
@@ -207,10 +209,10 @@ static json_t *take_answer(const char *name, const GString *text, GError **error
 
 /* One that was idle may have been killed meanwhile: then another one is asked. */
 static Answer ask(Asker **asker, const char *act, const char *name, const json_t *catalog,
-                  gint64 end, GString *text, GError **error)
+                  guint seconds, GString *text, GError **error)
 {
     Answer answer = *asker && write_question(*asker, act, name, catalog)
-                        ? read_answer(*asker, end, text)
+                        ? read_answer(*asker, seconds, text)
                         : HUNG_UP;
     if (answer != HUNG_UP)
         return answer;
@@ -218,8 +220,12 @@ static Answer ask(Asker **asker, const char *act, const char *name, const json_t
     *asker = asker_start(name, error);
     if (!*asker)
         return HUNG_UP;
-    answer =
-        write_question(*asker, act, name, catalog) ? read_answer(*asker, end, text) : HUNG_UP;
+    /* The storage's time begins when the process has greeted. Else a node that is slow to
+     * start programs would kill one after the other, and take good storages for dead. */
+    answer = read_answer(*asker, START_SECONDS, text);
+    if (answer == ANSWERED)
+        answer = write_question(*asker, act, name, catalog) ? read_answer(*asker, seconds, text)
+                                                            : HUNG_UP;
     if (answer == HUNG_UP) {
         g_clear_pointer(asker, asker_end);
         wire_error_set(error, WIRE_ERROR_FAILED, "the process that asked storage %s has died",
@@ -239,8 +245,7 @@ json_t *storage_ask(const char *act, const char *name, const json_t *catalog, gu
     g_autoptr(GString) text = g_string_new(NULL);
     gint64 began = g_get_monotonic_time();
     Asker *asker = asker_take();
-    Answer answer =
-        ask(&asker, act, name, catalog, began + (gint64)seconds * G_USEC_PER_SEC, text, error);
+    Answer answer = ask(&asker, act, name, catalog, seconds, text, error);
     if (answer == SILENT) {
         asker_leave(g_steal_pointer(&asker), name, began);
         wire_error_set(error, WIRE_ERROR_TIMEOUT, SILENCE, name, (double)seconds);
@@ -355,6 +360,8 @@ static char *answer_question(const json_t *question)
 
 int storage_ask_main(int argc, char **argv)
 {
+    if (puts("") < 0 || fflush(stdout) != 0)
+        return 1;
     for (;;) {
         g_autoptr(json_t) question = json_loadf(stdin, JSON_DISABLE_EOF_CHECK, NULL);
         if (!question)

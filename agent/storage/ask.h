@@ -21,14 +21,14 @@
 #include <glib.h>
 #include <jansson.h>
 
-/* subject: a catalog (catalog.h), in which `name` is meant. Blocks for at most seconds, so it
- * is for a worker. The storage's own error, or WIRE_ERROR_TIMEOUT. */
+/* subject: a catalog (catalog.h), in which `name` is meant. The storage has so many seconds.
+ * Blocks, so it is for a worker. The storage's own error, or WIRE_ERROR_TIMEOUT. */
 json_t *storage_ask(const char *act, const char *name, const json_t *catalog, guint seconds,
                     GError **error);
 
 /* {volumes, more}, as `list` answers: a new object. */
 json_t *storage_listing_json(const StorageListing *listing);
 
-/* `gantryd storage`: reads questions, {act, name, catalog}, on standard input until its end,
- * and answers each with a line on standard output. */
+/* `gantryd storage`: greets with an empty line, reads questions, {act, name, catalog}, on
+ * standard input until its end, and answers each with a line on standard output. */
 int storage_ask_main(int argc, char **argv);
