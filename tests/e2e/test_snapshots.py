@@ -75,7 +75,7 @@ def container(lab, rpc, storage, live):
         done("it stops", rpc, "guest.stop", guest="box")
         done("a snapshot is taken", rpc, "guest.snapshot", guest="box", name="one", description="why")
         done("it starts", rpc, "guest.start", guest="box")
-    same("it is listed", "why", snapshots(rpc, "box")["one"]["comment"])
+    same("it is listed", "why", snapshots(rpc, "box")["one"]["description"])
     holds("by lxc-snapshot too", "one", lab.sh("lxc-snapshot -L -n box"))
     inside(lab, "box", "echo second >/word; touch /more")
     done("it goes back", rpc, "guest.rollback", guest="box", snapshot="one")

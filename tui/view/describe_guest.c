@@ -277,13 +277,12 @@ void describe_snapshots(Page *page, const json_t *guest)
     json_array_foreach(list, i, snapshot)
     {
         bool current = json_is_true(json_object_get(snapshot, "current"));
-        char *note = page_word(snapshot, "description");
         page_table_add(table, page_word(snapshot, "name"));
         page_table_add(table, page_when(snapshot, "created"));
         page_table_add(table, page_word(snapshot, "state"));
         page_table_add(table, page_word(snapshot, "parent"));
         page_table_add(table, join(current ? g_strdup("what it runs on") : NULL,
-                                   note ? note : page_word(snapshot, "comment"), NULL));
+                                   page_word(snapshot, "description"), NULL));
     }
     page_table_put(page, table);
 }

@@ -312,7 +312,7 @@ static json_t *describe_snapshots(LxcHandle *handle)
         g_autofree char *parent = lxc_snapshot_parent(place);
         (void)json_array_append_new(
             array, json_pack("{s:o, s:o, s:o, s:o*, s:b}", "name", wire_string(list[i].name),
-                             "created", read_time(list[i].timestamp), "comment",
+                             "created", read_time(list[i].timestamp), "description",
                              read_comment(list[i].comment_pathname), "parent",
                              parent ? wire_string(parent) : NULL, "current",
                              g_strcmp0(current, list[i].name) == 0));

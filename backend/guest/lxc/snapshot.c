@@ -398,6 +398,7 @@ typedef struct {
     GPtrArray *stages; /* where each is copied to, */
     GPtrArray *places; /* and the volume that it becomes */
     json_t *staged;    /* the inode of each stage; NULL: not all are whole */
+    gboolean torn;     /* some stages hold what the container had, and can't go back */
 } Way;
 
 static void way_clear(Way *way)
@@ -491,7 +492,7 @@ static gboolean exchange(const Work *work, const Way *way, const GPtrArray *from
     return TRUE;
 }
 
-static gboolean switch_over(const Work *work, const Way *way, GError **error)
+static gboolean switch_over(const Work *work, Way *way, GError **error)
 {
     if (exchange(work, way, way->stages, way->places, error) &&
         (strcmp(work->config, way->config) == 0 ||
@@ -499,7 +500,13 @@ static gboolean switch_over(const Work *work, const Way *way, GError **error)
         set_parent(work->native, work->snapshot);
         return TRUE;
     }
-    (void)exchange(work, way, way->places, way->stages, NULL);
+    way->torn = !exchange(work, way, way->places, way->stages, NULL);
+    if (way->torn)
+        g_prefix_error(
+            error,
+            "only some volumes of container '%s' are back at '%s'; their newer files are kept "
+            "beside them as .gantry-rollback-NAME until you roll back again: ",
+            work->name, work->snapshot);
     return FALSE;
 }
 
@@ -526,7 +533,7 @@ static gboolean roll_back(const Work *work, const json_t *params, GError **error
         good = switch_over(work, &way, error) &&
                (!wanted || lxc_monitor_listens(work->path, work->name) ||
                 act(work, GUEST_ACT_START, error));
-    for (guint i = 0; i < way.stages->len; i++)
+    for (guint i = 0; !way.torn && i < way.stages->len; i++)
         good = remove_tree(way.stages->pdata[i], good ? error : NULL) && good;
     return job_note(work->job, NULL, good ? error : NULL) && good;
 }
