@@ -102,6 +102,11 @@ tests_of() { # e2e|long
     done
 }
 
+whole_machines() {
+    tests/vmlab/vmlab test packages node storage guests machine &&
+        BUILD=$PWD/build-test VMLAB_SUITE=bookworm VMLAB_ZFS=no tests/vmlab/vmlab test packages ha
+}
+
 check() { # TITLE COMMAND...: a step that counts as a test
     if step "$@"; then passed=$((passed + 1)); else failed=$((failed + 1)); fi
 }
@@ -135,7 +140,7 @@ for part in e2e long; do
     if [ $part = long ]; then limit=7200; else limit=2400; fi
     e2e "${tests[@]}"
 done
-if wanted long; then check "Whole machines" tests/vmlab/vmlab test; fi
+if wanted long; then check "Whole machines" whole_machines; fi
 if wanted fuzz; then
     if need "Building fuzz targets" build_fuzz build-test-fuzz; then
         suite "Fuzz targets" build-test-fuzz fuzz

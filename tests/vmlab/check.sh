@@ -36,3 +36,4 @@ refused() { # WORDS COMMAND...: it fails, with these words
 install_packages() {
     mkdir -p /root/packages && tar -xf /dev/vdb -C /root/packages && apt-get -qq -y --no-install-recommends install /root/packages/*.deb
 }
+answers() { within 60 says admin gantry -H local whoami; }

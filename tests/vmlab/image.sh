@@ -1,10 +1,10 @@
 #!/bin/bash
-# image.sh DIRECTORY - the system of a whole Debian 13 machine, for vmlab, in DIRECTORY/root.
+# image.sh DIRECTORY SUITE - the system of a whole Debian machine, for vmlab, in DIRECTORY/root.
 #
 # What a node needs by packages.txt is installed, Gantry itself is not: the test does that.
 set -euo pipefail
 here=$(cd "$(dirname "$(readlink -f "$0")")" && pwd)
-place=$1 suite=trixie
+place=$1 suite=$2
 mirror=$(sed -n 's/^URIs: *//p' /etc/apt/sources.list.d/debian.sources 2>/dev/null | head -n 1)
 mkdir -p "$place"
 cd "$place"

@@ -1,7 +1,6 @@
 #!/bin/bash
-# machine.sh RESETS - in the machine of vmlab, as root: packages that are upgraded, removed and purged
-# while a guest runs, and networks that nobody confirms, also over a reset of the machine. It is run
-# again after each reset, with their number.
+# machine.sh RESETS - in the machine of vmlab, as root: networks that nobody confirms, also over a reset of
+# the machine. It is run again after each reset, with their number.
 #
 # Prints "ok ..." or "not ok ..." for each thing that it proves, and "# ..." for people.
 set -uo pipefail
@@ -9,33 +8,7 @@ export LC_ALL=C DEBIAN_FRONTEND=noninteractive
 . /root/check.sh
 
 address_is() { says "inet $1/" ip -4 -o addr show dev "${2:-eth0}"; }
-guest_runs() { test "$(lxc-info -pHn c1)" = "$guest"; }
-apt() { apt-get -qq -y -o Dpkg::Options::=--force-confdef "$@"; }
-answers() { within 60 says admin gantry -H local whoami; }
 interfaces() { md5sum </etc/network/interfaces; }
-
-packages() {
-    check "the packages are installed" install_packages || exit
-    check "there is a container" sh -c "lxc-create -n c1 -t busybox && sed -i '/^lxc.net/d' /var/lib/lxc/c1/config &&
-        echo 'lxc.net.0.type = empty' >>/var/lib/lxc/c1/config"
-    check "it starts" within 60 gantry -H local guest start c1
-    guest=$(lxc-info -pHn c1)
-    gantry -H local guest set c1 --notes "keep me" >/dev/null 2>&1
-    check "the packages are upgraded" apt install --reinstall /root/packages/*.deb
-    check "the agent answers" answers
-    check "the guest has run on" guest_runs
-    check "the agent's package is removed" apt remove gantry-agent
-    check "the guest has run on" guest_runs
-    check "nothing of it runs but what carries the guest" sh -c '! systemctl is-active gantryd gantry-keeper'
-    check "and installed again" install_packages
-    check "the agent answers" answers
-    check "and has what it knew of the guest" within 60 says "keep me" gantry -H local guest show c1
-    check "it is purged without a question" apt purge gantry-agent gantry </dev/null
-    check "the guest has run on" guest_runs
-    check "and its files are there" test -e /var/lib/lxc/c1/rootfs/bin
-    check "and installed once more" install_packages
-    check "the agent answers" answers
-}
 
 # What is not confirmed here is on trial for a minute.
 trial() { # WORDS...: the change is in force, and nobody says that it is good
@@ -86,7 +59,7 @@ after_reset() {
 }
 
 if [ "$1" = 0 ]; then
-    packages
+    check "the packages are installed" install_packages || exit
     networks
     reset
 else
