@@ -15,17 +15,18 @@
 
 enum { FAILED = 2, USAGE = 255 };
 
-typedef struct Form Form;
+typedef enum { QM = 1, PCT = 2, PVESM = 4 } Program;
 
 /* Each prints what the call answered. */
 typedef void (*Print)(const json_t *data);
 
-struct Form {
+typedef struct {
+    unsigned programs;
     const char *word, *verb;
-    const char *path;       /* from the node; %s is the first argument */
-    const char *parameters; /* of the words that follow it, with blanks between */
-    Print print;            /* NULL: nothing but a task's log */
-};
+    const char *arguments; /* the names of the words that follow, with blanks between */
+    const char *path;      /* from the node; the arguments that it lacks are parameters */
+    Print print;           /* NULL: nothing but a task's log */
+} Form;
 
 /* ---- what is printed ---- */
 
@@ -121,75 +122,113 @@ static void print_path(const json_t *data)
     (void)printf("%s\n", wire_get_string(data, "path", ""));
 }
 
+static void print_snapshots(const json_t *data)
+{
+    for (size_t i = 0; i < json_array_size(data); i++) {
+        const json_t *snapshot = json_array_get(data, i);
+        gint64 seconds = whole(snapshot, "snaptime", 1);
+        g_autoptr(GDateTime) time = seconds ? g_date_time_new_from_unix_local(seconds) : NULL;
+        g_autofree char *when = time ? g_date_time_format(time, "%F %T") : g_strdup("");
+        (void)printf("`-> %-27s %-23s %s\n", wire_get_string(snapshot, "name", ""), when,
+                     wire_get_string(snapshot, "description", "no-description"));
+    }
+}
+
 /* ---- the forms ---- */
 
-#define POWER(kind)                                                                            \
-    {"start", "POST", kind "/%s/status/start", NULL, NULL},                                    \
-        {"stop", "POST", kind "/%s/status/stop", NULL, NULL},                                  \
-        {"shutdown", "POST", kind "/%s/status/shutdown", NULL, NULL},                          \
-        {"reboot", "POST", kind "/%s/status/reboot", NULL, NULL},                              \
-        {"suspend", "POST", kind "/%s/status/suspend", NULL, NULL},                            \
-        {"resume", "POST", kind "/%s/status/resume", NULL, NULL},                              \
-        {"status", "GET", kind "/%s/status/current", NULL, print_status},                      \
-        {"config", "GET", kind "/%s/config", NULL, print_keys},                                \
-        {"set", "PUT", kind "/%s/config", NULL, NULL},                                         \
-        {"snapshot", "POST", kind "/%s/snapshot", "snapname", NULL},                           \
-        {"clone", "POST", kind "/%s/clone", "newid", NULL},                                    \
-        {"template", "POST", kind "/%s/template", NULL, NULL},                                 \
-        {"destroy", "DELETE", kind "/%s", NULL, NULL},                                         \
-    {                                                                                          \
-        "migrate", "POST", kind "/%s/migrate", "target", NULL                                  \
-    }
+#define GUEST "{kind}/{vmid}"
 
-static const Form qm[] = {{"list", "GET", "qemu", NULL, print_vms},
-                          POWER("qemu"),
-                          {"reset", "POST", "qemu/%s/status/reset", NULL, NULL},
-                          {"sendkey", "PUT", "qemu/%s/sendkey", "key", NULL},
-                          {.word = NULL}};
-static const Form pct[] = {
-    {"list", "GET", "lxc", NULL, print_containers}, POWER("lxc"), {.word = NULL}};
-static const Form pvesm[] = {{"status", "GET", "storage", NULL, print_storages},
-                             {"list", "GET", "storage/%s/content", NULL, print_volumes},
-                             {"path", "GET", "storage/%s/content/%s", NULL, print_path},
-                             {.word = NULL}};
+static const Form forms[] = {
+    {QM, "list", "GET", "", "qemu", print_vms},
+    {PCT, "list", "GET", "", "lxc", print_containers},
+    {QM, "create", "POST", "vmid", "qemu"},
+    {PCT, "create", "POST", "vmid ostemplate", "lxc"},
+    {QM | PCT, "start", "POST", "vmid", GUEST "/status/start"},
+    {QM | PCT, "stop", "POST", "vmid", GUEST "/status/stop"},
+    {QM | PCT, "shutdown", "POST", "vmid", GUEST "/status/shutdown"},
+    {QM | PCT, "reboot", "POST", "vmid", GUEST "/status/reboot"},
+    {QM | PCT, "suspend", "POST", "vmid", GUEST "/status/suspend"},
+    {QM | PCT, "resume", "POST", "vmid", GUEST "/status/resume"},
+    {QM, "reset", "POST", "vmid", GUEST "/status/reset"},
+    {QM, "sendkey", "PUT", "vmid key", GUEST "/sendkey"},
+    {QM | PCT, "status", "GET", "vmid", GUEST "/status/current", print_status},
+    {QM | PCT, "config", "GET", "vmid", GUEST "/config", print_keys},
+    {QM, "set", "POST", "vmid", GUEST "/config"},
+    {PCT, "set", "PUT", "vmid", GUEST "/config"},
+    {QM | PCT, "resize", "PUT", "vmid disk size", GUEST "/resize"},
+    {QM, "move-disk", "POST", "vmid disk storage", GUEST "/move_disk"},
+    {PCT, "move-volume", "POST", "vmid volume storage", GUEST "/move_volume"},
+    {QM | PCT, "snapshot", "POST", "vmid snapname", GUEST "/snapshot"},
+    {QM | PCT, "listsnapshot", "GET", "vmid", GUEST "/snapshot", print_snapshots},
+    {QM | PCT, "rollback", "POST", "vmid snapname", GUEST "/snapshot/{snapname}/rollback"},
+    {QM | PCT, "delsnapshot", "DELETE", "vmid snapname", GUEST "/snapshot/{snapname}"},
+    {QM | PCT, "clone", "POST", "vmid newid", GUEST "/clone"},
+    {QM | PCT, "template", "POST", "vmid", GUEST "/template"},
+    {QM | PCT, "migrate", "POST", "vmid target", GUEST "/migrate"},
+    {QM | PCT, "destroy", "DELETE", "vmid", GUEST},
+    {PVESM, "status", "GET", "", "storage", print_storages},
+    {PVESM, "list", "GET", "storage", "storage/{storage}/content", print_volumes},
+    {PVESM, "path", "GET", "volume", "storage/{storage}/content/{volume}", print_path},
+    {PVESM, "free", "DELETE", "volume", "storage/{storage}/content/{volume}"},
+};
 
-static int explain(const char *program, const Form *forms)
+static const char *name_of(Program program)
+{
+    return program == QM ? "qm" : program == PCT ? "pct" : "pvesm";
+}
+
+static int explain(Program program)
 {
     (void)fprintf(stderr, "usage:\n");
-    for (const Form *form = forms; form->word; form++)
-        (void)fprintf(stderr, "  %s %s%s%s%s [--KEY VALUE ...]\n", program, form->word,
-                      strstr(form->path, "%s") ? " ID" : "", form->parameters ? " " : "",
-                      form->parameters ? form->parameters : "");
+    for (const Form *form = forms; form < forms + G_N_ELEMENTS(forms); form++) {
+        g_autofree char *arguments = g_ascii_strup(form->arguments, -1);
+        if (form->programs & program)
+            (void)fprintf(stderr, "  %s %s %s%s[--KEY VALUE ...]\n", name_of(program),
+                          form->word, arguments, *arguments ? " " : "");
+    }
     return USAGE;
 }
 
-/* "storage/%s/content/%s" of local:iso/x.iso names the storage first, and then all of it. */
-static char *make_path(const Form *form, const char *id)
+/* FALSE: the path has no {name}. */
+static gboolean fill_in(GString *path, const char *name, const char *value)
 {
-    g_autofree char *escaped = id ? g_uri_escape_string(id, NULL, FALSE) : NULL;
-    g_auto(GStrv) parts = g_strsplit(form->path, "%s", 3);
-    const char *colon = id ? strchr(id, ':') : NULL;
-    g_autofree char *storage = colon ? g_strndup(id, (gsize)(colon - id)) : g_strdup(id);
-    if (!parts[1])
-        return g_strdup_printf("/nodes/localhost/%s", parts[0]);
-    if (!parts[2])
-        return g_strdup_printf("/nodes/localhost/%s%s%s", parts[0], escaped, parts[1]);
-    return g_strdup_printf("/nodes/localhost/%s%s%s%s", parts[0], storage, parts[1], escaped);
+    g_autofree char *gap = g_strdup_printf("{%s}", name),
+                    *escaped = g_uri_escape_string(value, NULL, FALSE);
+    return g_string_replace(path, gap, escaped, 1) > 0;
 }
 
-static int run(ApiCommand *command, const Form *form, const char *id, char **words)
+/* Puts the form's arguments into path and params. Returns the words after them, or NULL when
+ * one is missing. */
+static char **take_arguments(const Form *form, char **words, GString *path, json_t *params)
+{
+    g_auto(GStrv) names = g_strsplit(form->arguments, " ", -1);
+    for (char **name = names; *name; name++, words++) {
+        if (!*words || !**words || **words == '-')
+            return NULL;
+        g_autofree char *storage =
+            g_strndup(*words, strcspn(*words, ":")); /* of local:iso/x.iso */
+        if (!fill_in(path, *name, *words))
+            json_object_set_new(params, *name, wire_string(*words));
+        (void)fill_in(path, "storage", storage);
+    }
+    return words;
+}
+
+static int run(ApiCommand *command, Program program, const Form *form, char **words)
 {
     g_autoptr(json_t) params = json_object();
+    g_autoptr(GString) path = g_string_append(g_string_new("/nodes/localhost/"), form->path);
     g_autoptr(GError) error = NULL;
     g_auto(ProxmoxAnswer) answer = {0};
-    if (form->parameters && *words && **words != '-')
-        json_object_set_new(params, form->parameters, wire_string(*words++));
+    (void)fill_in(path, "kind", program == QM ? "qemu" : "lxc");
+    words = take_arguments(form, words, path, params);
+    if (!words)
+        return explain(program);
     if (!api_command_options(command, words, params, &error)) {
         (void)fprintf(stderr, "400 %s\n", error->message);
         return FAILED;
     }
-    g_autofree char *path = make_path(form, id);
-    if (!api_command_call(command, form->verb, path, params, &answer))
+    if (!api_command_call(command, form->verb, path->str, params, &answer))
         return FAILED;
     if (form->print)
         form->print(answer.data);
@@ -198,24 +237,23 @@ static int run(ApiCommand *command, const Form *form, const char *id, char **wor
     return 0;
 }
 
-static int run_program(const char *program, const Form *forms, char **words)
+static int run_program(Program program, char **words)
 {
-    const Form *form = forms;
-    while (words[0] && form->word && strcmp(form->word, words[0]) != 0)
-        form++;
-    gboolean needs_id = form->word && strstr(form->path, "%s");
-    if (!words[0] || !form->word || (needs_id && !words[1]))
-        return explain(program, forms);
-    ApiCommand command;
-    api_command_init(&command, program);
-    int status = run(&command, form, needs_id ? words[1] : NULL, words + (needs_id ? 2 : 1));
-    api_command_clear(&command);
-    return status;
+    for (const Form *form = forms; form < forms + G_N_ELEMENTS(forms); form++) {
+        if (!(form->programs & program) || g_strcmp0(form->word, words[0]) != 0)
+            continue;
+        ApiCommand command;
+        api_command_init(&command, name_of(program));
+        int status = run(&command, program, form, words + 1);
+        api_command_clear(&command);
+        return status;
+    }
+    return explain(program);
 }
 
 int api_qm_main(char **words)
 {
-    return run_program("qm", qm, words);
+    return run_program(QM, words);
 }
 
 /* A program in a container, with its terminal, is what `gantry guest exec` does. */
@@ -238,7 +276,7 @@ int api_pct_main(char **words)
 {
     if (words[0] && strcmp(words[0], "exec") == 0 && words[1] && words[2])
         return execute(words);
-    return run_program("pct", pct, words);
+    return run_program(PCT, words);
 }
 
 /* The version of Proxmox's storage plugins that clients ask for before they use pvesm. */
@@ -248,5 +286,5 @@ int api_pvesm_main(char **words)
         (void)printf("APIVER 12\nAPIAGE 3\n");
         return 0;
     }
-    return run_program("pvesm", pvesm, words);
+    return run_program(PVESM, words);
 }

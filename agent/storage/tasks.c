@@ -2,6 +2,7 @@
 
 #include "agent/guest/volumes.h"
 #include "agent/task/start.h"
+#include "backend/storage/download.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -286,6 +287,13 @@ static gboolean check_image(TaskStart *start, GError **error)
     return TRUE;
 }
 
+static gboolean run_probe(const TaskRequest *request, const Job *job, json_t **result,
+                          GError **error)
+{
+    *result = storage_download_probe(wire_get_string(request->params, "url", ""), error);
+    return *result != NULL;
+}
+
 static void lock_image(const TaskInfo *info, GPtrArray *objects)
 {
     g_ptr_array_add(objects,
@@ -303,6 +311,10 @@ const TaskKind volume_task_kinds[] = {
      .check = check_image,
      .locks = lock_image,
      .run = image_get_run},
+    {.method = "image.probe",
+     .lane = TASK_LANE_PATIENT,
+     .check = check_image,
+     .run = run_probe},
     {.method = "volume.create",
      .lane = TASK_LANE_POWER,
      .check = check,

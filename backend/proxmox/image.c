@@ -56,6 +56,21 @@ static json_t *download(const ProxmoxCall *call, GError **error)
                          wire_get_string(call->params, "filename", ""), error);
 }
 
+static json_t *probe(const ProxmoxCall *call, GError **error)
+{
+    static const ProxmoxField fields[] = {{"filename", "name", PROXMOX_COPY},
+                                          {"size", "size", PROXMOX_COPY},
+                                          {"mimetype", "type", PROXMOX_COPY},
+                                          PROXMOX_FIELDS_END};
+    g_autoptr(json_t) found =
+        proxmox_finish(call, "image.probe",
+                       json_pack("{s:O}", "url", json_object_get(call->params, "url")), error);
+    json_t *made = found ? json_object() : NULL;
+    if (made)
+        proxmox_fields_add(made, found, fields);
+    return made;
+}
+
 /* A template is known by the name of its file in a storage. */
 static json_t *templates(const ProxmoxCall *call, GError **error)
 {
@@ -99,6 +114,8 @@ static const ProxmoxParameter download_parameters[] = {IMAGE,
                                                        {"url", PROXMOX_STRING, TRUE},
                                                        {"verify-certificates", PROXMOX_BOOLEAN},
                                                        PROXMOX_END};
+static const ProxmoxParameter probe_parameters[] = {
+    {"url", PROXMOX_STRING, TRUE}, {"verify-certificates", PROXMOX_BOOLEAN}, PROXMOX_END};
 static const ProxmoxParameter template_parameters[] = {
     {"template", PROXMOX_STRING, TRUE, .min = 1},
     {"storage", PROXMOX_STRING, TRUE},
@@ -109,6 +126,8 @@ const ProxmoxRow proxmox_rows_image[] = {
      .help = "takes an image"},
     {"POST", "/nodes/{node}/storage/{storage}/download-url", download_parameters,
      .answer = download, .help = "downloads an image"},
+    {"GET", "/nodes/{node}/query-url-metadata", probe_parameters, .answer = probe,
+     .help = "the name and size of a download"},
     {"GET", "/nodes/{node}/aplinfo", .answer = templates,
      .help = "the templates that can be downloaded"},
     {"POST", "/nodes/{node}/aplinfo", template_parameters, .answer = get_template,

@@ -3,6 +3,7 @@
 #include "backend/proc/program.h"
 #include "backend/storage/files.h"
 #include "backend/wire/error.h"
+#include "backend/wire/message.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -184,4 +185,24 @@ gboolean storage_download(const StoragePlace *place, const char *url, const char
     }
     (void)close(held);
     return good;
+}
+
+json_t *storage_download_probe(const char *url, GError **error)
+{
+    const char *words[] = {
+        "curl",      "--silent",    "--show-error",
+        "--fail",    "--location",  "--head",
+        "--globoff", "--max-time",  "15",
+        "--proto",   "=http,https", "--output",
+        "/dev/null", "--write-out", "%header{content-length} %{content_type}",
+        "--",        url,           NULL};
+    g_autofree char *said = NULL, *path = g_strndup(url, strcspn(url, "?#"));
+    g_autofree char *name = g_path_get_basename(path);
+    if (!program_run(words, LIST_SECONDS, &said, error))
+        return NULL;
+    char *type;
+    gint64 size = g_ascii_strtoll(said, &type, 10);
+    return json_pack("{s:o,s:o*,s:o*}", "name", wire_string(name), "size",
+                     size > 0 ? json_integer(size) : NULL, "type",
+                     *g_strstrip(type) ? wire_string(type) : NULL);
 }

@@ -23,3 +23,7 @@ gboolean storage_download(const StoragePlace *place, const char *url, const char
 /* The file's sum of the same kind as `like`, SHA-256 or SHA-512; NULL when it can't be read, or
  * the job is cancelled. */
 char *storage_file_sum(const char *path, const char *like, const Job *job, GError **error);
+
+/* What the server says of the file at url, without sending it: a new object with name and,
+ * where the server tells them, size (bytes) and type. */
+json_t *storage_download_probe(const char *url, GError **error);

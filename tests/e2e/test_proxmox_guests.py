@@ -48,6 +48,9 @@ def uploads(lab, p, token):
     lab.popen("run", "node2", "busybox", "httpd", "-f", "-p", "8080", "-h", f"{IMAGES}/template/iso")
     url = f"http://{lab('addr', 'node2')}:8080/up.iso"
     lib.eventually(lambda: lab.try_run("curl", "-sI", url).returncode == 0)
+    said = p(f"p.nodes('node1')('query-url-metadata').get(url='{url}')")
+    same("its size is known before", ("up.iso", lab.run("stat", "-c%s", f"{IMAGES}/template/iso/up.iso", node="node2")),
+         (said["filename"], str(said["size"])))
     same("one is downloaded", "OK", outcome(p, f"p.nodes('node1').storage('local')('download-url').post(url='{url}', content='iso', filename='down.iso')"))
     holds("and listed", "local:iso/down.iso", p("p.nodes('node1').storage('local').content.get(content='iso')"))
     lab.run("cp", "/opt/gantry/src/conf/images.yaml", "/etc/gantry/")

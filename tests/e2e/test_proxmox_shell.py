@@ -48,6 +48,17 @@ def shell(lab):
     same("the task is the operator's", ["operator"], [t["owner"] for t in tasks if t["method"] == "guest.start"][:1])
 
 
+def tools(lab):
+    """A script as people write them for a node of Proxmox's."""
+    ended = lab.try_run("sh", "-ec", """qm create 170 --name script --memory 64 --scsi0 local:1; qm set 170 --cores 2
+        qm resize 170 scsi0 +1G; qm snapshot 170 one --description why; qm listsnapshot 170; qm set 170 --cores 1
+        qm rollback 170 one; qm delsnapshot 170 one; qm config 170; pvesm path $(pvesm list local | grep -o '^[^ ]*vm-170-[^ ]*')
+        qm destroy 170""")
+    same("qm makes, changes and destroys a VM", (0, ""), (ended.returncode, ended.stderr))
+    for words in ("`-> one ", "cores: 2", "size=2G", "/var/lib/libvirt/images/images/vm-170-disk-0"):
+        holds(f"and says {words}", words, ended.stdout)
+
+
 def copies(lab, p):
     """What makes and changes guests, each as Proxmox's clients wait for it."""
     vm = "p.nodes('node1').qemu"
@@ -113,6 +124,7 @@ def test(lab):
     eventually(lambda rpc=lab.rpc(): len(rpc.call("cluster.guests")["guests"]) == 2)
     shell(lab)
     copies(lab, proxmoxer(lab))
+    tools(lab)
 
 
 lib.run(test, nodes=2, cluster=True)

@@ -69,6 +69,9 @@ static const WireParameter image_get_parameters[] = {
      .help = "take it without a sum; what was cut begins anew"},
     END_OF_PARAMETERS};
 
+static const WireParameter image_probe_parameters[] = {
+    {"url", WIRE_TYPE_STRING, true, 8, 2048, .help = "where the image is"}, END_OF_PARAMETERS};
+
 static const WireParameter image_put_parameters[] = {
     {"image", WIRE_TYPE_STRING, true, 1, 128, .help = "the name it gets, with its ending"},
     {"storage", WIRE_TYPE_STRING, true, 1, 64, .help = "where it is kept"},
@@ -86,6 +89,8 @@ const WireMethod wire_methods_storage[] = {
     TASK_COMMAND(
         "image.get", ADMIN, image_get_parameters,
         "downloads an image into a storage, checks its sum, and goes on where it was cut"),
+    TASK_ROW("image.probe", ADMIN, image_probe_parameters,
+             "asks a web server for the size of an image"),
     CHANGE(
         "image.put", ADMIN, image_put_parameters,
         "takes an image over a stream: the node says as a line what it has, the rest follows",
