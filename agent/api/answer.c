@@ -6,8 +6,8 @@
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
+#include <libdeflate.h>
 #include <string.h>
-#include <zlib.h>
 
 /* Some clients log in anew at these very words. */
 #define INVALID "permission denied - invalid PVE ticket"
@@ -41,24 +41,15 @@ void api_reply_clear(ApiReply *reply)
     *reply = (ApiReply){0};
 }
 
-/* As gzip does it: NULL when that is no gain. */
+/* NULL: it would not become smaller. */
 static GBytes *pack(const char *text, gsize length)
 {
-    z_stream stream = {.next_in = (Bytef *)(gintptr)text, .avail_in = (uInt)length};
-    if (deflateInit2(&stream, Z_BEST_SPEED, Z_DEFLATED, 15 + 16 /* gzip's head */, 8,
-                     Z_DEFAULT_STRATEGY) != Z_OK)
-        return NULL;
-    uLong room = deflateBound(&stream, (uLong)length);
-    stream.next_out = g_malloc(room);
-    stream.avail_out = (uInt)room;
-    guint8 *packed = stream.next_out;
-    gboolean good = deflate(&stream, Z_FINISH) == Z_STREAM_END && stream.total_out < length;
-    gsize size = stream.total_out;
-    (void)deflateEnd(&stream);
-    if (good)
-        return g_bytes_new_take(g_realloc(packed, size), size);
-    g_free(packed);
-    return NULL;
+    struct libdeflate_compressor *compressor = libdeflate_alloc_compressor(1);
+    g_autofree guint8 *packed = g_malloc(length);
+    gsize size =
+        compressor ? libdeflate_gzip_compress(compressor, text, length, packed, length) : 0;
+    libdeflate_free_compressor(compressor);
+    return size ? g_bytes_new(packed, size) : NULL;
 }
 
 static void write_body(const json_t *body, gboolean unpacks, ApiReply *reply)

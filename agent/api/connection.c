@@ -7,6 +7,8 @@
 #include <event2/buffer.h>
 #include <event2/bufferevent_ssl.h>
 #include <event2/event.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <openssl/ssl.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -89,12 +91,21 @@ static void release(const void *data, size_t length, void *body)
     g_bytes_unref(body);
 }
 
+/* TLS writes 16 KiB at a time. While it is corked, the kernel gathers those into large packets.
+ */
+static void cork(const ApiConnection *connection, int corked)
+{
+    (void)setsockopt(bufferevent_getfd(connection->channel), IPPROTO_TCP, TCP_CORK, &corked,
+                     sizeof corked);
+}
+
 static void send_reply(ApiConnection *connection, const ApiReply *reply)
 {
     struct evbuffer *output = bufferevent_get_output(connection->channel);
     gsize length;
     const void *data = g_bytes_get_data(reply->body, &length);
     gboolean keep = connection->head.keep && reply->status < 400;
+    cork(connection, TRUE);
     /* Some clients compare the type letter by letter. */
     (void)evbuffer_add_printf(output,
                               "HTTP/1.1 %u %s\r\n"
@@ -251,6 +262,7 @@ static void on_read(struct bufferevent *channel, void *user)
 static void on_written(struct bufferevent *channel, void *user)
 {
     ApiConnection *connection = user;
+    cork(connection, FALSE);
     /* The news may be of "100 Continue", and older than the answer. */
     if (connection->stage == ENDING && !connection->linger &&
         evbuffer_get_length(bufferevent_get_output(channel)) == 0)

@@ -12,7 +12,7 @@ endforeach
 
 # The same over HTTPS.
 https_deps = [api, threads, dependency('libevent'), dependency('libevent_openssl'),
-  dependency('openssl'), dependency('zlib')]
+  dependency('openssl'), dependency('libdeflate')]
 https_lib = static_library('https', 'answer.c', 'certificate.c', 'connection.c', 'head.c', 'http.c',
   'kept.c', 'pool.c', 'queue.c', 'server.c', 'upload.c',
   include_directories: root_inc, dependencies: https_deps)

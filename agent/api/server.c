@@ -96,7 +96,14 @@ static void on_client(struct evconnlistener *door, evutil_socket_t socket,
 static SSL_CTX *make_tls(const ApiCertificate *certificate, GError **error)
 {
     SSL_CTX *tls = SSL_CTX_new(TLS_server_method());
-    if (tls && SSL_CTX_set_min_proto_version(tls, TLS1_2_VERSION) == 1 &&
+    /* The cheapest cipher first: large lists cost little else. */
+    if (tls &&
+        SSL_CTX_set_options(tls, SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA) &&
+        SSL_CTX_set_ciphersuites(
+            tls,
+            "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256") ==
+            1 &&
+        SSL_CTX_set_min_proto_version(tls, TLS1_2_VERSION) == 1 &&
         SSL_CTX_use_certificate_chain_file(tls, certificate->chain) == 1 &&
         SSL_CTX_use_PrivateKey_file(tls, certificate->key, SSL_FILETYPE_PEM) == 1 &&
         SSL_CTX_check_private_key(tls) == 1)

@@ -2,8 +2,8 @@
 
 #include "backend/wire/error.h"
 
+#include <libdeflate.h>
 #include <string.h>
-#include <zlib.h>
 #include <zstd.h>
 
 enum { MAGIC = 8, LEVEL = 1 };
@@ -29,7 +29,7 @@ static Kind kind_of(const void *blob, size_t length)
 
 static guint32 payload_sum(const guint8 *blob, size_t length)
 {
-    guint32 sum = (guint32)crc32_z(0, blob + BLOB_HEAD, length - BLOB_HEAD);
+    guint32 sum = libdeflate_crc32(0, blob + BLOB_HEAD, length - BLOB_HEAD);
     return GUINT32_TO_LE(sum);
 }
 

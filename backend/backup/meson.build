@@ -1,5 +1,5 @@
 # The store of backups.
-backup_deps = [wire, job, threads, dependency('libnbd'), dependency('libzstd'), dependency('openssl', version: '>=3.0'), dependency('zlib')]
+backup_deps = [wire, job, threads, dependency('libnbd'), dependency('libzstd'), dependency('openssl', version: '>=3.0'), dependency('libdeflate')]
 backup_lib = static_library('backup',
   'archive_acl.c', 'archive_before.c', 'archive_items.c', 'archive_read.c', 'archive_tree.c',
   'archive_unpack.c', 'archive_write.c', 'backup.c', 'backup_change.c', 'backup_read.c',
