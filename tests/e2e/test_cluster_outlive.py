@@ -62,6 +62,8 @@ def machine_off(nodes):
     one.lab.fault("start", "corosync", "node1")
     becomes("and after corosync began anew", (True, 1), one.view, CLUSTER)
     becomes("too", None, lambda: change(one, "m3"), CLUSTER)
+    # The one that is given up is sure to notice it only when its log is the longer one: see PROTOCOL.md.
+    same("and goes far ahead", {None}, {change(one, f"far{number}") for number in range(30)})
 
 
 def recovered(lab, nodes):
