@@ -9,6 +9,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+enum { BLOCK = 4096 };
+
 void datastore_chunk_path(const ChunkDigest *digest, char path[CHUNK_PATH_MAX])
 {
     char text[CHUNK_DIGEST_TEXT];
@@ -35,6 +37,19 @@ gboolean datastore_chunk_touch(const Datastore *store, const ChunkDigest *digest
     return TRUE;
 }
 
+/* Whole blocks go past the page cache where the file system allows it: that spares a copy, and
+ * a backup does not push the guests' files out of memory. blob is aligned to BLOCK. */
+static gboolean write_uncached(int file, const guint8 *blob, size_t length)
+{
+    ssize_t direct =
+        fcntl(file, F_SETFL, O_DIRECT) == 0 ? write(file, blob, length - length % BLOCK) : 0;
+    if (direct < 0 && errno != EINVAL && errno != EINTR)
+        return FALSE;
+    size_t done = (size_t)MAX(direct, 0);
+    return fcntl(file, F_SETFL, 0) == 0 &&
+           datastore_write_all(file, blob + done, length - done);
+}
+
 static gboolean write_chunk(const Datastore *store, const char *path, const void *blob,
                             size_t length, GError **error)
 {
@@ -46,7 +61,7 @@ static gboolean write_chunk(const Datastore *store, const char *path, const void
     (void)datastore_make_folder(store, store->chunks, folder);
     int file = openat(store->chunks, draft,
                       O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0644);
-    gboolean good = file >= 0 && datastore_write_all(file, blob, length);
+    gboolean good = file >= 0 && write_uncached(file, blob, length);
     if (good)
         datastore_adopt(store, file);
     if (file >= 0)
@@ -81,7 +96,8 @@ gboolean datastore_chunk_put(const Datastore *store, const ChunkDigest *digest,
         *put = (ChunkPut){0};
         return TRUE;
     }
-    g_autofree guint8 *blob = g_malloc(blob_bound(length));
+    g_autofree guint8 *room = g_malloc(blob_bound(length) + BLOCK);
+    guint8 *blob = room + BLOCK - (guintptr)room % BLOCK;
     size_t size = blob_write(blob, data, length);
     if (!datastore_has_room(store, size, error) || !write_chunk(store, path, blob, size, error))
         return FALSE;

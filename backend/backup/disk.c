@@ -5,10 +5,17 @@
 #include <errno.h>
 #include <libnbd.h>
 #include <string.h>
+#include <sys/socket.h>
 
 /* What the server says of each chunk. */
 enum { NOTHING, SOME };
-enum { ASK_AT_ONCE = 1 << 30, PIECE = 65536, PIECES_AT_ONCE = 8, RESTORE_THREADS = 2 };
+enum {
+    ASK_AT_ONCE = 1 << 30,
+    READ_PIECE = 1 << 16,
+    WRITE_PIECE = 1 << 20,
+    PIECES_AT_ONCE = 8,
+    RESTORE_THREADS = 4
+};
 
 typedef struct nbd_handle Nbd;
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(Nbd, nbd_close)
@@ -32,6 +39,8 @@ static Nbd *open_disk(const DiskServer *server, const char *context, GError **er
         if (nbd && nbd_set_export_name(nbd, server->name) == 0 &&
             (!context || nbd_add_meta_context(nbd, context) == 0) &&
             nbd_connect_unix(nbd, server->socket) == 0) {
+            (void)setsockopt(nbd_aio_get_fd(nbd), SOL_SOCKET, SO_SNDBUFFORCE,
+                             &(int){WRITE_PIECE}, sizeof(int));
             /* What could not be read is not used. */
             (void)nbd_set_pread_initialize(nbd, FALSE);
             return g_steal_pointer(&nbd);
@@ -61,8 +70,9 @@ static gint64 begin_piece(Nbd *nbd, gboolean write, guint8 *data, size_t length,
                  : nbd_aio_pread(nbd, data, length, offset, done, 0);
 }
 
-/* Several small pieces at a time: for each large one QEMU takes fresh memory from the kernel,
- * which costs more than the bytes. *reason: an error number, or 0 when libnbd knows more. */
+/* Several pieces at a time. Those that are read are small: for each large one a VM's QEMU takes
+ * fresh memory from the kernel, which costs more than the bytes. *reason: an error number, or 0
+ * when libnbd knows more. */
 static gboolean transfer(Nbd *nbd, gboolean write, guint8 *data, size_t length, guint64 offset,
                          int *reason)
 {
@@ -70,7 +80,7 @@ static gboolean transfer(Nbd *nbd, gboolean write, guint8 *data, size_t length, 
     *reason = 0;
     for (size_t done = 0; (good && done < length) || nbd_aio_in_flight(nbd) > 0;) {
         if (good && done < length && nbd_aio_in_flight(nbd) < PIECES_AT_ONCE) {
-            size_t piece = MIN(length - done, PIECE);
+            size_t piece = MIN(length - done, write ? WRITE_PIECE : READ_PIECE);
             good = begin_piece(nbd, write, data + done, piece, offset + done, reason) >= 0;
             done += piece;
         } else if (nbd_poll(nbd, -1) < 0) {

@@ -72,9 +72,9 @@ Packer *packer_new(Datastore *store, guint threads)
 {
     Packer *packer = g_new0(Packer, 1);
     if (threads == 0)
-        threads = MIN(g_get_num_processors(), THREADS_MAX);
+        threads = MIN(g_get_num_processors() + 1 /* that waits for the disk */, THREADS_MAX);
     packer->store = store;
-    packer->buffers = 2 * threads + 2;
+    packer->buffers = threads + 2;
     packer->idle = g_ptr_array_new_with_free_func(g_free);
     g_mutex_init(&packer->mutex);
     g_cond_init(&packer->changed);

@@ -4,6 +4,7 @@
 #include "backend/wire/message.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <glib/gstdio.h>
 #include <signal.h>
 #include <string.h>
@@ -84,6 +85,13 @@ static char *options_of(const StorageAddress *image, const char *format, gboolea
     return g_string_free(options, FALSE);
 }
 
+/* A whole disk that is written once would only push the guests' files out of the page cache. */
+static const char *cache_of(const StorageAddress *image)
+{
+    int file = image->path ? open(image->path, O_RDONLY | O_DIRECT | O_CLOEXEC) : -1;
+    return file >= 0 && close(file) == 0 ? "--cache=none" : "--cache=writeback";
+}
+
 gboolean image_server_start(ImageServer *server, const StorageAddress *image,
                             const char *format, gboolean read_only, GError **error)
 {
@@ -99,9 +107,13 @@ gboolean image_server_start(ImageServer *server, const StorageAddress *image,
     g_autofree char *options = options_of(image, format, read_only);
     const char *words[] = {
         "qemu-nbd",     "--persistent", "--shared=8",
-        "--socket",     server->socket, read_only ? "--read-only" : "--cache=writeback",
+        "--socket",     server->socket, read_only ? "--read-only" : cache_of(image),
         "--image-opts", options,        NULL};
-    if (!g_spawn_async("/", (char **)(gintptr)words, NULL,
+    /* Else it takes fresh memory from the kernel for each large request. */
+    g_auto(GStrv) environment = g_environ_setenv(
+        g_get_environ(), "GLIBC_TUNABLES",
+        "glibc.malloc.mmap_threshold=8388608:glibc.malloc.trim_threshold=67108864", TRUE);
+    if (!g_spawn_async("/", (char **)(gintptr)words, environment,
                        G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD, follow_parent, NULL,
                        &server->process, &failure)) {
         wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
