@@ -86,12 +86,12 @@ static void fail(const All *all, Save *save, const char *why)
 
 static void begin(const All *all, Save *save)
 {
-    static const char *const passed[] = {"storage", "namespace", "notes"};
+    static const char *const passed[] = {"storage", "namespace", "notes", "protected"};
     g_autoptr(GError) refusal = NULL;
     json_t *params = json_pack("{s:s}", "guest", save->id);
     for (size_t i = 0; i < G_N_ELEMENTS(passed); i++) {
         json_t *value = json_object_get(all->request->params, passed[i]);
-        if (json_string_length(value))
+        if (json_string_length(value) || json_is_true(value))
             json_object_set(params, passed[i], value);
     }
     g_autoptr(json_t) begun = task_ask(all->request, "backup.run", params, &refusal);

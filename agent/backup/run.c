@@ -42,6 +42,17 @@ char *backup_task_group(const TaskRequest *request, const char *guest)
     return g_string_free(g_string_append(group, guest), FALSE);
 }
 
+/* The gaps are those of Proxmox's notes-template. */
+static json_t *fill_in(const TaskRequest *request, const char *notes)
+{
+    g_autoptr(GString) text = g_string_new(notes);
+    g_autofree char *number = g_path_get_basename(request->object);
+    (void)g_string_replace(text, "{{vmid}}", number, 0);
+    (void)g_string_replace(text, "{{node}}", wire_get_string(request->settings, "node", ""), 0);
+    (void)g_string_replace(text, "{{guestname}}", request->name, 0);
+    return wire_string(text->str);
+}
+
 static gboolean save(const TaskRequest *request, const GuestSaver *saver, GuestBackup *backup,
                      GError **error)
 {
@@ -54,7 +65,7 @@ static gboolean save(const TaskRequest *request, const GuestSaver *saver, GuestB
     json_object_set_new(backup->words, "node",
                         wire_string(wire_get_string(request->settings, "node", "")));
     if (notes)
-        json_object_set_new(backup->words, "notes", wire_string(notes));
+        json_object_set_new(backup->words, "notes", fill_in(request, notes));
     g_autoptr(GPtrArray) paths = guest_task_settings_read(request->settings, &settings);
     return backup_writer_add_blob(backup->writer, "guest.json.blob", text, strlen(text),
                                   error) &&
@@ -109,7 +120,9 @@ gboolean backup_run(const TaskRequest *request, const Job *job, json_t **result,
     g_autoptr(Datastore) store = backup_task_open(request, TRUE, NULL, error);
     return store && datastore_lock(store, DATASTORE_SHARED, TRUE, job, error) &&
            datastore_has_room(store, CHUNK_SIZE, error) &&
-           save_to(request, saver, store, job, result, error);
+           save_to(request, saver, store, job, result, error) &&
+           (!wire_get_boolean(request->params, "protected", FALSE) ||
+            backup_protect(store, wire_get_string(*result, "backup", ""), TRUE, error));
 }
 
 gboolean backup_run_recover(const TaskRequest *request, const json_t *note, const Job *job,

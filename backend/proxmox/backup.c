@@ -68,6 +68,8 @@ static json_t *vzdump(const ProxmoxCall *call, GError **error)
         json_decref(params);
         return *error ? NULL : json_string("OK");
     }
+    if (wire_get_boolean(call->params, "protected", FALSE))
+        proxmox_pass(params, "protected", call, "protected");
     const char *only =
         json_array_size(guests) == 1 ? json_string_value(json_array_get(guests, 0)) : "";
     g_autofree char *object = g_strdup_printf("%s%s", *only ? "vm/" : "", only);
@@ -194,13 +196,14 @@ static json_t *not_backed_up(const ProxmoxCall *call, GError **error)
         {"exclude", PROXMOX_LIST}, {"storage", PROXMOX_STRING, .min = 1, .max = 256},          \
         {"mode", PROXMOX_STRING, .choices = "snapshot"},                                       \
         {"compress", PROXMOX_STRING, .choices = "0|1|gzip|lzo|zstd"},                          \
+        {"notification-mode", PROXMOX_STRING, .choices = "auto|notification-system"},          \
         {"remove", PROXMOX_BOOLEAN}, {"prune-backups", PROXMOX_STRING, .max = 256},            \
     {                                                                                          \
         "notes-template", PROXMOX_STRING, .max = 4096                                          \
     }
 
 static const ProxmoxParameter vzdump_parameters[] = {
-    CHOICE, {"quiet", PROXMOX_BOOLEAN}, PROXMOX_END};
+    CHOICE, {"quiet", PROXMOX_BOOLEAN}, {"protected", PROXMOX_BOOLEAN}, PROXMOX_END};
 static const ProxmoxParameter job_parameters[] = {
     CHOICE,
     {"id", PROXMOX_STRING, .min = 1, .max = 64},

@@ -21,11 +21,20 @@
                 "keeps the backups apart from those of other clusters in the storage: berlin"  \
     }
 
+#define PROTECTED                                                                              \
+    {                                                                                          \
+        "protected", WIRE_TYPE_BOOLEAN, false,                                                 \
+            .admin = true, .label = "Protected",                                               \
+            .help = "may not be deleted, also not by pruning"                                  \
+    }
+
 static const WireParameter run_parameters[] = {
     GUEST,
     STORAGE,
     NAMESPACE,
-    {"notes", WIRE_TYPE_STRING, false, 0, 4096, .help = "free text"},
+    {"notes", WIRE_TYPE_STRING, false, 0, 4096,
+     .help = "free text; {{guestname}}, {{vmid}} and {{node}} are filled in"},
+    PROTECTED,
     END_OF_PARAMETERS};
 
 /* What a job says of the guests that it saves; see agent/backup/choice.h. */
@@ -98,7 +107,7 @@ static const WireParameter run_parameters[] = {
         KEEP("weekly", "of so many weeks"), KEEP("monthly", "of so many months"),              \
         KEEP("yearly", "and of so many years")
 
-static const WireParameter all_parameters[] = {CHOICE, RETENTION, END_OF_PARAMETERS};
+static const WireParameter all_parameters[] = {CHOICE, PROTECTED, RETENTION, END_OF_PARAMETERS};
 
 #define JOB_NODE SCHEDULE_NODE("only this node does it; all of them when absent")
 static const WireParameter job_add_parameters[] = {
@@ -138,8 +147,7 @@ static const WireParameter delete_parameters[] = {BACKUP, STORAGE, END_OF_PARAME
 
 static const WireParameter set_parameters[] = {
     BACKUP,
-    {"protected", WIRE_TYPE_BOOLEAN, false, .admin = true, .label = "Protected",
-     .help = "may not be deleted, also not by pruning"},
+    PROTECTED,
     {"notes", WIRE_TYPE_STRING, false, 0, 4096, .help = "free text"},
     STORAGE,
     END_OF_PARAMETERS};
