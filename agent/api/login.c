@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <openssl/crypto.h>
 #include <security/pam_appl.h>
+#include <shadow.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -21,7 +22,7 @@ enum { KEY_BYTES = 32, LINE = 512, TICKET_PARTS = 5 /* one is empty */ };
 
 struct Login {
     char *user, *password, *ticket, *state;
-    char *token; /* its path in the store, when that was shown and is right */
+    char *token; /* its mark, when that was shown and is right */
     WireRole most;
 };
 
@@ -220,9 +221,27 @@ int login_password_main(int argc, char **argv)
 
 /* ---- the whole ---- */
 
+/* PAM sees passwords only. An account that has expired loses its tickets and tokens too, and
+ * one whose password is locked its tickets. See shadow(5). */
+static gboolean is_shut_out(const char *user, gboolean by_ticket)
+{
+    char room[4096];
+    struct spwd entry, *found = NULL;
+    gboolean shut =
+        getspnam_r(user, &entry, room, sizeof room, &found) == 0 && found &&
+        ((found->sp_expire > 0 && found->sp_expire <= g_get_real_time() / G_TIME_SPAN_DAY) ||
+         (by_ticket && g_str_has_prefix(found->sp_pwdp, "!$")));
+    explicit_bzero(room, sizeof room);
+    return shut;
+}
+
 Identity *login_resolve(const Login *login, GError **error)
 {
     guint8 key[KEY_BYTES];
+    if (login->token && is_shut_out(login->user, FALSE)) {
+        refuse(error);
+        return NULL;
+    }
     if (login->token) {
         Identity *identity = identity_resolve_name(login->user, login->most);
         identity->token = g_strdup(login->token);
@@ -233,7 +252,7 @@ Identity *login_resolve(const Login *login, GError **error)
     /* A ticket also comes as the password, to be renewed. */
     const char *ticket = login->ticket ? login->ticket : login->password;
     g_autofree char *user = read_ticket(key, ticket);
-    if (user && login->user && strcmp(user, login->user) != 0)
+    if (user && ((login->user && strcmp(user, login->user) != 0) || is_shut_out(user, TRUE)))
         g_clear_pointer(&user, g_free);
     if (!user && login->password && !g_str_has_prefix(login->password, "PVE:") &&
         check_password(login->user, login->password))

@@ -5,9 +5,9 @@
  *
  *   person, password   checked by PAM, service "gantry", in a child of its own
  *   ticket             PVE:USER@pam:TIME::SIGNATURE, good for LOGIN_TICKET_SECONDS on every
- * node of the cluster: it is signed under a key derived from corosync's, or under one of this
- * node while it is alone token              USER@pam!NAME=SECRET; the store has its hash
- * (tokens.h)
+ *                      node of the cluster: it is signed under a key derived from
+ *                      corosync's, or under one of this node while it is alone
+ *   token              USER@pam!NAME=SECRET; the store has its hash (tokens.h)
  *
  * The answer to hello has a new ticket for the first two.
  */

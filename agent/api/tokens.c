@@ -58,13 +58,14 @@ char *tokens_find(const Store *store, const char *shown, char **user, WireRole *
         !wire_role_from_name(wire_get_string(token, "role", ""), role))
         return NULL;
     *user = g_steal_pointer(&id);
-    return g_steal_pointer(&path);
+    return g_strconcat(path, "/", hash, NULL);
 }
 
-gboolean tokens_hold(const Store *store, const char *path)
+gboolean tokens_hold(const Store *store, const char *mark)
 {
+    g_autofree char *path = g_path_get_dirname(mark), *hash = g_path_get_basename(mark);
     g_autoptr(json_t) token = read_token(store, path);
-    return token != NULL;
+    return strcmp(hash, wire_get_string(token, "hash", "")) == 0;
 }
 
 /* ---- token.*: one's own tokens; an admin's are everybody's ---- */

@@ -15,8 +15,8 @@
 
 #define TOKENS_NAME_MAX 64
 
-/* The path of the token in the store, when it is there, the secret is right, and it has not
+/* The mark of the token, PATH/HASH, when it is there, the secret is right, and it has not
  * expired; with its user and role. NULL else. Caller frees both. */
 char *tokens_find(const Store *store, const char *shown, char **user, WireRole *role);
-/* Whether the token of that path is still there and good. */
-gboolean tokens_hold(const Store *store, const char *path);
+/* Whether the token of that mark is still good. A new token of its name is another one. */
+gboolean tokens_hold(const Store *store, const char *mark);

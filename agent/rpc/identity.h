@@ -23,7 +23,7 @@ typedef struct {
     GStrv groups;
     WireRole role;
     WireRole most; /* whatever the role, no more than this */
-    char *token;   /* the token that was shown, its path in the store; NULL: none */
+    char *token;   /* the token that was shown, as tokens_find() marks it; NULL: none */
     char *ticket;  /* a new one, when a password or ticket was shown; NULL */
 } Identity;
 

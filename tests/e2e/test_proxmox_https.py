@@ -99,7 +99,12 @@ def ansible(lab, secret):
 
 def taken_back(lab, p):
     lab.run("gantry", "token", "remove", "test")
-    holds("a token that is taken back is good no more, at once", "401", p.ask("p.nodes.get()"))
+    lab.run("gantry", "token", "add", "test")
+    holds("a token that is taken back is good no more, though a new one has its name", "401", p.ask("p.nodes.get()"))
+    login = ("/access/ticket", "-d", "username=viewer@pam", "--data-urlencode")
+    ticket = body(curl(lab, *login, "password=viewer"))["data"]["ticket"]
+    lab.run("usermod", "--lock", "viewer")
+    holds("a locked account does not renew its ticket", "HTTP/1.1 401", curl(lab, *login, f"password={ticket}"))
     lab.agent_restart()
     p = Client(lab, host="node1", user="operator@pam", password="operator", verify_ssl=False, timeout=240)
     becomes("after a restart of the agent it goes on", "node1",
