@@ -130,6 +130,12 @@ gboolean guest_copies_permit(const GuestCopies *copies, const Guest *guest, GErr
     return FALSE;
 }
 
+gboolean guest_table_may_have_copy(const GuestTable *table, const char *native)
+{
+    return g_hash_table_contains(table->copies->elsewhere, native) &&
+           (!guest_table_is_complete(table) || guest_table_find_native(table, native));
+}
+
 static void judge(GuestCopies *copies, const char *native)
 {
     const GuestTable *table = copies->table;

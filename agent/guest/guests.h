@@ -46,6 +46,8 @@ Guest *guest_table_find(const GuestTable *table, const char *id);
 Guest *guest_table_find_native(const GuestTable *table, const char *native);
 /* Whether all drivers have told of their guests since the agent began. */
 gboolean guest_table_is_complete(const GuestTable *table);
+/* Whether another node has the guest, while this node has it too or does not know yet. */
+gboolean guest_table_may_have_copy(const GuestTable *table, const char *native);
 
 /* Whether its state can be relied on: its driver answers, and has had
  * GUEST_SETTLE_MS to notice what the last task did. */

@@ -601,6 +601,13 @@ static void list_guests(HaManager *manager)
     g_hash_table_iter_init(&iterator, manager->entries);
     while (g_hash_table_iter_next(&iterator, NULL, &value))
         g_ptr_array_add(natives, ((const HaEntry *)value)->document->native);
+    /* A guest may have failed over and left high availability while this node was off. Its old
+     * definition here must not start. */
+    g_auto(GStrv) before = ha_roll_list(manager->roll);
+    for (char **native = before; *native; native++)
+        if (guest_table_may_have_copy(manager->agent->guests, *native) &&
+            !g_ptr_array_find_with_equal_func(natives, *native, g_str_equal, NULL))
+            g_ptr_array_add(natives, *native);
     ha_roll_set(manager->roll, natives);
     manager->is_other = FALSE;
 }

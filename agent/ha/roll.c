@@ -80,6 +80,11 @@ gboolean ha_roll_holds(const HaRoll *roll, const char *native)
     return roll->written && has_line(roll->written, native);
 }
 
+GStrv ha_roll_list(const HaRoll *roll)
+{
+    return g_strsplit(roll->written, "\n", -1);
+}
+
 gboolean ha_roll_has(const char *native)
 {
     g_autofree char *text = NULL;

@@ -19,6 +19,8 @@ HaRoll *ha_roll_new(Agent *agent);
 void ha_roll_free(HaRoll *roll);
 /* All of them; what is new is written by a worker. */
 void ha_roll_set(HaRoll *roll, const GPtrArray *natives);
+/* Those that are on the disk; the caller frees them. */
+GStrv ha_roll_list(const HaRoll *roll);
 /* It stands there, on the disk. */
 gboolean ha_roll_holds(const HaRoll *roll, const char *native);
 

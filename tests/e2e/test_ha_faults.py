@@ -133,13 +133,21 @@ def test(lab):
     becomes("there is a guest", "stopped", lambda: rpc.state("count"))
     done("it starts", rpc, "guest.start", guest="count")
     same("every node could start it", {}, rpc.call("ha.add", guest="count"))
-    same("it counts", "node1", counts_on(lab, NODES))
+    same("it counts", "node1", eventually(lambda: counts_on(lab, NODES)))
     harmless(lab, elsewhere(lab))
-    home = silence(lab)
+    lost = silence(lab)
+    lab("fault", "off", lost)
+    home = eventually(lambda: counts_on(lab, set(NODES) - {lost}))
     back = lab.agent_session(home)
     becomes("it is taken out of high availability", None, lambda: back.refusal("ha.remove", guest="count"))
     becomes("then no watchdog waits for anything", "0",
             lambda: lab.run("tail", "-n", "1", "/run/watchdog", node=home))
+    lab("fault", "on", lost)
+    rpc = lab.agent_session(lost)
+    check("a node that missed all that warns of its copy",
+          eventually(lambda: "count" in str(rpc.call("alarm.list"))), rpc.call("alarm.list"))
+    check("and lxc-start does not start it", lab.try_run("lxc-start", "-n", "count", node=lost).returncode)
+    once(lab, "in the end")
 
 
 run(test, nodes=3, cluster=True)
