@@ -7,10 +7,12 @@
 static gboolean add_retention(json_t *params, const char *text, GError **error)
 {
     g_auto(GStrv) parts = g_strsplit(text ? text : "", ",", 16);
+    if (g_strv_contains((const char *const *)parts, "keep-all=1"))
+        return TRUE;
     for (char **part = parts; *part; part++) {
         char *equals = strchr(*part, '=');
         gint64 count = equals ? g_ascii_strtoll(equals + 1, NULL, 10) : 0;
-        if (!**part || strcmp(*part, "keep-all=1") == 0)
+        if (!**part || strcmp(*part, "keep-all=0") == 0)
             continue;
         if (!equals || count < 0 || count > 1000 || !g_str_has_prefix(*part, "keep-")) {
             wire_error_set_field(error, WIRE_ERROR_PARAMS, "prune-backups",
@@ -37,7 +39,8 @@ static json_t *choice(const ProxmoxCall *call, GError **error)
         !wire_get_boolean(call->params, "all", FALSE))
         wire_error_set_field(error, WIRE_ERROR_PARAMS, "vmid",
                              "say which guests, or all=1 for all of them");
-    else if (add_retention(params, wire_get_string(call->params, "prune-backups", NULL), error))
+    else if (!wire_get_boolean(call->params, "remove", TRUE) ||
+             add_retention(params, wire_get_string(call->params, "prune-backups", NULL), error))
         return params;
     json_decref(params);
     return NULL;

@@ -161,10 +161,10 @@ static void plan_drive(const Plan *plan, const char *key, const Disk *disk)
 static json_t *place_of(const char *key, const Disk *disk)
 {
     g_autofree char *bus = g_strndup(key, strcspn(key, "0123456789"));
-    return strcmp(bus, "mp") == 0
-               ? json_pack("{s:O*}", "path", json_object_get(disk->parts, "mp"))
-               : json_pack("{s:s,s:s}", "label", key, "bus",
-                           strcmp(bus, "ide") == 0 ? "sata" : bus);
+    return strcmp(bus, "mp") == 0 ? json_pack("{s:s,s:O*}", "label", key, "path",
+                                              json_object_get(disk->parts, "mp"))
+                                  : json_pack("{s:s,s:s}", "label", key, "bus",
+                                              strcmp(bus, "ide") == 0 ? "sata" : bus);
 }
 
 static void plan_volume(Plan *plan, const char *key, const Disk *disk)

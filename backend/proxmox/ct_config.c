@@ -140,20 +140,37 @@ static void read_root(GArray *settings, const ProxmoxFacts *facts, json_t *made)
     json_object_set_new(made, "rootfs", wire_string(volume));
 }
 
+#define MOUNT_LABEL ",x-label=mp"
+
+/* The key under which a client has added it; else the lowest free one. */
+static char *mount_key(const char *options, const json_t *made)
+{
+    const char *label = strstr(options, MOUNT_LABEL);
+    for (guint64 number = label ? g_ascii_strtoull(label + strlen(MOUNT_LABEL), NULL, 10) : 0;;
+         number++) {
+        g_autofree char *key = g_strdup_printf("mp%u", (guint)number);
+        if (!json_object_get(made, key))
+            return g_steal_pointer(&key);
+    }
+}
+
 /* "/srv/data srv/data none bind 0 0": what the administrator has mounted from the node. */
-static void read_mounts(GArray *settings, const ProxmoxFacts *facts, json_t *made)
+static void read_mounts(GArray *settings, gboolean labelled, const ProxmoxFacts *facts,
+                        json_t *made)
 {
     int count = 0;
     for (guint i = 0; i < settings->len && count < MOUNTS_MAX; i++) {
         Setting *setting = &g_array_index(settings, Setting, i);
-        if (strcmp(setting->name, "lxc.mount.entry") != 0 || *setting->value != '/')
+        if (strcmp(setting->name, "lxc.mount.entry") != 0 || *setting->value != '/' ||
+            labelled != (strstr(setting->value, MOUNT_LABEL) != NULL))
             continue;
         g_auto(GStrv) words = g_strsplit_set(setting->value, " \t", -1);
         if (g_strv_length(words) < 4 || !strstr(words[3], "bind") || strchr(words[0], ',') ||
             strchr(words[1], ','))
             continue;
         g_autofree char *volume = proxmox_volume_name(words[0], facts->storages);
-        g_autofree char *key = g_strdup_printf("mp%d", count++);
+        g_autofree char *key = mount_key(words[3], made);
+        count++;
         (void)json_object_set_new(facts->disks, key,
                                   json_sprintf("/%s", words[1] + strspn(words[1], "/")));
         g_auto(GStrv) options = g_strsplit(words[3], ",", -1);
@@ -222,7 +239,8 @@ json_t *proxmox_config_ct(const char *text, const ProxmoxFacts *facts)
     read_features(settings, made);
     read_nics(settings, made);
     read_root(settings, facts, made);
-    read_mounts(settings, facts, made);
+    read_mounts(settings, TRUE, facts, made);
+    read_mounts(settings, FALSE, facts, made);
     keep_others(settings, made);
     return made;
 }

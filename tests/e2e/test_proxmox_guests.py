@@ -102,7 +102,7 @@ def clone(p):
 
 
 def container(p):
-    made = dict(vmid=220, hostname="box", ostemplate="local:vztmpl/busybox.tar.gz", rootfs="local:1", mp0="local:1,mp=/srv", cores=1,
+    made = dict(vmid=220, hostname="box", ostemplate="local:vztmpl/busybox.tar.gz", rootfs="local:1", mp1="local:1,mp=/srv", cores=1,
                 net0="name=eth0,bridge=vmbr0,ip=10.77.1.8/24", net1="name=eth1,bridge=vmbr0,ip=10.9.0.3/24", start=1, onboot=1, startup="order=2")
     same("a container is made and started", "OK", outcome(p, f"{CT}.post(**{made})"))
     becomes("with both cards", ["10.77.1.8/24", "10.9.0.3/24"], lambda: [card.get("inet") for card in p(f"{CT}(220).interfaces.get()")])
@@ -110,7 +110,8 @@ def container(p):
     same("and deleted while it runs", "OK", outcome(p, f"{CT}(220).delete(force=1)"))
     backup = p("p.nodes('node1').storage('local').content.get(content='backup')")[0]["volid"]
     same("it is restored under another number", "OK", outcome(p, f"{CT}.post(vmid=230, restore=1, force=1, ostemplate='{backup}')"))
-    holds("with its volume", "ct-230-disk-1,mp=/srv", p(f"{CT}(230).config.get()")["mp0"])
+    p(f"{CT}(230).config.put(mp0='local:1,mp=/logs')")
+    holds("with its volume, which keeps its key beside a new one", "ct-230-disk-1,mp=/srv", p(f"{CT}(230).config.get()")["mp1"])
 
 
 def rights(lab):

@@ -83,6 +83,8 @@ def copies(lab, p):
         same(f"{number} is deleted", "OK", ended(f"{vm}({number}).delete()"))
 
     same("a backup is taken", "OK", ended("p.nodes('node1').vzdump.post(vmid=100, storage='local')"))
+    ended("p.nodes('node1').vzdump.post(vmid=100, storage='local', remove=0, **{'prune-backups': 'keep-last=1'})")
+    same("the next one removes none when it is told so", 2, len(lab.rpc().call("backup.list")["backups"]))
     same("of no guest of another node", "OK", p("p.nodes('node2').vzdump.post(vmid=100, storage='local')"))
     p("p.cluster.backup.post(id='nightly', schedule='02:30', all=1, storage='local')")
     same("a job that saves them all is listed", [("nightly", "02:30", 1)],

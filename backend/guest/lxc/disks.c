@@ -226,7 +226,8 @@ static gboolean disks_attach(const GuestSettings *settings, const char *native,
                              volume->address->path);
         return FALSE;
     }
-    g_autofree char *config = lxc_mounts_add(subject.config, place, volume->address->path);
+    g_autofree char *config = lxc_mounts_add(subject.config, place, volume->address->path,
+                                             wire_get_string(wish, "label", NULL));
     if (!lxc_config_write(subject.directory, subject.config, config, error))
         return FALSE;
     if (lxc_monitor_listens(subject.path, subject.name) &&

@@ -31,7 +31,7 @@
     {                                                                                          \
         "label", WIRE_TYPE_STRING, false, 1, 32,                                               \
             .label = "Label",                                                                  \
-            .help = "of a VM: a name of your own, by which the boot order knows the device"    \
+            .help = "a name of your own, by which a boot order knows the device"               \
     }
 #define DRIVE                                                                                  \
     {                                                                                          \
