@@ -347,8 +347,11 @@ static void explain_result(Task *task, const json_t *error)
 {
     WireErrorCode code = wire_error_from_name(wire_get_string(error, "code", "failed"));
     const char *message = wire_get_string(error, "message", "it failed");
+    int head = (int)strlen(g_str_has_prefix(message, "cancelled:") ? "cancelled" : message);
     if (code == WIRE_ERROR_CANCELLED && task->canceller)
-        set_error(task, code, NULL, g_strdup_printf("%s by %s", message, task->canceller));
+        set_error(
+            task, code, NULL,
+            g_strdup_printf("%.*s by %s%s", head, message, task->canceller, message + head));
     else
         set_error(task, code, wire_get_string(error, "field", NULL), g_strdup(message));
 }
