@@ -71,10 +71,16 @@ static gboolean mark_directory(const Collect *collect, const char *path, guint d
     const struct dirent *entry;
     while (good && (errno = 0, entry = readdir(stream)) != NULL) {
         const char *name = entry->d_name;
-        if (*name == '.' || fstatat(directory, name, &status, AT_SYMLINK_NOFOLLOW) != 0)
+        if (*name == '.')
             continue;
+        if (fstatat(directory, name, &status, AT_SYMLINK_NOFOLLOW) != 0) {
+            if (errno != ENOENT)
+                break;
+            continue;
+        }
         g_autofree char *below = g_build_filename(path, name, NULL);
-        if (S_ISDIR(status.st_mode))
+        /* Backups may lie behind a link: it is not followed, and so ends the clean-up. */
+        if (S_ISDIR(status.st_mode) || S_ISLNK(status.st_mode))
             good = mark_directory(collect, below, depth + 1, error);
         else if (g_str_has_suffix(name, ".fidx") || g_str_has_suffix(name, ".didx"))
             good = mark_index(collect, directory, name, error);

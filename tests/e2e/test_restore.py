@@ -93,6 +93,16 @@ def container(lab, rpc):
     same("with its volumes", "", lab.sh(f"ls -A {IMAGES}/rootdir"))
 
 
+def distrust(lab, rpc):
+    lab.run("virsh", "define", "/dev/stdin", input="<domain type='qemu'><name>nosy</name><memory>65536</memory><os><type>hvm</type>"
+            "</os><devices><filesystem><source dir='/'/><target dir='node'/></filesystem></devices></domain>")
+    lib.eventually(lambda: rpc.guest("nosy"))
+    backup = save("a VM that has the node's files is saved", rpc, "nosy")
+    refused("and not restored unseen", "state", "'filesystem'", rpc, "backup.restore", backup=backup)
+    lab.sh("cd /srv/shared/safe/backup; mv vm ../moved; ln -s ../moved vm")
+    refused("backups behind a link keep their chunks", "storage", "nothing is cleaned up", rpc, "backup.clean", storage="safe")
+
+
 def test(lab):
     rpc = lab.rpc()
     media(lab)
@@ -100,6 +110,7 @@ def test(lab):
     old = vm(lab, rpc, lab.rpc("node2"))
     container(lab, rpc)
     job(rpc, old)
+    distrust(lab, rpc)
 
 
 lib.run(test, nodes=2, cluster=True)

@@ -22,6 +22,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <glib/gstdio.h>
+#include <libxml/xpath.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -368,36 +369,49 @@ static KvmXml *read_definition(const GuestRestore *restore, KvmXml *present, GEr
                 : NULL;
 }
 
-/* What in a definition has the node run something besides the system's QEMU; or NULL. */
-static const char *find_program(const KvmXml *xml)
+/* What in a definition has the node run something besides the system's QEMU, or lets the VM
+ * write to what is the node's; or NULL. */
+static const char *find_way_out(KvmXml *xml)
 {
     static const char qemu[] = "^(/usr)?/(bin|libexec)/(qemu-system-\\w+|qemu-kvm|kvm)$";
-    static const char *const programs[] = {"script", "downscript", "binary"};
-    const xmlNode *domain = kvm_xml_root(xml);
-    for (const xmlNode *part = domain->children; part; part = part->next) {
-        if (xmlStrEqual(part->name, (const xmlChar *)"commandline"))
-            return "qemu:commandline";
-        if (!xmlStrEqual(part->name, (const xmlChar *)"devices"))
-            continue;
-        const char *emulator = kvm_xml_text(kvm_xml_child(part, "emulator"));
-        if (emulator && !g_regex_match_simple(qemu, emulator, 0, 0))
-            return emulator;
-        for (const xmlNode *device = part->children; device; device = device->next)
-            for (size_t i = 0; i < G_N_ELEMENTS(programs); i++) {
-                const char *path =
-                    kvm_xml_attribute(kvm_xml_child(device, programs[i]), "path");
-                if (path)
-                    return path;
-            }
+    static const struct {
+        const char *what, *path;
+    } ways[] = {
+        {"qemu:commandline", "/*/*[local-name()='commandline' or local-name()='override']"},
+        {"a script of a device",
+         "/*/devices/*/*[self::script or self::downscript or self::binary]"},
+        {"a second emulator", "(/*/devices/emulator)[2] | /*/devices[2]"},
+        {"seclabel", "/*/seclabel[@type!='dynamic' or baselabel]"},
+        {"filesystem", "/*/devices/filesystem"},
+        {"hostdev", "/*/devices/hostdev | /*/devices/interface[@type='hostdev']"},
+        {"a shared disk", "/*/devices/disk[shareable or @device='lun']"},
+        {"a device on a file", "/*/devices/*[not(self::disk)][@type='file' or @type='dev' or "
+                               "@type='pipe' or source/path]"},
+        {"a log file",
+         "/*/devices//log[contains(@file,'..') or not(starts-with(@file,'/var/log/'))]"},
+        {"nvram", "/*/os/nvram[contains(.,'..') or (text() and "
+                  "not(starts-with(.,'/var/lib/libvirt/')))]"},
+    };
+    const char *found =
+        kvm_xml_text(kvm_xml_child(kvm_xml_child(kvm_xml_root(xml), "devices"), "emulator"));
+    if (found && g_regex_match_simple(qemu, found, 0, 0))
+        found = NULL;
+    xmlXPathContext *context = xmlXPathNewContext(xml);
+    for (size_t i = 0; !found && i < G_N_ELEMENTS(ways); i++) {
+        xmlXPathObject *answer = xmlXPathEval((const xmlChar *)ways[i].path, context);
+        if (!answer || xmlXPathCastToBoolean(answer))
+            found = ways[i].what;
+        xmlXPathFreeObject(answer);
     }
-    return NULL;
+    xmlXPathFreeContext(context);
+    return found;
 }
 
 static gboolean restore_as(const GuestRestore *restore, KvmConnection *connection,
                            KvmXml *present, GError **error)
 {
     g_autoptr(KvmXml) xml = read_definition(restore, present, error);
-    if (!xml || !guest_restore_permits(restore, find_program(xml), error))
+    if (!xml || !guest_restore_permits(restore, find_way_out(xml), error))
         return FALSE;
     const json_t *words = backup_words(restore->manifest);
     g_autofree char *random = g_uuid_string_random();

@@ -138,8 +138,8 @@ static const WireParameter restore_parameters[] = {
      .help = "only these disks of a VM, as vda,vdb: the new one has no others"},
     {"same_macs", WIRE_TYPE_BOOLEAN, false, .label = "Same MACs",
      .help = "with the old one's MAC addresses, for when that is gone"},
-    {"trust", WIRE_TYPE_BOOLEAN, false, .label = "Trust its hooks",
-     .help = "its definition may name programs that the node runs as root"},
+    {"trust", WIRE_TYPE_BOOLEAN, false, .label = "Trust it",
+     .help = "its definition may name programs, files and devices of the node"},
     STORAGE,
     END_OF_PARAMETERS};
 
