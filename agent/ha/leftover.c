@@ -27,8 +27,10 @@ static gpointer run(gpointer data, GError **error)
     const GuestSettings settings = {leftover->libvirt_uri,
                                     (const char *const *)leftover->lxc_paths};
     GuestPresence here;
-    if (mover->look(&settings, leftover->native, &here, error) && here.defined && !here.active)
-        (void)mover->remove(&settings, leftover->native, NULL, error);
+    if (mover->look(&settings, leftover->native, &here, error) && here.defined &&
+        !here.active && mover->remove(&settings, leftover->native, NULL, error) &&
+        mover->vacate)
+        mover->vacate(leftover->native);
     return NULL;
 }
 

@@ -92,6 +92,9 @@ typedef struct GuestMover {
     /* The opposite, for one that this node has just removed. */
     gboolean (*take_back)(const struct GuestSettings *settings, const char *native,
                           const char *definition, gboolean autostart, GError **error);
+    /* After remove(), when the guest will not be taken back: clears its place, so that it can
+     * move here one day. Removes no data. May be NULL. */
+    void (*vacate)(const char *native);
 } GuestMover;
 
 extern const GuestMover guest_mover_kvm, guest_mover_lxc;

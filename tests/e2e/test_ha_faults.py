@@ -64,6 +64,7 @@ def moves(lab, what, home, fault, mend):
     becomes(f"{what}: the node is one of the cluster again", 3,
             lambda: sum(node["member"] for node in lab.agent_session(there).call("cluster.nodes")["nodes"]))
     lab.agent_session(home)
+    becomes(f"{what}: nothing there is in the guest's way back", "", lambda: lab.run("find", "/var/lib/lxc", "-mindepth", "1", node=home))
     time.sleep(LEASE + 2)  # what woke up would have gone on meanwhile
     once(lab, what)
     same(f"{what}: and it is there still", there, eventually(lambda: counts_on(lab, NODES)))

@@ -250,3 +250,15 @@ gboolean lxc_move_remove(const char *native, GError **error)
     }
     return lxc_tree_remove(path, name, error);
 }
+
+void lxc_move_vacate(const char *native)
+{
+    g_autofree char *name = g_path_get_basename(native), *log = g_strconcat(name, ".log", NULL);
+    const char *const files[] = {LXC_MOVED, log, "rootfs.dev"};
+    for (size_t i = 0; i < G_N_ELEMENTS(files); i++) {
+        g_autofree char *path = g_build_filename(native, files[i], NULL);
+        (void)unlink(path);
+    }
+    (void)lxc_tree_remove(native, "apparmor", NULL);
+    (void)rmdir(native);
+}

@@ -29,3 +29,5 @@ gboolean lxc_move_hide(const char *native, GError **error);
 gboolean lxc_move_show(const char *native, GError **error);
 /* Removes the whole directory of one that is no container any more, or not yet. */
 gboolean lxc_move_remove(const char *native, GError **error);
+/* Removes the directory of a hidden container, unless it holds more than LXC's own files. */
+void lxc_move_vacate(const char *native);

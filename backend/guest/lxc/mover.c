@@ -59,4 +59,5 @@ const GuestMover guest_mover_lxc = {
     .look = look,
     .remove = remove_here,
     .take_back = take_back,
+    .vacate = lxc_move_vacate,
 };
