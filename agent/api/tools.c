@@ -186,6 +186,8 @@ static int explain(Program program)
             (void)fprintf(stderr, "  %s %s %s%s[--KEY VALUE ...]\n", name_of(program),
                           form->word, arguments, *arguments ? " " : "");
     }
+    if (program == PCT)
+        (void)fprintf(stderr, "  pct exec VMID -- PROGRAM ...\n  pct enter VMID\n");
     return USAGE;
 }
 
@@ -256,11 +258,11 @@ int api_qm_main(char **words)
     return run_program(QM, words);
 }
 
-/* A program in a container, with its terminal, is what `gantry guest exec` does. */
+/* A program or a shell in a container, with its terminal, is the console's work. */
 static int execute(char **words)
 {
     g_autoptr(GPtrArray) arguments = g_ptr_array_new();
-    static const char *const begin[] = {"gantry", "guest", "exec"};
+    const char *const begin[] = {"gantry", "guest", words[2] ? "exec" : "shell"};
     for (size_t i = 0; i < G_N_ELEMENTS(begin); i++)
         g_ptr_array_add(arguments, (gpointer)(gintptr)begin[i]);
     for (char **word = words + 1; *word; word++)
@@ -268,13 +270,14 @@ static int execute(char **words)
             g_ptr_array_add(arguments, *word);
     g_ptr_array_add(arguments, NULL);
     (void)execvp(begin[0], (char **)arguments->pdata);
-    (void)fprintf(stderr, "pct exec needs the console of Gantry, gantry, on this node\n");
+    (void)fprintf(stderr, "pct %s needs the console of Gantry, gantry, on this node\n",
+                  words[0]);
     return FAILED;
 }
 
 int api_pct_main(char **words)
 {
-    if (words[0] && strcmp(words[0], "exec") == 0 && words[1] && words[2])
+    if (words[0] && words[1] && strcmp(words[0], words[2] ? "exec" : "enter") == 0)
         return execute(words);
     return run_program(PCT, words);
 }

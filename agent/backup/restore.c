@@ -155,6 +155,9 @@ gboolean backup_restore_run(const TaskRequest *request, const Job *job, json_t *
         !datastore_lock(store, DATASTORE_SHARED, TRUE, job, error))
         return FALSE;
     g_autoptr(json_t) manifest = backup_manifest_read(store, name, error);
+    g_autoptr(json_t) remarks =
+        json_pack("[o]", json_sprintf("%s is restored as %s %s; it is not started", name,
+                                      request->object, request->name));
     const GuestRestore restore = {.store = store,
                                   .backup = name,
                                   .manifest = manifest,
@@ -168,13 +171,15 @@ gboolean backup_restore_run(const TaskRequest *request, const Job *job, json_t *
                                   .make = make_volume,
                                   .user = &creation,
                                   .note = creation.volumes.note,
+                                  .remarks = remarks,
                                   .job = job};
     if (!manifest || !creation.driver->saver->restore(&creation.settings, &restore, error) ||
         !job_note(job, NULL, error))
         return FALSE;
-    job_log(job, "%s is restored as %s %s; it is not started", name, request->object,
-            request->name);
-    *result = json_pack("{s:s,s:s}", "guest", request->object, "name", request->name);
+    for (size_t i = 0; i < json_array_size(remarks); i++)
+        job_log(job, "%s", json_string_value(json_array_get(remarks, i)));
+    *result = json_pack("{s:s,s:s,s:O*}", "guest", request->object, "name", request->name,
+                        "remarks", remarks);
     return TRUE;
 }
 

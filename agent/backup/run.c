@@ -110,6 +110,11 @@ static gboolean save_to(const TaskRequest *request, const GuestSaver *saver, Dat
     g_autofree char *stored = g_format_size_full(figures.stored, G_FORMAT_SIZE_IEC_UNITS);
     job_log(job, "done: %s, of which %s were read; %s are new in the store", size, read,
             stored);
+    json_object_set_new(
+        *result, "remarks",
+        json_pack("[o,o]",
+                  json_sprintf("%s is saved as %s", request->name, backup_writer_name(writer)),
+                  json_sprintf("%s of %s are new in %s", stored, size, datastore_path(store))));
     return TRUE;
 }
 

@@ -54,7 +54,8 @@ typedef struct GuestRestore {
     gboolean (*make)(const struct GuestRestore *restore, int role, const char *old,
                      StorageWish wish, StorageAddress *address, GError **error);
     gpointer user;
-    json_t *note; /* the task's; the driver may add to it */
+    json_t *note;    /* the task's; the driver may add to it */
+    json_t *remarks; /* sentences for the person; the driver may add some */
     const Job *job;
 } GuestRestore;
 

@@ -190,7 +190,7 @@ def starting_without(console):
     with tap.check("with their definition"):
         to_row(console, "web3")
         console.go("Enter", r"web3 on node3", r"are \d+\w+ old: the node is not reached")
-        console.go("BTab", r"lxc\.uts\.name")
+        console.go(["BTab", "BTab"], r"lxc\.uts\.name")
         console.escape()
         to_row(console, "web3")
         console.go("x", r"lxc\.uts\.name")

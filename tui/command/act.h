@@ -77,8 +77,8 @@ json_t *act_wait_task(const Act *act, Connection *connection, const char *task, 
  * not done. */
 gboolean act_follow_task(const Act *act, Connection *connection, const char *task,
                          json_t **ended, GError **error);
-/* What a task left where it was and what it left pending (its result's "kept" and "pending"),
- * on standard error. */
+/* What a task has to say to the person who waited (its result's "kept", "pending" and
+ * "remarks"), on standard error. */
 void act_tell_kept(const json_t *result);
 gboolean act_log(const Act *act, GError **error);
 gboolean act_events(const Act *act, GError **error);

@@ -91,16 +91,16 @@ static const CommandColumn storage_columns[] = {
 static const CommandColumn backup_columns[] = {
     {"id", "BACKUP", AS_TEXT},       {"name", "NAME", AS_TEXT},
     {"size", "SIZE", AS_BYTES},      {"state", "STATE", AS_TEXT},
-    {"checked", "CHECKED", AS_TEXT}, {"protected", "KEPT", AS_YES},
+    {"checked", "CHECKED", AS_TEXT}, {"protected", "PROTECTED", AS_YES},
     {"storage", "STORAGE", AS_TEXT}, {"node", "NODE", AS_TEXT},
     {"notes", "NOTES", AS_TEXT},     END};
 
 static const CommandColumn job_columns[] = {
-    {"name", "JOB", AS_TEXT},      {"when", "WHEN", AS_TEXT},
-    {"guests", "GUESTS", AS_TEXT}, {"keeps", "KEEPS", AS_TEXT},
-    {"storage", "ON", AS_TEXT},    {"next", "NEXT", AS_WHEN},
-    {"last", "LAST", AS_WHEN},     {"state", "WENT", AS_TEXT},
-    {"error", "WHY", AS_TEXT},     END};
+    {"name", "JOB", AS_TEXT},        {"when", "WHEN", AS_TEXT},
+    {"guests", "GUESTS", AS_TEXT},   {"keeps", "KEEPS", AS_TEXT},
+    {"storage", "STORAGE", AS_TEXT}, {"next", "NEXT", AS_WHEN},
+    {"last", "LAST", AS_WHEN},       {"state", "WENT", AS_TEXT},
+    {"error", "WHY", AS_TEXT},       END};
 
 static const CommandColumn uncovered_columns[] = {{"id", "GUEST", AS_TEXT},
                                                   {"name", "NAME", AS_TEXT},

@@ -139,6 +139,12 @@ void act_tell_kept(const json_t *result)
             text_clean(json_is_string(entry) ? json_string_value(entry) : "");
         fprintf(stderr, "%s holds from the guest's next start on\n", field);
     }
+    json_array_foreach(json_object_get(result, "remarks"), index, entry)
+    {
+        g_autofree char *remark =
+            text_clean(json_is_string(entry) ? json_string_value(entry) : "");
+        fprintf(stderr, "%s\n", remark);
+    }
     const char *unrecorded = wire_get_string(result, "unrecorded", NULL);
     g_autofree char *why = unrecorded ? text_clean(unrecorded) : NULL;
     if (why)

@@ -287,6 +287,29 @@ void describe_snapshots(Page *page, const json_t *guest)
     page_table_put(page, table);
 }
 
+void describe_backups(Page *page, const json_t *backups)
+{
+    static const char *const titles[] = {"Taken",   "Name", "Size", "State",
+                                         "Storage", "Note", NULL};
+    PageTable *table = page_table_new(titles);
+    page_line(page, ROLE_DIM,
+              json_array_size(backups)
+                  ? "The menu of acts restores, protects and deletes backups."
+                  : "The guest has no backup that its node can see.");
+    for (size_t i = json_array_size(backups); i-- > 0;) {
+        const json_t *backup = json_array_get(backups, i);
+        bool protected = json_is_true(json_object_get(backup, "protected"));
+        page_table_add(table, page_when(backup, "time"));
+        page_table_add(table, page_word(backup, "name"));
+        page_table_add(table, page_bytes(backup, "size"));
+        page_table_add(table, page_word(backup, "state"));
+        page_table_add(table, page_word(backup, "storage"));
+        page_table_add(table, join(protected ? g_strdup("protected") : NULL,
+                                   page_word(backup, "notes"), NULL));
+    }
+    page_table_put(page, table);
+}
+
 static void put_addresses(Page *page, const ModelGuest *guest, const json_t *detail)
 {
     const json_t *nic;

@@ -1,4 +1,4 @@
-/* One guest: figures and charts, hardware, snapshots, tasks, definition. */
+/* One guest: figures and charts, hardware, snapshots, tasks, definition, backups. */
 #include "tui/app/console_private.h"
 
 #include "backend/wire/message.h"
@@ -18,11 +18,12 @@ enum {
     TAB_HARDWARE,
     TAB_SNAPSHOTS,
     TAB_TASKS,
-    TAB_DEFINITION
+    TAB_DEFINITION,
+    TAB_BACKUPS
 };
 
-static const char *const tab_names[] = {"Summary", "Hardware",   "Snapshots",
-                                        "Tasks",   "Definition", NULL};
+static const char *const tab_names[] = {"Summary",    "Hardware", "Snapshots", "Tasks",
+                                        "Definition", "Backups",  NULL};
 
 typedef struct {
     Console *console;
@@ -31,7 +32,7 @@ typedef struct {
     ChartHistory *history;
     Table *tasks;
     Pager *pagers[G_N_ELEMENTS(tab_names)];
-    Ask *show, *definition;
+    Ask *show, *definition, *backups;
     json_t *shown; /* the last answer, or NULL */
     char *show_error;
     guint8 shown_state; /* when it was asked for */
@@ -73,6 +74,28 @@ static void on_definition(const json_t *result, const GError *error, gpointer us
     console_changed(view->console);
 }
 
+static void on_backups(const json_t *result, const GError *error, gpointer user)
+{
+    GuestView *view = user;
+    g_autoptr(Page) page = page_new(screen_glyphs(view->console->screen));
+    view->backups = NULL;
+    if (error)
+        page_line(page, ROLE_ERROR, error->message);
+    else
+        describe_backups(page, json_object_get(result, "backups"));
+    page_show(page, view->pagers[TAB_BACKUPS]);
+    console_changed(view->console);
+}
+
+/* Only while they are shown: the node reads its storages for it. */
+static void ask_backups(GuestView *view)
+{
+    if (view->tab == TAB_BACKUPS && !view->backups)
+        view->backups =
+            cluster_ask(console_cluster(view->console), view->subject.node, "backup.list",
+                        json_pack("{s:s}", "of", view->subject.id), DEADLINE, on_backups, view);
+}
+
 static void ask_show(GuestView *view)
 {
     const ModelGuest *guest = find(view);
@@ -82,6 +105,7 @@ static void ask_show(GuestView *view)
     view->show =
         cluster_ask(console_cluster(view->console), view->subject.node, "guest.show",
                     json_pack("{s:s}", "guest", view->subject.id), DEADLINE, on_show, view);
+    ask_backups(view);
 }
 
 static void ask_definition(GuestView *view)
@@ -124,6 +148,7 @@ static void guest_close(gpointer data)
     GuestView *view = data;
     ask_drop(&view->show);
     ask_drop(&view->definition);
+    ask_drop(&view->backups);
     chart_history_free(view->history);
     table_free(view->tasks);
     for (guint i = 0; tab_names[i]; i++)
@@ -201,10 +226,10 @@ static void draw_title(const GuestView *view, const ModelGuest *guest, Screen *s
 
 static void draw_text_tab(GuestView *view, Screen *screen, Box box)
 {
-    bool waits = view->tab == TAB_DEFINITION ? view->definition != NULL : view->show != NULL;
+    bool waits = view->show || view->definition || view->backups;
     if (waits && pager_is_empty(view->pagers[view->tab]))
         draw_text(screen, box.row, 3, box.columns - 4, ROLE_DIM, "loading");
-    else if (view->show_error && view->tab != TAB_DEFINITION)
+    else if (view->show_error && view->tab < TAB_DEFINITION)
         draw_text(screen, box.row, 3, box.columns - 4, ROLE_ERROR, view->show_error);
     else
         pager_draw(view->pagers[view->tab], screen,
@@ -234,6 +259,7 @@ static bool guest_key(gpointer data, Key key)
     if (tabs_key(tab_names, &view->tab, key)) {
         if (view->tab == TAB_DEFINITION)
             ask_definition(view);
+        ask_backups(view);
         return true;
     }
     if (view->tab == TAB_TASKS)

@@ -357,8 +357,10 @@ static void choose_addresses(const GuestRestore *restore, GString *config, const
             g_string_assign(config, changed);
     }
     if (!present && g_regex_match_simple("address.*/[0-9]", config->str, 0, 0))
-        job_log(restore->job,
-                "it has the same fixed addresses as the old one: change them before both run");
+        json_array_append_new(
+            restore->remarks,
+            json_string(
+                "it has the same fixed addresses as the old one: change them before both run"));
 }
 
 static BackupIndex *load_index(const GuestRestore *restore, guint place, const char *ending,

@@ -4,6 +4,7 @@
 #define STORAGE                                                                                \
     {                                                                                          \
         "storage", WIRE_TYPE_STRING, false, 1, 256,                                            \
+            .label = "Backup storage",                                                         \
             .help = "the storage with the backups; when absent the one for backups, or the "   \
                     "only one"                                                                 \
     }
