@@ -33,8 +33,8 @@ def busy():
 
 
 def timed(cluster, script):
-    """Seconds by the clock, and of the processors."""
-    shell(cluster, 'sync')
+    """Seconds by the clock, and of the processors. Each finds the image in the page cache, whoever came before."""
+    shell(cluster, f'sync; cat {IMAGE} >/dev/null')
     begun, before = time.monotonic(), busy()
     shell(cluster, script)
     took = time.monotonic() - begun, busy() - before

@@ -11,7 +11,7 @@ export LAB=vmlab
 state=${LAB_BASE:-/var/tmp/gantry-lab}/$LAB
 root=$state/shared/count/rootfs
 
-export VMLAB_QEMU="-netdev tap,id=lab,ifname=vmlab0,script=no,downscript=no -device virtio-net-pci,netdev=lab"
+export VMLAB_QEMU="-cpu qemu64 -netdev tap,id=lab,ifname=vmlab0,script=no,downscript=no -device virtio-net-pci,netdev=lab"
 VMLAB_QEMU+=" -virtfs local,path=$state/shared,mount_tag=shared,security_model=passthrough"
 # What no container needs costs minutes at each start. The chipset's watchdog would come before softdog.
 export VMLAB_BOOT="apparmor=0 systemd.condition_first_boot=0 modprobe.blacklist=iTCO_wdt,bochs,kvm_amd"
@@ -26,6 +26,8 @@ machine() { "$here/vmlab" run "$@"; }
 switch() { cut -d' ' -f1 "$state/switch.pid"; }
 port() { nsenter -t "$(switch)" -n ip link set vmlab0 "$@"; }
 start() { "$here/vmlab" "$1" && ip link set vmlab0 netns "$(switch)" && port up master br0; }
+
+pair() { lab up --apart 2 && gantry cluster create lab --link0 "$(lab addr node1)" && gantry cluster join --yes node2; }
 
 set_up() {
     local address ssh=$state/ws/home/.ssh
@@ -58,13 +60,13 @@ has_counted() { [ "$(wc -l <"$root/count")" -gt "$1" ]; }
 once() { awk '$1 != NR {print; exit 1}' "$root/count"; }
 boot() { machine cat /proc/sys/kernel/random/boot_id; }
 booted_since() { local now && now=$(boot) && [ "$now" != "$1" ]; }
-has_none() { machine '! test -e /var/lib/lxc/count/config && systemctl is-active gantryd'; }
+has_none() { machine '! test -e /var/lib/lxc/count && systemctl is-active gantryd'; }
 armed() { machine 'cd /sys/class/watchdog/watchdog0 && grep Software identity && grep -x active state'; }
 
 # suffer WHAT FAULT MEND reset|stays
 suffer() {
     local before begun
-    is_here || check "the guest moves back to the machine" within 300 gantry guest migrate count node3 --yes || exit
+    is_here || check "the guest moves back to the machine" within 90 gantry guest migrate count node3 --yes || exit
     within 120 is_here && before=$(boot) && machine sync
     check "$1: before it, softdog is armed" within 120 armed || exit
     $2
@@ -101,7 +103,7 @@ faults() {
 }
 
 trap '"$here/vmlab" down; lab down >/dev/null' EXIT
-check "two nodes of the lab are a cluster" lab up 2 || exit
+check "two nodes of the lab are a cluster" pair || exit
 start up
 check "the machine gets the packages and joins them" set_up || exit
 check "a container runs on it from shared storage" make_guest || exit
