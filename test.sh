@@ -10,7 +10,8 @@
 #   sanitize  the unit tests, built with AddressSanitizer and UBSan
 #   fuzz      every fuzz target over its corpus, and a fixed number of runs
 #   lint      shellcheck over the scripts; clang-format and clang-tidy over the C
-# Without arguments: all but long, in less than an hour on two cores. Builds into build-test*/; needs root
+#             (tests/lib/tidy.py remembers the files that passed)
+# Without arguments: all but long, in about an hour on two cores. Builds into build-test*/; needs root
 # for the lab.
 set -uo pipefail
 cd "$(dirname "$(readlink -f "$0")")" || exit
@@ -23,7 +24,7 @@ for part in $parts; do
     case $part in
     unit | sim | sanitize | e2e | long | fuzz | lint) ;;
     *)
-        sed -n 's/^# \{0,1\}//; 2,14p' "$0"
+        sed -n 's/^# \{0,1\}//; 2,15p' "$0"
         exit 2
         ;;
     esac
