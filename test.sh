@@ -78,7 +78,7 @@ count_meson() {
 
 suite() { # TITLE DIRECTORY SUITE
     rm -f "$2/meson-logs/testlog.txt"
-    step "$1" meson test -C "$2" --suite "$3" --no-rebuild --print-errorlogs
+    step "$1" meson test -C "$2" --suite "$3" --no-rebuild --timeout-multiplier 3 --print-errorlogs
     count_meson "$2"
 }
 

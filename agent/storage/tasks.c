@@ -291,7 +291,14 @@ static gboolean run_probe(const TaskRequest *request, const Job *job, json_t **r
                           GError **error)
 {
     *result = storage_download_probe(wire_get_string(request->params, "url", ""), error);
-    return *result != NULL;
+    if (!*result)
+        return FALSE;
+    guint64 bytes = (guint64)wire_get_integer(*result, "size", 0);
+    g_autofree char *size = g_format_size_full(bytes, G_FORMAT_SIZE_IEC_UNITS);
+    json_object_set_new(
+        *result, "remarks",
+        json_pack("[s]", bytes ? size : "the server has the file, and does not tell its size"));
+    return TRUE;
 }
 
 static void lock_image(const TaskInfo *info, GPtrArray *objects)

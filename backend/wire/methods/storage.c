@@ -89,8 +89,8 @@ const WireMethod wire_methods_storage[] = {
     TASK_COMMAND(
         "image.get", ADMIN, image_get_parameters,
         "downloads an image into a storage, checks its sum, and goes on where it was cut"),
-    TASK_ROW("image.probe", ADMIN, image_probe_parameters,
-             "asks a web server for the size of an image"),
+    TASK_COMMAND("image.probe", ADMIN, image_probe_parameters,
+                 "asks a web server for the size of an image"),
     CHANGE(
         "image.put", ADMIN, image_put_parameters,
         "takes an image over a stream: the node says as a line what it has, the rest follows",
