@@ -205,6 +205,11 @@ class Terminal:
         self.type(*([key] if isinstance(key, str) else key))
         return self.shows(*patterns)
 
+    def wake_shell(self):
+        """Presses Enter until the shell on a serial line answers, as a person does: the line may not be open yet, and
+        promises no delivery."""
+        until(lambda: self.type("Enter") or eventually(lambda: "/ #" in self.screen(), 5), self.screen)
+
     def escape(self):
         """Types Esc, and waits until it has done something: a key that comes right
         behind it would make it Alt."""

@@ -95,7 +95,7 @@ def typing(lab):
             console.shows("1/2 nodes", "web1")
             console.go("2", "^ Guests", "web1")
             console.go("c", "web1 on node1")
-            console.go("Enter", r"/ #")
+            console.wake_shell()
             lab("fault", "cont", "node2", "sshd")
             console.shows("waits for an answer: node2: unknown host key")
             console.type("echo yes", "Enter")

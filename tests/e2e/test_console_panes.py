@@ -51,8 +51,7 @@ def serial(lab, console):
     with tap.check("a VM's serial console"):
         to_row(console, "web1")
         console.go("c", "web1 on node1 › serial", f"{SILENT}|/ #")
-        console.type("Enter")
-        console.shows("/ #")
+        console.wake_shell()
         console.type("echo $((6*7))$((1+1)) here", "Enter")
         console.shows("422 here")
     with tap.check("a second person is told who has it, takes it over, the first sees it"):
