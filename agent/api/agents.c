@@ -35,6 +35,7 @@ struct ApiAgents {
     gint64 looked; /* when the greeting's members were, in monotonic microseconds */
     json_t *greeting;
     GPtrArray *sessions;
+    gboolean hurry;
     gboolean listing; /* the present questions go to several nodes */
     ProxmoxAgents way;
 };
@@ -356,7 +357,8 @@ static void ask(ProxmoxQuestion *questions, guint count, gpointer user)
         agents->listing |= g_strcmp0(questions[i].node, questions[0].node) != 0;
     gint64 deadline =
         g_get_monotonic_time() +
-        (gint64)(agents->listing ? API_LIST_SECONDS : API_CALL_SECONDS) * G_USEC_PER_SEC;
+        (gint64)(agents->listing || agents->hurry ? API_LIST_SECONDS : API_CALL_SECONDS) *
+            G_USEC_PER_SEC;
     drop_ended(agents);
     for (guint i = 0; i < count; i++) {
         pending[i].question = &questions[i];
@@ -414,6 +416,11 @@ void api_agents_free(ApiAgents *agents)
     json_decref(agents->login);
     json_decref(agents->greeting);
     g_free(agents);
+}
+
+void api_agents_hurry(ApiAgents *agents, gboolean hurry)
+{
+    agents->hurry = hurry;
 }
 
 const ProxmoxAgents *api_agents_way(ApiAgents *agents)

@@ -23,6 +23,9 @@ ApiAgents *api_agents_new(const char *socket, const char *client, json_t *login)
 void api_agents_free(ApiAgents *agents);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(ApiAgents, api_agents_free)
 
+/* A question to one node gets no more time than one of many. */
+void api_agents_hurry(ApiAgents *agents, gboolean hurry);
+
 /* Borrowed. */
 const ProxmoxAgents *api_agents_way(ApiAgents *agents);
 

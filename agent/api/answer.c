@@ -216,6 +216,9 @@ static void call_as_person(ApiPool *pool, const ApiRequest *request, ProxmoxAnsw
     if (!check_shown(request, answer))
         return;
     ApiAgents *agents = api_pool_take(pool, shown);
+    /* A storage may hang, and the client shall hear that before it gives up. */
+    api_agents_hurry(agents, strcmp(request->verb, "GET") == 0 &&
+                                 g_str_has_suffix(request->path, "/content"));
     if (request->boundary)
         call_with_file(request, agents, answer);
     else

@@ -10,7 +10,7 @@
 #include <glib.h>
 
 #define SILENCE_RETRY_SECONDS 5
-#define SILENCE_HUNG_SECONDS  15
+#define SILENCE_HUNG_SECONDS  9 /* less than the agent here waits for another one */
 
 /* TRUE: the caller asks the node. needed: the call fails without this node. */
 gboolean api_silence_may_ask(const char *node, gboolean needed);
