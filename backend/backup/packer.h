@@ -24,7 +24,7 @@ typedef struct {
 
 typedef struct Packer Packer;
 
-/* threads 0: as many as there are processors, but few. */
+/* threads 0: one more than there are processors, but few. */
 Packer *packer_new(Datastore *store, guint threads);
 /* Waits for what is under way. */
 void packer_free(Packer *packer);

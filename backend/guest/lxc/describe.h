@@ -21,7 +21,8 @@
  *                                          bytes_out}]
  *   processes                            the busiest, at most LXC_DESCRIBE_PROCESSES:
  *                                        [{pid, inner_pid, name, command, state, cpu_seconds,
- * rss}] snapshots                            [{name, created, comment}] definition_format "lxc"
+ * rss}] snapshots                            [{name, created, description}] definition_format
+ * "lxc"
  *
  * It waits for the container's monitor when it runs: call it where that is allowed.
  */

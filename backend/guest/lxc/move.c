@@ -254,11 +254,13 @@ gboolean lxc_move_remove(const char *native, GError **error)
 void lxc_move_vacate(const char *native)
 {
     g_autofree char *name = g_path_get_basename(native), *log = g_strconcat(name, ".log", NULL);
-    const char *const files[] = {LXC_MOVED, log, "rootfs.dev"};
-    for (size_t i = 0; i < G_N_ELEMENTS(files); i++) {
-        g_autofree char *path = g_build_filename(native, files[i], NULL);
-        (void)unlink(path);
-    }
-    (void)lxc_tree_remove(native, "apparmor", NULL);
-    (void)rmdir(native);
+    const char *const own[] = {LXC_MOVED, log, "rootfs.dev", "apparmor", NULL};
+    g_autoptr(GDir) listing = g_dir_open(native, 0, NULL);
+    const char *file;
+    /* Whoever finds files or snapshots there needs their configuration, too. */
+    while (listing && (file = g_dir_read_name(listing)))
+        if (!g_strv_contains(own, file))
+            return;
+    if (listing)
+        (void)lxc_move_remove(native, NULL);
 }
