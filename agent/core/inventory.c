@@ -28,6 +28,7 @@ struct Inventory {
     GPtrArray *changed[OBJECT_KIND_COUNT];  /* ids (owned) with changes to send */
     GPtrArray *gone[OBJECT_KIND_COUNT];     /* ids (owned) that went */
     json_t *listed[OBJECT_KIND_COUNT];      /* the fields that were last listed, or NULL */
+    gboolean listed_rows[OBJECT_KIND_COUNT];
     GPtrArray *watches;
     GSource *flush;
     GMainContext *context;
@@ -350,12 +351,27 @@ static char *fields_text(const json_t *document, const json_t *fields)
     return g_string_free(text, FALSE);
 }
 
+static char *row_text(const json_t *document, const json_t *fields)
+{
+    GString *text = g_string_new("[");
+    for (size_t i = 0; i < json_array_size(fields); i++) {
+        const json_t *value =
+            json_object_get(document, json_string_value(json_array_get(fields, i)));
+        if (i > 0)
+            g_string_append_c(text, ',');
+        append_value(text, value ? value : json_null());
+    }
+    return g_string_free(g_string_append_c(text, ']'), FALSE);
+}
+
 /* Whoever lists asks for the same fields again and again, and few objects have changed since:
  * their texts are kept until then. */
-static void keep_texts_of(Inventory *inventory, ObjectKind kind, const json_t *fields)
+static void keep_texts_of(Inventory *inventory, ObjectKind kind, const json_t *fields,
+                          gboolean as_rows)
 {
-    if (json_equal(inventory->listed[kind], fields))
+    if (json_equal(inventory->listed[kind], fields) && inventory->listed_rows[kind] == as_rows)
         return;
+    inventory->listed_rows[kind] = as_rows;
     json_decref(inventory->listed[kind]);
     inventory->listed[kind] = json_deep_copy(fields);
     GHashTableIter iterator;
@@ -365,10 +381,11 @@ static void keep_texts_of(Inventory *inventory, ObjectKind kind, const json_t *f
         g_clear_pointer(&((Object *)object)->listed, g_free);
 }
 
-GString *inventory_list(Inventory *inventory, ObjectKind kind, const json_t *fields)
+GString *inventory_list(Inventory *inventory, ObjectKind kind, const json_t *fields,
+                        gboolean as_rows)
 {
     if (fields)
-        keep_texts_of(inventory, kind, fields);
+        keep_texts_of(inventory, kind, fields, as_rows);
     g_autoptr(GArray) entries = sorted_entries(inventory, kind);
     GString *text = g_string_sized_new(entries->len * (gsize)(fields ? 160 : 400) + 2);
     g_string_append_c(text, '[');
@@ -377,7 +394,7 @@ GString *inventory_list(Inventory *inventory, ObjectKind kind, const json_t *fie
         if (i > 0)
             g_string_append_c(text, ',');
         if (fields && !object->listed)
-            object->listed = fields_text(object->document, fields);
+            object->listed = (as_rows ? row_text : fields_text)(object->document, fields);
         if (fields)
             g_string_append(text, object->listed);
         else

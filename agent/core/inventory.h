@@ -45,8 +45,10 @@ void inventory_remove(Inventory *inventory, ObjectKind kind, const char *id);
 const json_t *inventory_find(const Inventory *inventory, ObjectKind kind, const char *id);
 /* All of a kind, sorted by id, as the text of a JSON array: making values of a
  * thousand objects first would cost more than all the rest. fields: an array of
- * names out of object_kind_fields(), or NULL for all. */
-GString *inventory_list(Inventory *inventory, ObjectKind kind, const json_t *fields);
+ * names out of object_kind_fields(), or NULL for all. as_rows, with fields: an object is an
+ * array of their values, with null for those that it lacks. */
+GString *inventory_list(Inventory *inventory, ObjectKind kind, const json_t *fields,
+                        gboolean as_rows);
 
 /* TRUE when somebody watches this kind. */
 gboolean inventory_watched(const Inventory *inventory, ObjectKind kind);

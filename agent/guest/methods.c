@@ -60,7 +60,8 @@ static void serve_list(Request *request)
     }
     guest_table_publish_figures(request->agent->guests);
     request_answer_list(request, "guests",
-                        inventory_list(request->agent->inventory, OBJECT_GUEST, fields));
+                        inventory_list(request->agent->inventory, OBJECT_GUEST, fields,
+                                       wire_get_boolean(request->params, "rows", FALSE)));
 }
 
 static void serve_cluster_guests(Request *request)
@@ -195,6 +196,10 @@ static void serve_show(Request *request)
         return;
     }
     guest_table_publish_figures(request->agent->guests);
+    if (wire_get_boolean(request->params, "brief", FALSE)) {
+        on_described(NULL, NULL, request);
+        return;
+    }
     guest_table_look(request->agent->guests, guest);
     if (guest_answers(guest, &error)) {
         read_in_worker(request, guest, run_describe, on_described);

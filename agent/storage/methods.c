@@ -23,7 +23,7 @@ static const char *asked(const Request *request)
 static void serve_list(Request *request)
 {
     request_answer_list(request, "storages",
-                        inventory_list(request->agent->inventory, OBJECT_STORAGE, NULL));
+                        inventory_list(request->agent->inventory, OBJECT_STORAGE, NULL, FALSE));
 }
 
 static void serve_kinds(Request *request)

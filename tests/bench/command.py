@@ -64,7 +64,7 @@ def listing(place):
     """Listing guests"""
     place.define(LISTED, 'listed')
     some, whole = (ask(place, 'guest.list', place.rounds * 4, params)
-                     for params in ({'fields': COLUMNS}, None))
+                     for params in ({'fields': COLUMNS, 'rows': True}, None))
     ours, theirs = (median(times) * 1000 for times in
                     alternate(place, ['guest', 'ls'], ['list', '--all']))
     return [

@@ -116,7 +116,8 @@ static Grid grid_fill(const CommandColumn *columns, const json_t *rows)
         grid.cells[r] = g_new0(char *, grid.columns + 1);
         const json_t *row = r ? json_array_get(rows, r - 1) : NULL;
         for (size_t c = 0; c < grid.columns; c++) {
-            const json_t *value = json_object_get(row, columns[c].key);
+            const json_t *value = json_is_array(row) ? json_array_get(row, c)
+                                                     : json_object_get(row, columns[c].key);
             char *cell = r ? output_cell(&columns[c], value) : g_strdup(columns[c].heading);
             grid.cells[r][c] = cell;
             grid.widths[c] = MAX(grid.widths[c], text_columns(cell, true));

@@ -10,7 +10,8 @@
 #include "tui/command/command.h"
 #include "tui/command/table.h"
 
-/* rows: an array of objects. Caller frees; ends with a newline. */
+/* rows: an array of objects, or of arrays with a value for each column. Caller frees; ends with
+ * a newline. */
 char *output_table(const CommandColumn *columns, const json_t *rows);
 /* A field a line; arrays of objects below, as tables. Caller frees. */
 char *output_object(const json_t *object, ObjectKind kind);

@@ -71,6 +71,8 @@ static Connection *search(const Act *act, const WireParameter *parameter, const 
         if (!failure) {
             json_t *params = json_object();
             json_object_set(params, parameter->name, (json_t *)(gintptr)name);
+            if (parameter->type == WIRE_TYPE_GUEST)
+                json_object_set_new(params, "brief", json_true());
             result = client_call(act->client, node->connection, look_up, params,
                                  ANSWER_DEADLINE, &failure);
         }
@@ -253,20 +255,21 @@ static json_t *ask_all(const Act *act)
     return all;
 }
 
-/* A table needs its columns only, which halves the work for many rows. */
+/* A table needs only the values of its columns: a fifth of the work for many rows. */
 static void ask_for_columns(const Act *act)
 {
-    const WireParameter *p = act->method->parameters;
-    while (p && p->name && !g_str_equal(p->name, "fields"))
-        p++;
     json_t *params = act->arguments->params;
-    if (!p || !p->name || act->options->format != OUTPUT_TABLE ||
-        json_object_get(params, p->name))
+    if (!wire_parameter_find(act->method, "rows") || act->options->format != OUTPUT_TABLE)
+        return;
+    /* The fields that a person names are not in the order of the columns. */
+    gboolean named = json_object_get(params, "fields") != NULL;
+    json_object_set_new(params, "rows", json_boolean(!named));
+    if (named)
         return;
     json_t *fields = json_array();
     for (const CommandColumn *column = act->command->columns; column->key; column++)
         json_array_append_new(fields, json_string(column->key));
-    json_object_set_new(params, p->name, fields);
+    json_object_set_new(params, "fields", fields);
 }
 
 static json_t *ask_one(const Act *act, GError **error)

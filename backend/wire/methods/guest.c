@@ -4,9 +4,17 @@
 static const WireParameter guest_list_parameters[] = {
     {"fields", WIRE_TYPE_STRINGS, false, 1, 64,
      .help = "the fields of each guest that are wanted; all when absent"},
+    {"rows", WIRE_TYPE_BOOLEAN, false,
+     .help = "with fields: each guest is a list of their values, which is quicker to read"},
     END_OF_PARAMETERS};
 
 static const WireParameter guest_parameters[] = {GUEST, END_OF_PARAMETERS};
+
+static const WireParameter show_parameters[] = {
+    GUEST,
+    {"brief", WIRE_TYPE_BOOLEAN, false,
+     .help = "leave out the hardware's detail, for which the agent must ask libvirt or LXC"},
+    END_OF_PARAMETERS};
 
 static const WireParameter definition_parameters[] = {
     GUEST,
@@ -163,7 +171,7 @@ static const WireParameter stream_parameters[] = {
 const WireMethod wire_methods_guest[] = {
     READ("guest.list", guest_list_parameters, "all guests", "guests"),
     READ(
-        "guest.show", guest_parameters, "everything about a guest",
+        "guest.show", show_parameters, "everything about a guest",
         "the guest's fields, its hardware in detail, notes, description, and revision, that of "
         "tags, notes and description for guest.set"),
     {"guest.definition", VIEWER, false, false, definition_parameters,
