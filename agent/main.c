@@ -122,7 +122,14 @@ static void name_process(const char *command)
     (void)prctl(PR_SET_NAME, name);
 }
 
-int main(int argc, char **argv)
+static int dispatch(int argc, char **argv);
+
+static int launcher_command(int argc, char **argv)
+{
+    return launcher_main(argc, argv, dispatch);
+}
+
+static int dispatch(int argc, char **argv)
 {
     static const struct {
         const char *name;
@@ -135,20 +142,25 @@ int main(int argc, char **argv)
         {"peer", peer_main},
         {"restore-network", net_restore_main},
         {"join", move_join_main},
-        {"launcher", launcher_main},
+        {"launcher", launcher_command},
         {"password", login_password_main},
         {"leave", ha_leave_main},
         {"may-start", ha_gate_main},
         {"let-start", ha_gate_open_main},
     };
-    setlocale(LC_ALL, "");
-    /* Workers may still be at work, or ending, when the program ends. */
-    (void)OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
-    signal(SIGPIPE, SIG_IGN);
     for (size_t i = 0; argc > 1 && i < G_N_ELEMENTS(commands); i++)
         if (strcmp(argv[1], commands[i].name) == 0) {
             name_process(commands[i].name);
             return commands[i].run(argc - 1, argv + 1);
         }
     return run_command(argc, argv);
+}
+
+int main(int argc, char **argv)
+{
+    setlocale(LC_ALL, "");
+    /* Workers may still be at work, or ending, when the program ends. */
+    (void)OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
+    signal(SIGPIPE, SIG_IGN);
+    return dispatch(argc, argv);
 }

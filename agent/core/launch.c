@@ -7,6 +7,7 @@
 #include <signal.h>
 #include <spawn.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -20,11 +21,24 @@
 #define PROGRAM "/proc/self/exe"
 
 #define COPY_VARIABLE "LXC_MEMFD_REXEC"
-#define NO_CONTAINER  "no container"
+#define ROOM_VARIABLE "GANTRY_ROOM"
 
-enum { REQUEST_MAX = 8192, WORDS_MAX = 16, BACKLOG = 64 };
+enum { REQUEST_MAX = 8192, WORDS_MAX = 16, BACKLOG = 64, ROOM = 200 };
 
-/* ---- starting it ---- */
+/* Nobody has reaped the child yet, so the number is still its own. Returns a pidfd, or ends the
+ * child and returns -1 with errno. */
+static int hold_child(pid_t pid)
+{
+    int pidfd = (int)syscall(SYS_pidfd_open, pid, 0), reason = errno;
+    if (pidfd < 0) {
+        (void)kill(pid, SIGKILL);
+        (void)waitpid(pid, NULL, 0);
+    }
+    errno = reason;
+    return pidfd;
+}
+
+/* ---- without a launcher: the agent has threads, and must start the program anew ---- */
 
 static void set_attributes(posix_spawnattr_t *attributes)
 {
@@ -58,8 +72,6 @@ static int start_here(const Launch *launch)
         g_autofree char *name = g_strndup(launch->variable, (gsize)(equals - launch->variable));
         environment = g_environ_setenv(environment, name, equals + 1, TRUE);
     }
-    if (launch->no_container)
-        environment = g_environ_unsetenv(environment, COPY_VARIABLE);
     posix_spawnattr_t attributes;
     posix_spawn_file_actions_t actions;
     int moved[LAUNCH_FILES];
@@ -72,29 +84,21 @@ static int start_here(const Launch *launch)
     (void)posix_spawnattr_destroy(&attributes);
     for (guint i = 0; i < launch->file_count; i++)
         (void)close(moved[i]);
-    /* Not reaped by anybody yet, so the number is still its own. */
-    int pidfd = code ? -1 : (int)syscall(SYS_pidfd_open, pid, 0);
-    if (!code && pidfd < 0) {
-        code = errno;
-        (void)kill(pid, SIGKILL);
-        (void)waitpid(pid, NULL, 0);
-    }
     errno = code;
-    return pidfd;
+    return code ? -1 : hold_child(pid);
 }
 
-/* ---- the words between agent and launcher: each ended by a NUL. NO_CONTAINER or nothing, the
- * variable or nothing, and the arguments ---- */
+/* ---- the words between agent and launcher: each ended by a NUL. The variable or nothing, and
+ * the arguments ---- */
 
 static gsize write_request(const Launch *launch, char *request)
 {
-    const char *variable = launch->variable ? launch->variable : "";
-    const char *word = launch->no_container ? NO_CONTAINER : "";
+    const char *word = launch->variable ? launch->variable : "";
     gsize length = 0;
     for (guint i = 0; word && length + strlen(word) < REQUEST_MAX; i++) {
         memcpy(request + length, word, strlen(word) + 1);
         length += strlen(word) + 1;
-        word = i == 0 ? variable : launch->arguments[i - 1];
+        word = launch->arguments[i];
     }
     return word ? 0 : length;
 }
@@ -105,14 +109,15 @@ static gboolean read_request(const char *request, gsize length, const char **wor
 {
     static const char *const known[] = {"task", "stream", "storage", NULL};
     guint count = 0;
+    if (request[length - 1] != '\0')
+        return FALSE;
     for (gsize at = 0; at < length && count < WORDS_MAX; at += strlen(request + at) + 1)
         words[count++] = request + at;
     words[count] = NULL;
-    launch->no_container = count > 0 && strcmp(words[0], NO_CONTAINER) == 0;
-    launch->variable = words[1];
-    launch->arguments = words + 2;
-    return count > 3 && count < WORDS_MAX && request[length - 1] == '\0' &&
-           g_strv_contains(known, words[3]);
+    launch->variable = words[0];
+    launch->arguments = words + 1;
+    return count > 2 && count < WORDS_MAX && strlen(words[0]) < ROOM &&
+           g_strv_contains(known, words[2]);
 }
 
 static gboolean send_files(int socket, const void *data, gsize size, const int *files,
@@ -200,7 +205,48 @@ gboolean launch_start(const Launch *launch, int *pidfd, GError **error)
 
 /* ---- the launcher ---- */
 
-static void serve(int agent)
+typedef struct {
+    LaunchMain run;
+    /* What /proc shows as the process's arguments, and as one of its variables. */
+    char *arguments, *variable;
+    size_t arguments_size;
+} Launcher;
+
+/* People find a task by its arguments, and the agent finds what it left by its variable. */
+static void show_as(const Launcher *launcher, const Launch *launch)
+{
+    memset(launcher->arguments, 0, launcher->arguments_size);
+    for (size_t i = 0, at = 0; launch->arguments[i] && at < launcher->arguments_size; i++)
+        at += g_strlcpy(launcher->arguments + at, launch->arguments[i],
+                        launcher->arguments_size - at) +
+              1;
+    if (*launch->variable)
+        (void)g_strlcpy(launcher->variable, launch->variable, ROOM);
+    else
+        g_unsetenv(ROOM_VARIABLE);
+}
+
+/* In the child: it makes of itself what start_here() would have started. */
+G_NORETURN static void become(const Launcher *launcher, const Launch *launch)
+{
+    int moved[LAUNCH_FILES];
+    sigset_t none;
+    (void)setsid();
+    (void)signal(SIGCHLD, SIG_DFL);
+    (void)sigemptyset(&none);
+    (void)sigprocmask(SIG_SETMASK, &none, NULL);
+    for (guint i = 0; i < launch->file_count; i++)
+        moved[i] = fcntl(launch->files[i], F_DUPFD, LAUNCH_FILES);
+    for (guint i = 0; i < launch->file_count; i++)
+        if (moved[i] < 0 || dup2(moved[i], (int)i) < 0)
+            _exit(EXIT_FAILURE);
+    closefrom((int)launch->file_count);
+    show_as(launcher, launch);
+    char **arguments = (char **)(gintptr)launch->arguments;
+    exit(launcher->run((int)g_strv_length(arguments), arguments));
+}
+
+static void serve(const Launcher *launcher, int agent)
 {
     struct ucred peer = {.uid = (uid_t)-1};
     socklen_t size = sizeof peer;
@@ -212,7 +258,10 @@ static void serve(int agent)
         receive_files(agent, request, sizeof request, launch.files, &launch.file_count);
     if (length > 0 && getsockopt(agent, SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0 &&
         peer.uid == 0 && read_request(request, length, words, &launch)) {
-        pidfd = start_here(&launch);
+        pid_t pid = fork();
+        if (pid == 0)
+            become(launcher, &launch);
+        pidfd = pid < 0 ? -1 : hold_child(pid);
         code = pidfd < 0 ? errno : 0;
     }
     (void)send_files(agent, &code, sizeof code, &pidfd, pidfd < 0 ? 0 : 1);
@@ -243,18 +292,36 @@ static int listen_at(const char *path)
                : -1;
 }
 
-int launcher_main(int argc, char **argv)
+/* Starts the launcher again: from a copy in memory (backend/guest/lxc/act.h says why), and with
+ * an argument and a variable of blanks, which its children write over. Returns only with errno.
+ */
+static void start_again(const char *path)
+{
+    g_autofree char *room = g_strnfill(ROOM, ' ');
+    (void)g_setenv(COPY_VARIABLE, "1", TRUE);
+    (void)g_setenv(ROOM_VARIABLE, room, TRUE);
+    (void)execl(PROGRAM, "gantryd", "launcher", path, room, (char *)NULL);
+}
+
+int launcher_main(int argc, char **argv, LaunchMain run)
 {
     const struct sigaction reap = {.sa_handler = on_child,
                                    .sa_flags = SA_RESTART | SA_NOCLDSTOP};
-    /* Why is said in backend/guest/lxc/act.h. */
-    (void)g_setenv(COPY_VARIABLE, "1", TRUE);
-    int door = argc == 2 ? listen_at(argv[1]) : -1;
+    char *room = getenv(ROOM_VARIABLE);
+    errno = EINVAL;
+    if (argc == 2)
+        start_again(argv[1]);
+    int door = argc == 3 && room && strlen(room) == ROOM ? listen_at(argv[1]) : -1;
     if (door < 0) {
-        (void)fprintf(stderr, "gantryd launcher: %s: %s\n", argc == 2 ? argv[1] : "no socket",
+        (void)fprintf(stderr, "gantryd launcher: %s: %s\n", argc > 1 ? argv[1] : "no socket",
                       g_strerror(errno));
         return 1;
     }
+    const Launcher launcher = {
+        .run = run,
+        .arguments = program_invocation_name,
+        .arguments_size = (size_t)(strchr(argv[2], '\0') + 1 - program_invocation_name),
+        .variable = room - strlen(ROOM_VARIABLE "=")};
     sigset_t children;
     (void)sigemptyset(&children);
     (void)sigaddset(&children, SIGCHLD);
@@ -268,7 +335,7 @@ int launcher_main(int argc, char **argv)
             continue;
         /* None is reaped before its pidfd is open. */
         (void)sigprocmask(SIG_BLOCK, &children, NULL);
-        serve(agent);
+        serve(&launcher, agent);
         (void)close(agent);
         (void)sigprocmask(SIG_UNBLOCK, &children, NULL);
     }

@@ -8,7 +8,8 @@
  * agent's own children.
  *
  * The launcher runs nothing but its own program, as `gantryd task`, `gantryd stream` and
- * `gantryd storage`, for root.
+ * `gantryd storage`, for root. It has one thread and no state, so it forks and does not load
+ * the program again: loading some eighty libraries takes longer than most tasks.
  */
 #pragma once
 
@@ -20,9 +21,7 @@
 typedef struct {
     const char *const *arguments; /* "gantryd", "task", ...; ended by NULL */
     const char *variable;         /* "NAME=VALUE" in its environment, or NULL */
-    gboolean no_container;   /* it enters none, so it is spared the second start from a copy
-                                in memory that backend/guest/lxc/act.h tells of */
-    int files[LAUNCH_FILES]; /* its descriptors from 0 on */
+    int files[LAUNCH_FILES];      /* its descriptors from 0 on */
     guint file_count;
 } Launch;
 
@@ -30,5 +29,8 @@ typedef struct {
  * child of its own reaps it. Blocks briefly. */
 gboolean launch_start(const Launch *launch, int *pidfd, GError **error);
 
+/* What main() does with the arguments of a launch. */
+typedef int (*LaunchMain)(int argc, char **argv);
+
 /* `gantryd launcher SOCKET`. Returns its exit status. */
-int launcher_main(int argc, char **argv);
+int launcher_main(int argc, char **argv, LaunchMain run);

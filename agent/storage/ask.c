@@ -110,7 +110,6 @@ static Asker *asker_start(const char *name, GError **error)
         wire_error_set(error, WIRE_ERROR_FAILED, "storage %s can't be asked: %s", name,
                        g_strerror(errno));
     good = good && launch_start(&(Launch){.arguments = words,
-                                          .no_container = TRUE,
                                           .files = {to[0], from[1], complaints},
                                           .file_count = 3},
                                 &asker->pidfd, error);

@@ -3,19 +3,13 @@
 #include "agent/core/launch.h"
 #include "agent/task/files.h"
 #include "backend/wire/error.h"
-#include "backend/wire/message.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <unistd.h>
 
-static gboolean is_of_vm(const json_t *request)
-{
-    return g_str_has_prefix(wire_get_string(request, "object", ""), "vm/");
-}
-
-static gboolean spawn(int directory, const char *path, const char *id, const json_t *request,
-                      gboolean recover, int *pidfd, GError **error)
+static gboolean spawn(int directory, const char *path, const char *id, gboolean recover,
+                      int *pidfd, GError **error)
 {
     const char *with_recover[] = {"gantryd",   "task", "--directory", path,
                                   "--recover", id,     NULL};
@@ -27,7 +21,6 @@ static gboolean spawn(int directory, const char *path, const char *id, const jso
     if (good)
         good = launch_start(&(Launch){.arguments = recover ? with_recover : without,
                                       .variable = variable,
-                                      .no_container = is_of_vm(request),
                                       .files = {nothing, log, log},
                                       .file_count = 3},
                             pidfd, error);
@@ -56,7 +49,7 @@ gboolean task_launch(int tasks, const char *path, const char *id, const json_t *
         ready = faccessat(directory, "request.json", R_OK, AT_SYMLINK_NOFOLLOW) == 0;
     if (!ready)
         g_propagate_error(error, g_steal_pointer(&failure));
-    gboolean good = ready && spawn(directory, path, id, request, recover, pidfd, error);
+    gboolean good = ready && spawn(directory, path, id, recover, pidfd, error);
     (void)close(directory);
     return good;
 }

@@ -6,10 +6,9 @@ from process import median
 from replicated import Cluster
 from table import Row
 
-ROUNDS = 5
+ROUNDS, SECONDS = 5, 10  # of each row, at the least
 SIZE = 512      # MiB of the image, all of them written
-ALLOWED = 1.1   # times as long as the tool, or
-EXTRA = 0.1     # so many seconds longer: a task is a process, and is recorded before and after
+ALLOWED = 1.1   # times as long as the tool
 IMAGES = '/var/lib/libvirt/images'
 SOURCE = f'{IMAGES}/import/source.qcow2'
 PEER = f'{IMAGES}/peer.qcow2'
@@ -42,20 +41,21 @@ ACTS = [
 
 
 def timed(cluster, command, after):
-    begun = time.monotonic()
-    cluster.lab('run', 'node1', 'bash', '-ec', command)
-    took = time.monotonic() - begun
+    """Seconds by the node's own shell: the way into the node does not count."""
+    said = cluster.lab('run', 'node1', 'bash', '-ec', f'begun=$EPOCHREALTIME; {{ {command}; }} || exit; echo $begun $EPOCHREALTIME')
     cluster.lab('run', 'node1', 'bash', '-ec', after)
-    return took
+    begun, ended = map(float, said.split()[-2:])
+    return ended - begun
 
 
 def row(cluster, what, tool, ours, theirs, after_ours, after_theirs):
     mine, peers = [], []
-    for _ in range(ROUNDS):
+    end = time.monotonic() + SECONDS
+    while len(mine) < ROUNDS or time.monotonic() < end:
         mine.append(timed(cluster, ours, after_ours))
         peers.append(timed(cluster, theirs, after_theirs))
     say(f'{what}: ours {[round(each, 2) for each in mine]}, {tool} {[round(each, 2) for each in peers]}')
-    return Row(what, 's', median(mine), None, tool, median(peers), difference=max(EXTRA, (ALLOWED - 1) * median(peers)))
+    return Row(what, 's', median(mine), None, tool, median(peers), ratio=ALLOWED)
 
 
 def guests(place):

@@ -22,10 +22,8 @@ def leave(console):
 
 
 def streams_end(lab):
-    """Waits until the agent of node1 knows of no open stream. A process that has ended is
-    its child until it is told; what it answers then, it answers knowing."""
-    agent = lab.run("node1", "pgrep", "-xo", "gantryd")
-    until(lambda: not lab.run("node1", "pgrep", "-P", agent, "gantryd-stream", check=False), "a stream is left")
+    """Waits until the agent of node1 knows of no open stream: it has heard of their processes' end before it answers."""
+    until(lambda: not lab.run("node1", "pgrep", "-x", "gantryd-stream", check=False), "a stream is left")
     lab("gantry", "-H", "node1", "guest", "ls")
 
 

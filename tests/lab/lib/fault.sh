@@ -2,7 +2,7 @@
 # fault.sh - what goes wrong with a node, on purpose, and is undone again.
 
 # comm of each daemon that init starts
-declare -A daemons=([gantryd]=gantryd [keeper]=gantry-keeper [libvirtd]=libvirtd [virtlogd]=virtlogd [sshd]=sshd
+declare -A daemons=([gantryd]=gantryd [launcher]=gantryd-launche [keeper]=gantry-keeper [libvirtd]=libvirtd [virtlogd]=virtlogd [sshd]=sshd
     [corosync]=corosync [qdevice]=corosync-qdevic [qnetd]=corosync-qnetd)
 
 # daemon_pid NUMBER DAEMON: the host's pid of what init of that node started, never
