@@ -86,7 +86,8 @@ static void fail(const All *all, Save *save, const char *why)
 
 static void begin(const All *all, Save *save)
 {
-    static const char *const passed[] = {"storage", "namespace", "notes", "protected"};
+    static const char *const passed[] = {"storage", "namespace", "chunk_size", "notes",
+                                         "protected"};
     g_autoptr(GError) refusal = NULL;
     json_t *params = json_pack("{s:s}", "guest", save->id);
     for (size_t i = 0; i < G_N_ELEMENTS(passed); i++) {

@@ -53,6 +53,17 @@ static json_t *fill_in(const TaskRequest *request, const char *notes)
     return wire_string(text->str);
 }
 
+/* Backups in chunks of different sizes share nothing, so the size stays until somebody names
+ * one. */
+static guint chunk_size_of(const TaskRequest *request, const Backup *before)
+{
+    const char *named = wire_get_string(request->params, "chunk_size", "");
+    gboolean small = *named ? g_str_equal(named, "1M")
+                            : before && wire_get_integer(backup_words(before->manifest),
+                                                         "chunk_size", 0) == CHUNK_SIZE_SMALL;
+    return small ? CHUNK_SIZE_SMALL : CHUNK_SIZE;
+}
+
 static gboolean save(const TaskRequest *request, const GuestSaver *saver, GuestBackup *backup,
                      GError **error)
 {
@@ -64,6 +75,7 @@ static gboolean save(const TaskRequest *request, const GuestSaver *saver, GuestB
     json_object_set_new(backup->words, "native", wire_string(request->native));
     json_object_set_new(backup->words, "node",
                         wire_string(wire_get_string(request->settings, "node", "")));
+    json_object_set_new(backup->words, "chunk_size", json_integer(backup->chunk_size));
     if (notes)
         json_object_set_new(backup->words, "notes", fill_in(request, notes));
     g_autoptr(GPtrArray) paths = guest_task_settings_read(request->settings, &settings);
@@ -94,6 +106,7 @@ static gboolean save_to(const TaskRequest *request, const GuestSaver *saver, Dat
                           .writer = writer,
                           .packer = packer,
                           .before = before,
+                          .chunk_size = chunk_size_of(request, before),
                           .scratch = wire_get_string(request->settings, "state", "/var/tmp"),
                           .job = job,
                           .note = note,
@@ -141,6 +154,9 @@ gboolean backup_run_recover(const TaskRequest *request, const json_t *note, cons
         return FALSE;
     g_autoptr(Datastore) store = datastore_open(wire_get_string(note, "store", ""), NULL);
     gboolean finished = store && !backup_discard(store, name);
+    if (finished && wire_get_boolean(request->params, "protected", FALSE) &&
+        !backup_protect(store, name, TRUE, error))
+        return FALSE;
     *outcome = g_strdup(finished ? "the backup is good, and the guest goes on"
                                  : "the guest goes on as before; nothing of the backup is left "
                                    "but chunks, which the next clean-up removes");

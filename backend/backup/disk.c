@@ -11,9 +11,10 @@
 enum { NOTHING, SOME };
 enum {
     ASK_AT_ONCE = 1 << 30,
-    READ_PIECE = 1 << 16,
+    READ_PIECE = 1 << 19,
+    READS_AT_ONCE = 2,
     WRITE_PIECE = 1 << 20,
-    PIECES_AT_ONCE = 8,
+    WRITES_AT_ONCE = 8,
     RESTORE_THREADS = 4
 };
 
@@ -70,16 +71,17 @@ static gint64 begin_piece(Nbd *nbd, gboolean write, guint8 *data, size_t length,
                  : nbd_aio_pread(nbd, data, length, offset, done, 0);
 }
 
-/* Several pieces at a time. Those that are read are small: for each large one a VM's QEMU takes
- * fresh memory from the kernel, which costs more than the bytes. *reason: an error number, or 0
- * when libnbd knows more. */
+/* Several pieces at a time. The sizes for reading were measured: smaller pieces wake QEMU's
+ * threads too often, and for more at once a VM's QEMU takes fresh memory from the kernel each
+ * time. *reason: an error number, or 0 when libnbd knows more. */
 static gboolean transfer(Nbd *nbd, gboolean write, guint8 *data, size_t length, guint64 offset,
                          int *reason)
 {
     gboolean good = TRUE;
     *reason = 0;
     for (size_t done = 0; (good && done < length) || nbd_aio_in_flight(nbd) > 0;) {
-        if (good && done < length && nbd_aio_in_flight(nbd) < PIECES_AT_ONCE) {
+        if (good && done < length &&
+            nbd_aio_in_flight(nbd) < (write ? WRITES_AT_ONCE : READS_AT_ONCE)) {
             size_t piece = MIN(length - done, write ? WRITE_PIECE : READ_PIECE);
             good = begin_piece(nbd, write, data + done, piece, offset + done, reason) >= 0;
             done += piece;
@@ -96,7 +98,7 @@ static gboolean transfer(Nbd *nbd, gboolean write, guint8 *data, size_t length, 
 typedef struct {
     const char *context;
     gboolean dirty; /* the context is a dirty bitmap */
-    guint64 size;
+    guint64 size, chunk_size;
     guint8 *chunks;   /* NOTHING or SOME of each */
     guint64 answered; /* up to where the last answer went */
 } Map;
@@ -112,8 +114,8 @@ static int on_extents(void *user, const char *context, uint64_t offset, uint32_t
         gboolean wanted =
             map->dirty ? (entries[i + 1] & 1) != 0 : (entries[i + 1] & LIBNBD_STATE_ZERO) == 0;
         if (wanted && end > offset)
-            memset(map->chunks + offset / CHUNK_SIZE, SOME,
-                   (end - 1) / CHUNK_SIZE - offset / CHUNK_SIZE + 1);
+            memset(map->chunks + offset / map->chunk_size, SOME,
+                   (end - 1) / map->chunk_size - offset / map->chunk_size + 1);
         offset = end;
     }
     map->answered = offset;
@@ -170,7 +172,7 @@ static gboolean read_chunk(Nbd *nbd, const DiskServer *server, Packer *packer,
 static const ChunkDigest *known(const BackupIndex *index, const BackupIndex *before,
                                 guint place)
 {
-    return before && before->fixed && before->chunk_size == CHUNK_SIZE &&
+    return before && before->fixed && before->chunk_size == index->chunk_size &&
                    place < before->count &&
                    backup_index_length(before, place) == backup_index_length(index, place)
                ? backup_index_digest(before, place)
@@ -209,18 +211,28 @@ BackupIndex *disk_save(const DiskServer *server, Packer *packer, const BackupInd
         return NULL;
     gint64 size = nbd_get_size(nbd);
     gboolean can_tell = nbd_can_meta_context(nbd, context) > 0;
-    if (size <= 0 || size > (gint64)CHUNK_SIZE * CHUNK_COUNT_MAX ||
-        (bitmap && (!can_tell || !before || !before->fixed ||
-                    before->chunk_size != CHUNK_SIZE || before->size != (guint64)size))) {
+    if (size > (gint64)server->chunk_size * CHUNK_COUNT_MAX) {
+        wire_error_set(error, WIRE_ERROR_LIMIT,
+                       "%s is too large: a backup in chunks of %u MiB holds a disk of %u TiB",
+                       server->what, server->chunk_size >> 20,
+                       (server->chunk_size >> 20) * (CHUNK_COUNT_MAX >> 20));
+        return NULL;
+    }
+    if (size <= 0 || (bitmap && (!can_tell || !before || !before->fixed ||
+                                 before->chunk_size != server->chunk_size ||
+                                 before->size != (guint64)size))) {
         wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
                        "%s can't be saved: its size or its list of changes is not as expected",
                        server->what);
         return NULL;
     }
-    g_autoptr(BackupIndex) index = backup_index_new_fixed((guint64)size);
+    g_autoptr(BackupIndex) index = backup_index_new_fixed((guint64)size, server->chunk_size);
     g_autofree guint8 *chunks = g_malloc0(index->count);
-    Map map = {
-        .context = context, .dirty = bitmap != NULL, .size = (guint64)size, .chunks = chunks};
+    Map map = {.context = context,
+               .dirty = bitmap != NULL,
+               .size = (guint64)size,
+               .chunk_size = server->chunk_size,
+               .chunks = chunks};
     DiskFigures found = {.size = (guint64)size};
     if (!can_tell)
         memset(chunks, SOME, index->count);

@@ -12,6 +12,7 @@ typedef struct {
     const char *socket; /* path of the server's Unix socket */
     const char *name;   /* of the export; "" for the only one */
     const char *what;   /* for people: "vda" */
+    guint chunk_size;   /* bytes of the chunks that a disk is saved in */
     const Job *job;
     double from, to; /* percent of the job's progress */
 } DiskServer;
@@ -23,7 +24,7 @@ typedef struct {
 
 /* Reads a disk into a new index; its chunks are stored after packer_wait(). before (may be
  * NULL): the disk's last backup, of the same size where there is a bitmap. bitmap (may be
- * NULL): a dirty bitmap of the export in pieces of CHUNK_SIZE; only what it marks is read and
+ * NULL): a dirty bitmap of the export in pieces of chunk_size; only what it marks is read and
  * the rest is what before says. WIRE_ERROR_UNAVAILABLE when the server fails. */
 BackupIndex *disk_save(const DiskServer *server, Packer *packer, const BackupIndex *before,
                        const char *bitmap, DiskFigures *figures, GError **error);

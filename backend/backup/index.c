@@ -52,11 +52,11 @@ static BackupIndex *index_new(gboolean fixed, guint count)
     return index;
 }
 
-BackupIndex *backup_index_new_fixed(guint64 size)
+BackupIndex *backup_index_new_fixed(guint64 size, guint chunk_size)
 {
-    BackupIndex *index = index_new(TRUE, (guint)((size + CHUNK_SIZE - 1) / CHUNK_SIZE));
+    BackupIndex *index = index_new(TRUE, (guint)((size + chunk_size - 1) / chunk_size));
     index->size = size;
-    index->chunk_size = CHUNK_SIZE;
+    index->chunk_size = chunk_size;
     return index;
 }
 

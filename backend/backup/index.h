@@ -1,6 +1,6 @@
 /* backup/index - which chunks, in order, make up a disk image or an archive.
  *
- * A fixed index (.fidx) is for disk images: every chunk has CHUNK_SIZE bytes but the last,
+ * A fixed index (.fidx) is for disk images: every chunk has the same size but the last,
  * which has the rest. A dynamic one (.didx) is for streams that are cut anywhere, and says
  * where each chunk ends. A chunk is known by the SHA-256 of its data.
  *
@@ -12,9 +12,10 @@
 
 #include <glib.h>
 
-#define CHUNK_SIZE      (4u << 20)
-#define CHUNK_MAX       (16u << 20)
-#define CHUNK_COUNT_MAX (1u << 23) /* 32 TiB in chunks of 4 MiB */
+#define CHUNK_SIZE       (4u << 20) /* of a disk's chunks, as Proxmox has it */
+#define CHUNK_SIZE_SMALL (1u << 20) /* for disks that change in many small places */
+#define CHUNK_MAX        (16u << 20)
+#define CHUNK_COUNT_MAX  (1u << 23) /* 32 TiB in chunks of 4 MiB */
 
 typedef struct {
     guint8 bytes[32];
@@ -37,7 +38,7 @@ typedef struct {
 } BackupIndex;
 
 /* All digests zero, to be filled in by their place. size > 0. */
-BackupIndex *backup_index_new_fixed(guint64 size);
+BackupIndex *backup_index_new_fixed(guint64 size, guint chunk_size);
 BackupIndex *backup_index_new_dynamic(void);
 void backup_index_free(BackupIndex *index);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(BackupIndex, backup_index_free)

@@ -24,8 +24,8 @@ struct Packer {
     guint buffers, busy;
     GError *failure;
     PackerFigures figures;
-    gboolean zeros_known;
-    ChunkDigest zeros; /* of a whole chunk of an image */
+    size_t zeros_length; /* of the chunk of zeros that was stored last; 0: none */
+    ChunkDigest zeros;
 };
 
 /* Whether the chunk is stored; put says what it took. */
@@ -176,7 +176,7 @@ gboolean packer_put_zeros(Packer *packer, BackupIndex *index, guint place, GErro
 {
     size_t length = backup_index_length(index, place);
     ChunkDigest digest = packer->zeros;
-    if (length != CHUNK_SIZE || !packer->zeros_known) {
+    if (length != packer->zeros_length) {
         ChunkPut put = {0};
         g_autofree guint8 *data = g_malloc0(length);
         chunk_digest_make(data, length, &digest);
@@ -185,10 +185,8 @@ gboolean packer_put_zeros(Packer *packer, BackupIndex *index, guint place, GErro
         g_mutex_lock(&packer->mutex);
         packer->figures.stored += put.stored;
         g_mutex_unlock(&packer->mutex);
-        if (length == CHUNK_SIZE) {
-            packer->zeros = digest;
-            packer->zeros_known = TRUE;
-        }
+        packer->zeros = digest;
+        packer->zeros_length = length;
     }
     g_mutex_lock(&packer->mutex);
     *backup_index_digest(index, place) = digest;

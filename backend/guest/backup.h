@@ -22,6 +22,7 @@ typedef struct {
     BackupWriter *writer;
     Packer *packer;
     const Backup *before; /* the guest's last one there; NULL: none */
+    guint chunk_size;     /* bytes, for disks */
     const char *scratch;  /* a directory of this node for what is needed meanwhile */
     const Job *job;
     const json_t *note; /* an object: what the caller's recovery needs, part of each note */

@@ -15,6 +15,7 @@ FILL = f'{{ tar -c /usr/lib /usr/share /usr/bin 2>/dev/null | head -c 2304M; hea
 DOMAIN = f"""<domain type='qemu'><name>big</name><memory unit='MiB'>64</memory><os><type>hvm</type></os><devices>
     <disk type='file'><driver type='raw'/><source file='{IMAGE}'/><target dev='vda'/></disk></devices></domain>"""
 WAYS = {'ours': 'gantry -H local backup run big --storage bench',
+        'small': 'gantry -H local backup run big --storage small --chunk-size 1M',
         'borg': f'borg create -C zstd,1 --chunker-params fixed,4194304 {HOME}/borg::{{now}} {IMAGE}',
         'restic': f'restic -q -r {HOME}/restic backup {IMAGE}'}
 # Beside a command: the most memory that a task's process has had, in KiB.
@@ -45,7 +46,7 @@ def timed(cluster, script):
 def change(cluster):
     """Through QEMU, as the guest would."""
     chance = random.Random(17)
-    writes = [f'qemu-io -d virtio-disk0/virtio-backend "write -P {chance.randrange(1, 256)} {chance.randrange(2800) << 20} {PIECE}"'
+    writes = [f'qemu-io -d virtio-disk0/virtio-backend "write -P {chance.randrange(1, 256)} {chance.randrange(2800 << 8) << 12} {PIECE}"'
               for _ in range(PLACES)]
     said = shell(cluster, 'xargs -0 virsh -q', input=';'.join(f"qemu-monitor-command big --hmp '{write}'" for write in writes))
     if 'rror' in said:
@@ -60,13 +61,15 @@ def peak(cluster, guest):
 def backups(place):
     """a paused VM whose disk is the image"""
     with Cluster(place, 1) as cluster:
-        shell(cluster, f'mkdir {HOME}; {FILL}; borg init -e none {HOME}/borg; restic -q -r {HOME}/restic init; '
+        shell(cluster, f'mkdir {HOME} {HOME}-small; {FILL}; borg init -e none {HOME}/borg; restic -q -r {HOME}/restic init; '
+              f'gantry -H local storage add small dir --path {HOME}-small; '
               f'gantry -H local storage add bench dir --path {HOME}; virsh -q define /dev/stdin; virsh -q start --paused big; '
               'until gantry -H local guest ls | grep -q paused; do sleep 0.2; done', input=DOMAIN)
         first = {name: timed(cluster, way) for name, way in WAYS.items()}
         change(cluster)
         second = {name: timed(cluster, way) for name, way in WAYS.items()}
-        last = max(one['id'] for one in json.loads(shell(cluster, 'gantry -H local api backup.list'))['backups'])
+        last = max(one['id'] for one in json.loads(shell(cluster, 'gantry -H local api backup.list'))['backups']
+                   if one['storage'] == 'bench')
         shell(cluster, f'zstd -q -1 {IMAGE}')
         back = timed(cluster, f'gantry -H local backup restore {last} --storage bench --to bench')
         unpacked = timed(cluster, f'zstd -qd {IMAGE}.zst -o {HOME}/back.raw && sync {HOME}/back.raw')
@@ -76,6 +79,9 @@ def backups(place):
                 Row('the same by the clock', 's', first['ours'][0], None, 'borg', first['borg'][0]),
                 Row('second, after 1% has changed, processors', 's', second['ours'][1], None, better[1], second[better[1]][1], ratio=0.5),
                 Row('the same by the clock', 's', second['ours'][0], None, better[0], second[better[0]][0], ratio=0.5),
+                Row('in chunks of 1 MiB: first, processors', 's', first['small'][1], None, 'borg', first['borg'][1]),
+                Row('  second, processors', 's', second['small'][1], None, better[1], second[better[1]][1], ratio=0.5),
+                Row('  second, by the clock', 's', second['small'][0], None, better[0], second[better[0]][0], ratio=0.5),
                 Row('restore', 's', back[0], None, 'zstd -d', unpacked[0], ratio=1),
                 Row('memory of a first backup, at the most', 'MiB', peak(cluster, 'big'), 128)]
 

@@ -123,6 +123,21 @@ def vm(lab, rpc):
     return fourth["backup"]
 
 
+def small_chunks(lab, rpc):
+    done("a VM is saved in small chunks", rpc, "backup.run", guest="v1", namespace="small", chunk_size="1M")
+    lab.virsh("suspend", "v1")
+    done("and again, paused", rpc, "backup.run", guest="v1", namespace="small")
+    lab.virsh("qemu-monitor-command", "v1", "--hmp", 'qemu-io -d virtio-disk0/virtio-backend "write -P 7 61M 4k"')
+    copy_paused(lab)
+    saved = done("and after one write", rpc, "backup.run", guest="v1", namespace="small")["result"]
+    same("which costs one small chunk", 1 << 20, saved["read"])
+    disk_is(lab, "the backup is the disk", saved["backup"], "/srv/local/was.raw")
+    done("it is restored", rpc, "backup.restore", backup=saved["backup"], name="v9")
+    same("byte by byte", 0, lab.try_run("qemu-img", "compare", first_disk(rpc, "v9"), "/srv/local/was.raw").returncode)
+    saved = done("the chunks become large again", rpc, "backup.run", guest="v1", namespace="small", chunk_size="4M")["result"]
+    disk_is(lab, "and that backup is the disk, too", saved["backup"], "/srv/local/was.raw")
+
+
 def vm_comes_back(lab, rpc, backup):
     restored = done("the VM is restored beside the old one", rpc, "backup.restore", backup=backup, name="v2")
     becomes("it is there, and off", "stopped", lambda: rpc.state("v2"))
@@ -216,6 +231,7 @@ def test(lab):
     container(lab, rpc)
     container_elsewhere(lab, rpc)
     shown(lab, rpc)
+    small_chunks(lab, rpc)
 
 
 if __name__ == "__main__":

@@ -57,7 +57,7 @@ static void test_index(void)
 {
     ChunkDigest sum;
     g_autofree guint8 *zeros = g_malloc0(CHUNK_SIZE);
-    g_autoptr(BackupIndex) fixed = backup_index_new_fixed(CHUNK_SIZE + 3);
+    g_autoptr(BackupIndex) fixed = backup_index_new_fixed(CHUNK_SIZE + 3, CHUNK_SIZE);
     g_autoptr(BackupIndex) dynamic = backup_index_new_dynamic();
     (void)backup_index_append(dynamic, CHUNK_SIZE);
     (void)backup_index_append(dynamic, 3);
@@ -168,7 +168,8 @@ static char *save_image(Datastore *store, const char *group, guint chunks, guint
     g_autoptr(BackupWriter) writer = backup_writer_new(store, group, "root@pam", &error);
     g_assert_no_error(error);
     g_autoptr(Packer) packer = packer_new(store, 2);
-    g_autoptr(BackupIndex) index = backup_index_new_fixed((guint64)chunks * CHUNK_SIZE + 5);
+    g_autoptr(BackupIndex) index =
+        backup_index_new_fixed((guint64)chunks * CHUNK_SIZE + 5, CHUNK_SIZE);
     for (guint i = 0; i < index->count; i++) {
         size_t length = backup_index_length(index, i);
         if (i == 1) {

@@ -116,12 +116,14 @@ static void decide(Live *live, const json_t *archives)
             guest_backup_known(live->backup, wire_get_string(archives, disk->target, ""));
         if (index && index->size != disk->size)
             disk->changes = FALSE;
-        disk->changes = disk->changes && index && index->chunk_size == CHUNK_SIZE;
+        disk->changes = disk->changes && index && index->chunk_size == live->backup->chunk_size;
         job_log(live->backup->job, "%s: %s", disk->target,
                 disk->changes ? "reads only what changed since the last backup"
-                : index       ? "reads everything, since QEMU has no list of what changed "
-                                "(the VM was off, moved, or its disk was resized)"
-                              : "reads everything: it has no earlier backup here");
+                : index && index->chunk_size != live->backup->chunk_size
+                    ? "reads everything, since the last backup has chunks of another size"
+                : index ? "reads everything, since QEMU has no list of what changed "
+                          "(the VM was off, moved, or its disk was resized)"
+                        : "reads everything: it has no earlier backup here");
         g_ptr_array_add(live->before, index);
         live->all += disk->size;
     }
@@ -161,6 +163,7 @@ static gboolean save_disk(Live *live, guint place, const char *archive, GError *
     DiskServer server = {.socket = live->frozen.socket,
                          .name = disk->target,
                          .what = disk->target,
+                         .chunk_size = live->backup->chunk_size,
                          .job = &job,
                          .from = 98.0 * (double)live->done / (double)live->all,
                          .to = 98.0 * (double)(live->done + disk->size) / (double)live->all};
@@ -280,6 +283,7 @@ static gboolean save_image(GuestBackup *backup, KvmConnection *connection, KvmXm
     DiskServer server = {.socket = images.socket,
                          .name = "",
                          .what = disk->target,
+                         .chunk_size = backup->chunk_size,
                          .job = backup->job,
                          .from = 0,
                          .to = disk->seed ? 0 : 98};

@@ -42,8 +42,11 @@ void kvm_frozen_clear(KvmFrozen *frozen)
 
 /* ---- which disks ---- */
 
-static gboolean can_be_trusted(const json_t *inserted, const char *name)
+/* A list of changes must tell apart just the backup's chunks, or parts of one could not be
+ * read. */
+static gboolean can_be_trusted(const KvmFrozen *frozen, const json_t *inserted)
 {
+    const char *name = frozen->before;
     size_t index;
     const json_t *bitmap;
     json_array_foreach(json_object_get(inserted, "dirty-bitmaps"), index, bitmap)
@@ -51,7 +54,7 @@ static gboolean can_be_trusted(const json_t *inserted, const char *name)
         if (name && g_strcmp0(wire_get_string(bitmap, "name", NULL), name) == 0)
             return wire_get_boolean(bitmap, "recording", FALSE) &&
                    !wire_get_boolean(bitmap, "inconsistent", FALSE) &&
-                   wire_get_integer(bitmap, "granularity", 0) == KVM_BITMAP_UNIT;
+                   wire_get_integer(bitmap, "granularity", 0) == frozen->backup->chunk_size;
     }
     return FALSE;
 }
@@ -82,7 +85,7 @@ static gboolean add_disk(KvmFrozen *frozen, const json_t *drives, const xmlNode 
     disk->node = g_strdup(node);
     disk->size =
         (guint64)wire_get_integer(json_object_get(inserted, "image"), "virtual-size", 0);
-    disk->changes = can_be_trusted(inserted, frozen->before);
+    disk->changes = can_be_trusted(frozen, inserted);
     disk->scratch = -1;
     g_ptr_array_add(frozen->disks, disk);
     return TRUE;
@@ -174,11 +177,12 @@ gboolean kvm_frozen_goes_on(const KvmFrozen *frozen, GError **error)
 
 /* ---- the moment ---- */
 
-static json_t *bitmap_action(const char *type, const KvmFrozenDisk *disk, const char *name)
+static json_t *bitmap_action(const KvmFrozen *frozen, const char *type,
+                             const KvmFrozenDisk *disk, const char *name)
 {
     json_t *data = json_pack("{s:s,s:s}", "node", disk->node, "name", name);
     if (g_str_equal(type, "block-dirty-bitmap-add"))
-        json_object_set_new(data, "granularity", json_integer(KVM_BITMAP_UNIT));
+        json_object_set_new(data, "granularity", json_integer(frozen->backup->chunk_size));
     return json_pack("{s:s,s:o}", "type", type, "data", data);
 }
 
@@ -188,11 +192,11 @@ static gboolean insert_filter(const KvmFrozen *frozen, const KvmFrozenDisk *disk
     g_autofree char *filter = kvm_frozen_node("cbw", disk->target);
     g_autofree char *scratch = kvm_frozen_node("scratch", disk->target);
     json_t *actions = json_array();
-    json_array_append_new(actions,
-                          bitmap_action("block-dirty-bitmap-add", disk, frozen->bitmap));
+    json_array_append_new(
+        actions, bitmap_action(frozen, "block-dirty-bitmap-add", disk, frozen->bitmap));
     if (disk->changes)
         json_array_append_new(
-            actions, bitmap_action("block-dirty-bitmap-disable", disk, frozen->before));
+            actions, bitmap_action(frozen, "block-dirty-bitmap-disable", disk, frozen->before));
     if (!kvm_monitor_do(frozen->domain, "transaction", json_pack("{s:o}", "actions", actions),
                         error))
         return FALSE;

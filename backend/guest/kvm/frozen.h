@@ -16,10 +16,6 @@
 #include "backend/guest/backup.h"
 #include "backend/guest/kvm/kvm.h"
 
-/* Bytes that a list of changes tells apart: a chunk of a backup, or parts of one could not be
- * read. */
-#define KVM_BITMAP_UNIT 4194304
-
 typedef struct {
     char *target; /* vda */
     char *device; /* QEMU's path of the drive */

@@ -22,6 +22,14 @@
                 "keeps the backups apart from those of other clusters in the storage: berlin"  \
     }
 
+#define CHUNKS                                                                                 \
+    {                                                                                          \
+        "chunk_size", WIRE_TYPE_STRING, false,                                                 \
+            .choices = "4M|1M", .label = "Chunk size",                                         \
+            .help = "of a VM's disks: 1M saves less after scattered changes, in four times "   \
+                    "the files; when absent as last time, at first 4M"                         \
+    }
+
 #define PROTECTED                                                                              \
     {                                                                                          \
         "protected", WIRE_TYPE_BOOLEAN, false,                                                 \
@@ -36,6 +44,7 @@ static const WireParameter run_parameters[] = {
     {"notes", WIRE_TYPE_STRING, false, 0, 4096,
      .help = "free text; {{guestname}}, {{vmid}} and {{node}} are filled in"},
     PROTECTED,
+    CHUNKS,
     END_OF_PARAMETERS};
 
 /* What a job says of the guests that it saves; see agent/backup/choice.h. */
@@ -84,6 +93,7 @@ static const WireParameter run_parameters[] = {
          16,                                                                                   \
          .label = "At once",                                                                   \
          .help = "how many guests a node saves at once; 1 when absent"},                       \
+        CHUNKS,                                                                                \
     {                                                                                          \
         "notes", WIRE_TYPE_STRING, false, 0, 4096, .label = "Notes", .help = "free text"       \
     }
