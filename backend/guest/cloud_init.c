@@ -41,12 +41,15 @@ static json_t *user_data(const char *name, const json_t *fields)
     return data;
 }
 
-/* The disk of a clone has the original's identity, by which the system asks for addresses and
- * signs its journal. It gets a new one once for each guest, as early as cloud-init can. */
-static void renew_machine_id(json_t *user_data, const char *native)
+/* The disk of a clone has the original's machine id and SSH host keys. It gets new ones once
+ * for each guest, as early as cloud-init can. By itself cloud-init would make new keys for each
+ * new seed, and everybody's SSH would warn of an attack after a change of the name server. */
+static void renew_identity(json_t *user_data, const char *native)
 {
-    static const char script[] = "rm -f /etc/machine-id /var/lib/dbus/machine-id && "
-                                 "systemd-machine-id-setup";
+    static const char script[] =
+        "rm -f /etc/ssh/ssh_host_*key* /etc/machine-id /var/lib/dbus/machine-id && "
+        "systemd-machine-id-setup";
+    json_object_set_new(user_data, "ssh_deletekeys", json_false());
     json_object_set_new(user_data, "bootcmd",
                         json_pack("[[s,s,o,s,s,s]]", "cloud-init-per", "once",
                                   json_sprintf("gantry-%s", native), "sh", "-c", script));
@@ -63,13 +66,14 @@ static void put_words(json_t *object, const char *key, const char *text)
 }
 
 /* The first card asks for an address unless it is told one; the others are left alone then.
- * gateway4, which newer versions call old: those of Debian 12 fail on a route "default". */
+ * The route is spelled out: Debian 12's cloud-init fails on "default", and 13's warns of
+ * gateway4. */
 static json_t *card_config(const json_t *fields, int number)
 {
     const char *mac = wire_get_string(fields, guest_field_of_card(number, "mac"), NULL);
     const char *address =
         wire_get_string(fields, guest_field_of_card(number, "address"), number ? NULL : "dhcp");
-    json_t *gateway = json_object_get(fields, guest_field_of_card(number, "gateway"));
+    const char *gateway = wire_get_string(fields, guest_field_of_card(number, "gateway"), NULL);
     if (!mac || !address)
         return NULL;
     gboolean dhcp = strcmp(address, "dhcp") == 0;
@@ -78,7 +82,10 @@ static json_t *card_config(const json_t *fields, int number)
     if (!dhcp)
         json_object_set_new(card, "addresses", json_pack("[s]", address));
     if (!dhcp && gateway)
-        json_object_set(card, "gateway4", gateway);
+        json_object_set_new(card, "routes",
+                            json_pack("[{s:s,s:s}]", "to",
+                                      strchr(gateway, ':') ? "::/0" : "0.0.0.0/0", "via",
+                                      gateway));
     g_autoptr(json_t) names = json_object();
     put_words(names, "addresses", wire_get_string(fields, "nameserver", ""));
     put_words(names, "search", wire_get_string(fields, "searchdomain", ""));
@@ -91,7 +98,7 @@ json_t *cloud_init_files(const char *name, const char *native, const json_t *fie
 {
     json_t *files = json_object();
     g_autoptr(json_t) user = user_data(name, fields), cards = json_object();
-    renew_machine_id(user, native);
+    renew_identity(user, native);
     put(files, "user-data", "#cloud-config\n", user);
     for (int number = 0; number < GUEST_CARDS_MAX; number++) {
         g_autofree char *key = g_strdup_printf("net%d", number);

@@ -12,6 +12,7 @@
 # fails on a busy host.
 KERNEL_WORDS='console=ttyS0 quiet panic=1 no_timer_check cryptomgr.notests mitigations=off noreplace-smp nokaslr'
 KERNEL_WORDS+=' init_on_alloc=0 rodata=off audit=0 lsm=capability'
+GRUB=/usr/lib/grub/i386-pc
 
 image_key() {
     cat "$here/lib/image.sh" "$here"/guest/* "$(command -v busybox)" | sha256sum | cut -c1-16
@@ -131,25 +132,27 @@ image_container() {
     tar -C "$root" --numeric-owner --owner=0 --group=0 -cf "$1/rootfs.tar" .
 }
 
-# Without loop devices: the file system is made from a directory, then put behind GRUB.
+# image_bootable ROOT MIB OUT: a disk for a BIOS from a directory with /boot/grub/grub.cfg. Without
+# loop devices: the file system is made from the directory, behind the room for GRUB.
+image_bootable() {
+    local raw=$1.raw
+    truncate -s "$(($2 + 1))M" "$raw"
+    echo 'start=2048, type=83, bootable' | sfdisk -q "$raw"
+    mke2fs -qFt ext4 -L root -E offset=1048576,nodiscard -d "$1" "$raw" "$2M"
+    dd if=$GRUB/boot.img of="$raw" bs=440 count=1 conv=notrunc status=none
+    grub-mkimage -O i386-pc -o "$1.core" -p '(hd0,msdos1)/boot/grub' biosdisk part_msdos ext2 linux normal boot
+    dd if="$1.core" of="$raw" seek=1 conv=notrunc status=none
+    qemu-img convert -O qcow2 "$raw" "$3"
+}
+
 image_cloud() {
-    local work=$1/tmp/cloud grub=/usr/lib/grub/i386-pc
-    local boot="linux /vmlinuz $KERNEL_WORDS tsc=unstable"
+    local work=$1/tmp/cloud
     mkdir -p "$work/root/boot/grub"
     cp "$1/vmlinuz" "$1/initrd" "$work/root"
-    printf '%s\n' "$boot" 'initrd /initrd' boot >"$work/root/boot/grub/grub.cfg"
-    grub-mkrescue -d "$grub" -o "$1/lab.iso" "$work/root" 2>"$work/log" || {
+    printf '%s\n' "linux /vmlinuz $KERNEL_WORDS tsc=unstable" 'initrd /initrd' boot >"$work/root/boot/grub/grub.cfg"
+    grub-mkrescue -d $GRUB -o "$1/lab.iso" "$work/root" 2>"$work/log" || {
         cat "$work/log" >&2
         return 1
     }
-    truncate -s 41M "$work/disk.raw"
-    truncate -s 40M "$work/part.raw"
-    mke2fs -qFt ext4 -L root -d "$work/root" "$work/part.raw"
-    echo 'start=2048, type=83, bootable' | sfdisk -q "$work/disk.raw"
-    grub-mkimage -O i386-pc -o "$work/core" -p '(hd0,msdos1)/boot/grub' \
-        biosdisk part_msdos ext2 linux normal boot
-    dd if="$grub/boot.img" of="$work/disk.raw" bs=440 count=1 conv=notrunc status=none
-    dd if="$work/core" of="$work/disk.raw" seek=1 conv=notrunc status=none
-    dd if="$work/part.raw" of="$work/disk.raw" bs=1M seek=1 conv=notrunc status=none
-    qemu-img convert -O qcow2 "$work/disk.raw" "$1/cloud.qcow2"
+    image_bootable "$work/root" 40 "$1/cloud.qcow2"
 }
