@@ -242,6 +242,8 @@ gboolean guest_create_recover(const TaskRequest *request, const json_t *note, co
     if (!guest_creation_begin(&creation, request, job, error))
         return FALSE;
     guest_creation_tidy(note);
+    if (creation.driver->create_tidy)
+        creation.driver->create_tidy(request->native);
     g_autofree char *definition =
         creation.driver->definition(&creation.settings, request->native, TRUE, &failure);
     if (definition) {

@@ -1,29 +1,42 @@
 #include "agent/guest/delete.h"
 
 #include "agent/guest/drivers.h"
+#include "agent/guest/guests.h"
 #include "agent/guest/left.h"
 #include "agent/guest/tasks.h"
 #include "agent/guest/volumes.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
-static json_t *read_owned(const TaskRequest *request)
+#define OWNED "owned_volumes" /* in the note, beside what the guest's driver keeps there */
+#define GONE  "the guest is deleted all the same"
+
+static char *read_definition(const TaskRequest *request, const GuestDriver **driver,
+                             GError **error)
 {
-    GuestKind kind;
+    GuestKind kind = GUEST_KIND_VM;
     int number;
     GuestSettings settings = {0};
-    if (!wire_get_boolean(request->params, "all_disks", FALSE) ||
-        !guest_id_parse(request->object, &kind, &number))
-        return NULL;
-    const GuestDriver *driver = guest_driver_of(kind);
+    (void)guest_id_parse(request->object, &kind, &number);
     g_autoptr(GPtrArray) lxc_paths = guest_task_settings_read(request->settings, &settings);
-    g_autofree char *definition = driver->definition(&settings, request->native, TRUE, NULL);
+    *driver = guest_driver_of(kind);
+    return (*driver)->definition(&settings, request->native, TRUE, error);
+}
+
+/* The volumes that go with the guest: a new array. */
+static json_t *read_owned(const TaskRequest *request)
+{
+    const GuestDriver *driver;
+    if (!wire_get_boolean(request->params, "all_disks", FALSE))
+        return json_array();
+    g_autofree char *definition = read_definition(request, &driver, NULL);
     g_autoptr(GuestNeeds) needs = guest_needs_new(NULL);
     guest_needs_begin_other(needs, request->object);
-    return definition && driver->definition_needs(definition, needs, NULL)
-               ? guest_volumes_owned(json_object_get(request->settings, "storages"),
-                                     request->object, needs)
-               : NULL;
+    if (!definition || !driver->definition_needs(definition, needs, NULL))
+        return json_array();
+    g_autoptr(json_t) owned = guest_volumes_owned(
+        json_object_get(request->settings, "storages"), request->object, needs);
+    return json_incref(json_object_get(owned, "volumes"));
 }
 
 /* What is no longer there may have left snapshots. */
@@ -68,6 +81,61 @@ static void forget_kept(json_t *result, const json_t *catalog, const json_t *vol
     }
 }
 
+/* result may be NULL. */
+static void release_all(const TaskRequest *request, const json_t *owned, const Job *job,
+                        json_t *result)
+{
+    size_t index;
+    const json_t *volume;
+    json_array_foreach(owned, index, volume)
+    {
+        g_autoptr(GError) failure = NULL;
+        if (release(request, volume, job, &failure))
+            forget_kept(result, json_object_get(request->settings, "storages"), volume);
+        else
+            job_log(job, "%s:%s stays: %s", wire_get_string(volume, "storage", ""),
+                    wire_get_string(volume, "volume", ""), failure->message);
+    }
+}
+
+/* ---- the job that the guest's driver gets: the volumes stay in the note when its part goes
+ * ---- */
+
+typedef struct {
+    const Job *job;
+    json_t *owned;
+    gboolean begun; /* the driver has a part in the note */
+} Deletion;
+
+static void pass_progress(double percent, const char *doing, gpointer user)
+{
+    job_progress(((const Deletion *)user)->job, percent, doing);
+}
+
+static void pass_log(const char *line, gpointer user)
+{
+    job_log(((const Deletion *)user)->job, "%s", line);
+}
+
+static gboolean pass_cancelled(gpointer user)
+{
+    return !job_continue(((const Deletion *)user)->job, NULL);
+}
+
+static gboolean keep_note(const json_t *part, gpointer user, GError **error)
+{
+    Deletion *deletion = user;
+    g_autoptr(json_t) note = part ? json_deep_copy(part) : json_object();
+    json_object_set(note, OWNED, deletion->owned);
+    deletion->begun = part != NULL;
+    /* A disk that is full must not keep the volumes that fill it from going. */
+    return job_note(deletion->job, note, part ? error : NULL) || !part;
+}
+
+static const JobEvents driver_events = {pass_progress, pass_log, pass_cancelled, keep_note};
+
+/* ---- the task ---- */
+
 gboolean guest_delete_run(const TaskRequest *request, const Job *job, json_t **result,
                           GError **error)
 {
@@ -78,18 +146,52 @@ gboolean guest_delete_run(const TaskRequest *request, const Job *job, json_t **r
         return TRUE;
     }
     g_autoptr(json_t) owned = read_owned(request);
-    size_t index;
-    const json_t *volume;
-    if (!guest_task_run(guest_drivers, request, job, result, error))
+    Deletion deletion = {.job = job, .owned = owned};
+    (void)keep_note(NULL, &deletion, NULL);
+    if (!guest_task_run(guest_drivers, request, &(Job){&driver_events, &deletion}, result,
+                        error)) {
+        if (!deletion.begun)
+            (void)job_note(job, NULL, NULL);
         return FALSE;
-    json_array_foreach(json_object_get(owned, "volumes"), index, volume)
-    {
-        g_autoptr(GError) failure = NULL;
-        if (release(request, volume, job, &failure))
-            forget_kept(*result, json_object_get(request->settings, "storages"), volume);
-        else
-            job_log(job, "%s:%s stays: %s", wire_get_string(volume, "storage", ""),
-                    wire_get_string(volume, "volume", ""), failure->message);
     }
+    release_all(request, owned, job, *result);
     return TRUE;
+}
+
+gboolean guest_delete_recover(const TaskRequest *request, const json_t *note, const Job *job,
+                              char **outcome, GError **error)
+{
+    const GuestDriver *driver;
+    Deletion deletion = {.job = job, .owned = json_object_get(note, OWNED)};
+    g_autofree char *said = NULL;
+    g_autoptr(GError) failure = NULL;
+    if ((!deletion.owned || json_object_size(note) > 1) &&
+        !guest_task_recover(guest_drivers, request, note, &(Job){&driver_events, &deletion},
+                            &said, error))
+        return FALSE;
+    if (said)
+        job_log(job, "%s", said);
+    g_autofree char *definition = read_definition(request, &driver, &failure);
+    if (definition) {
+        *outcome = g_strdup(said ? said : "nothing was deleted");
+        return TRUE;
+    }
+    if (!g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND)) {
+        g_propagate_error(error, g_steal_pointer(&failure));
+        return FALSE;
+    }
+    release_all(request, deletion.owned, job, NULL);
+    *outcome = g_strdup(GONE);
+    return TRUE;
+}
+
+void guest_delete_ended(Agent *agent, const TaskInfo *info)
+{
+    /* Of a recovery the record has only its outcome, at the end of the error. */
+    if (info->state != TASK_DONE && !(info->error && g_str_has_suffix(info->error, "; " GONE)))
+        return;
+    if (json_object_get(info->params, GUEST_LEFT))
+        guest_table_forget_other(agent->guests, info->object);
+    else
+        guest_table_forget(agent->guests, info->object);
 }

@@ -256,14 +256,6 @@ static void end_rename(Agent *agent, const TaskInfo *info)
         guest_table_expect(agent->guests, info->object, info->native);
 }
 
-static void end_delete(Agent *agent, const TaskInfo *info)
-{
-    if (info->state == TASK_DONE && json_object_get(info->params, GUEST_LEFT))
-        guest_table_forget_other(agent->guests, info->object);
-    else if (info->state == TASK_DONE)
-        guest_table_forget(agent->guests, info->object);
-}
-
 static void note_start(Agent *agent, const TaskInfo *info)
 {
     ha_manager_note_wish(agent->ha, info, TRUE);
@@ -343,8 +335,8 @@ const TaskKind guest_task_kinds[] = {
      .helps = TRUE,
      .check = check_delete,
      .run = guest_delete_run,
-     .recover = recover_act,
-     .ended = end_delete},
+     .recover = guest_delete_recover,
+     .ended = guest_delete_ended},
     ACT("discard", POWER, .helps = TRUE),
     ACT("nmi", POWER, ),
     ACT("pause", POWER, .helps = TRUE),

@@ -203,6 +203,9 @@ typedef struct {
      * the last thing that is written. */
     gboolean (*create)(const GuestSettings *settings, const GuestWish *wish, const Job *job,
                        GError **error);
+    /* Removes what a creation, a clone or a restore that was cut off had begun of the
+     * definition. It does nothing to a guest that is there. May be NULL. */
+    void (*create_tidy)(const char *native);
     /* Calls found() for each volume that a copy of the guest needs a copy of. */
     gboolean (*volumes)(const GuestSettings *settings, const char *native,
                         GuestVolumeFound found, gpointer user, GError **error);

@@ -337,6 +337,20 @@ class Lab:
         return self("guest", "node1", "ct", name, *options)
 
 
+def kill_task(task):
+    """kill -9 of the process of that task, and of nothing else; whether it had one. From outside of its node, since a
+    short task would be over before a command had entered the node."""
+    hit = False
+    for pid in filter(str.isdigit, os.listdir("/proc")):
+        with contextlib.suppress(OSError), open(f"/proc/{pid}/comm", "rb") as name:
+            if name.read() == b"gantryd-task\n":
+                with open(f"/proc/{pid}/cmdline", "rb") as words:
+                    if task.encode() in words.read().split(b"\0"):
+                        os.kill(int(pid), signal.SIGKILL)
+                        hit = True
+    return hit
+
+
 def _interrupted(number, _frame):
     raise SystemExit(128 + number)
 

@@ -132,9 +132,3 @@ def wait_ended(site, what, node, task):
 def no_task_left(site, what):
     becomes(f"{what}: no task is left", [], lambda: [
         t["id"] for n in NODES for t in site.rpc[n].call("task.list")["tasks"] if t["state"] in ("queued", "running")], MOVE)
-
-
-def kill_task(lab, node, task):
-    """kill -9 of the process of that task, and of nothing else."""
-    lab.sh("for p in /proc/[0-9]*; do tr '\\0' ' ' <$p/cmdline 2>/dev/null | grep -q \"^gantryd task .*$1\" "
-           "&& kill -9 ${p#/proc/}; done; true", task, node=node)

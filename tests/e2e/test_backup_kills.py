@@ -10,7 +10,6 @@ import time
 
 import lib
 from lib import becomes, check, done, same
-from migration import kill_task
 from test_backup import READER, STORE, in_guest
 
 GUESTS = ("v1", "c1", "c2")
@@ -58,7 +57,7 @@ def one_round(lab, rpc, chance, number, good):
         params = {"backup": good["c1"][-1], "name": f"r{number}"} if other == "backup.restore" else {}
         tasks[rpc.call(other, **params)["task"]] = None
         time.sleep(chance.random() * 2)
-        kill_task(lab, "node1", chance.choice(list(tasks)))
+        lib.kill_task(chance.choice(list(tasks)))
     for task, guest in tasks.items():
         ended = rpc.receive(rpc.send("task.wait", task=task), lib.TASK)
         if ended["state"] == "done" and guest:

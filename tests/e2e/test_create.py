@@ -5,7 +5,6 @@ nothing is left of what is deleted or did not come to be."""
 import lib
 from lib import becomes, check, done, eventually, holds, refused, same
 from making import IMAGES, MIB, inside, media, monitor
-from migration import kill_task
 from terminal import Terminal
 
 KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIEx somebody"
@@ -121,7 +120,7 @@ def killed(lab, rpc):
            "dd if=/dev/urandom of=big.raw bs=1M count=500 conv=notrunc status=none")
     task = rpc.call("guest.create", type="vm", name="cut", image="big")["task"]
     check("a copy is under way", eventually(lambda: any(".part" in name for name in files(lab))), files(lab))
-    kill_task(lab, "node1", task)
+    lib.kill_task(task)
     ended = rpc.call("task.wait", task=task)
     same("the task failed", "failed", ended["state"])
     becomes("and nothing is left of it", [], lambda: files(lab))

@@ -4,7 +4,6 @@ another storage, CDs in and out, as the guests' kernels and QEMU see them."""
 import lib
 from lib import becomes, check, done, eventually, holds, refused, same
 from making import MIB, inside, media, monitor
-from migration import kill_task
 
 NEWEST = "$(ls -d /sys/class/block/sd? | tail -n 1 | cut -d/ -f5)"
 CD = "for d in /dev/sr*; do dd if=$d bs=1 skip=32769 count=5 2>/dev/null; done | grep -o CD001 | wc -l"
@@ -60,7 +59,7 @@ def killed(lab, rpc, disk, path):
     before = lab.sh("ls -A /srv/local/fast/images")
     task = rpc.call("guest.disk_move", guest="web", disk=disk, storage="fast")["task"]
     check("a move is under way", eventually(lambda: lab.sh("ls -A /srv/local/fast/images") != before))
-    kill_task(lab, "node1", task)
+    lib.kill_task(task)
     same("it failed", "failed", rpc.call("task.wait", task=task)["state"])
     becomes("nothing is left of the copy", before, lambda: lab.sh("ls -A /srv/local/fast/images"))
     same("and the disk is where it was", path, where(rpc, "web", disk))

@@ -10,7 +10,7 @@ import time
 
 import lib
 from lib import becomes, check, done, eventually, holds, same
-from migration import MOVE, NODES, Site, kill_task, no_task_left, share, together, wait_ended
+from migration import MOVE, NODES, Site, no_task_left, share, together, wait_ended
 
 BOXES = ("box0", "box1", "box2", "box3")
 GANTRY = os.path.realpath(os.path.join(os.environ["BUILD"], "tui/gantry"))
@@ -129,7 +129,7 @@ def breaks(site, lab):
     settle(site, "cancelled", home)
 
     task = start(site)
-    kill_task(lab, "node1", task)
+    lib.kill_task(task)
     end = wait_ended(site, "the task killed", "node1", task)
     check("a killed drain says what became of the moves", end["state"] == "failed" and "moved" in end["error"], end)
     no_task_left(site, "the task killed")

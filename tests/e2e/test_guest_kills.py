@@ -5,14 +5,11 @@ killed at moments of chance, while it is off and while it runs. Afterwards each 
 disks' chains can be read, what was written is there, and no file is nobody's."""
 import json
 import random
-import time
 
 import lib
-from lib import eventually, same
+from killing import ROUNDS, kill_rounds
 from making import IMAGES, MIB
-from migration import kill_task
 
-ROUNDS = 100  # of each act; where it can, half of them while the VM runs
 PLACES = f"{IMAGES}/images /srv/local/fast/images"
 ACTS = {
     "create": dict(type="vm", name="new", image="seed.raw", memory=32 * MIB),
@@ -54,9 +51,10 @@ def wrong(lab, rpc):
                 found += [f"{name}: {path} has lost what was on it"] if "fail" in said else []
         except RuntimeError as error:
             found.append(f"{name}: {error}")
-    known = {guest["name"] for guest in rpc.call("guest.list")["guests"]}
     found += [f"{path} is nobody's" for path in sorted(there - used) if "memory" not in path]
-    found += [f"{name} is not as libvirt has it" for name in known ^ set(names)]
+    for method in ("guest.list", "cluster.guests"):
+        known = {guest["name"] for guest in rpc.call(method)["guests"]}
+        found += [f"{method} does not have {name} as libvirt has it" for name in known ^ set(names)]
     return found
 
 
@@ -93,29 +91,6 @@ def ready(rpc, act, running):
     return parameters
 
 
-def kill(lab, rpc, act, running, chance):
-    """Rounds of one act; the first one is not killed, and tells how long it takes."""
-    took, found = None, []
-    rounds = ROUNDS if act in OFF_ONLY else ROUNDS // 2
-    for number in range(rounds + 1):
-        parameters = ready(rpc, act, running)
-        begun = time.monotonic()
-        task = rpc.call(f"guest.{act}", **parameters)["task"]
-        moment = took and chance.random() * took
-        if took:
-            time.sleep(moment)
-            kill_task(lab, "node1", task)
-        ended = rpc.call("task.wait", task=task)
-        if not took and ended["state"] != "done":
-            found.append((number, ended))
-            break
-        took = took or time.monotonic() - begun
-        if not eventually(lambda: not wrong(lab, rpc), 60):
-            found.append((number, moment, ended["state"], ended["error"], wrong(lab, rpc)))
-            break
-    same(f"{rounds} times {act} of a VM that {'runs' if running else 'is off'}: all is whole", [], found)
-
-
 def test(lab):
     rpc = lab.rpc()
     chance = random.Random(16)
@@ -126,7 +101,9 @@ def test(lab):
     for running in (False, True):
         for act in ACTS:
             if not running or act not in OFF_ONLY:
-                kill(lab, rpc, act, running, chance)
+                kill_rounds(f"a VM that {'runs' if running else 'is off'}", rpc, f"guest.{act}",
+                            ROUNDS if act in OFF_ONLY else ROUNDS // 2, chance,
+                            lambda: ready(rpc, act, running), lambda: wrong(lab, rpc))
 
 
 lib.run(test)

@@ -4,7 +4,7 @@
 nothing is left of the move."""
 import lib
 from lib import becomes, check, eventually
-from migration import (MOVE, NODES, clean, counting, kill_task, move, no_task_left, other, wait_ended,
+from migration import (MOVE, NODES, clean, counting, move, no_task_left, other, wait_ended,
                        wait_moving)
 
 
@@ -50,7 +50,7 @@ def breaks(site, lab):
                    **({"words": ["sent"]} if daemon == "libvirtd" else {}), with_disks=True)
 
     def kill(source, _target, task):
-        kill_task(lab, source, task)
+        lib.kill_task(task)
     broken(site, "the task itself killed", "local", kill, with_disks=True)
 
     def cut(_source, target, _task):
@@ -73,7 +73,7 @@ def prepared_late(site, lab):
 
     def kill(source, target, task):
         eventually(lambda: lab.try_run("test", "-e", "/tmp/preparing", node=target).returncode == 0)
-        kill_task(lab, source, task)
+        lib.kill_task(task)
     broken(site, "killed while libvirt prepares", "local", kill, with_disks=True)
     becomes("libvirt was at work", "", lambda: lab.try_run("ls", "/tmp/prepared", node=target).stderr)
     clean(site, "and after that", images)

@@ -4,7 +4,6 @@ cloud-init's seed, and containers whose files are volumes of storages, local one
 import lib
 from lib import becomes, check, done, eventually, refused, same
 from making import IMAGES, MIB, media
-from migration import kill_task
 
 
 def volumes(lab, node):
@@ -31,7 +30,7 @@ def container(lab, rpc):
 
     task = one.call("guest.migrate", guest="box", node="node2", bandwidth=1)["task"]
     check("a move has begun to copy", eventually(lambda: volumes(lab, "node2")))
-    kill_task(lab, "node1", task)
+    lib.kill_task(task)
     same("and is killed", "failed", one.call("task.wait", task=task)["state"])
     becomes("nothing of it stays there", [], lambda: volumes(lab, "node2") + lab.run("ls", "/var/lib/lxc", node="node2").split())
     eventually(lambda: all(task["state"] != "running" for task in rpc["node2"].call("task.list")["tasks"]))

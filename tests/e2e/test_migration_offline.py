@@ -8,7 +8,7 @@ import time
 
 import lib
 from lib import becomes, check, eventually, holds, same
-from migration import MOVE, NODES, Site, kill_task, no_task_left, other, together, wait_ended
+from migration import MOVE, NODES, Site, no_task_left, other, together, wait_ended
 
 SLOW = 2  # MiB a second; each guest has 16 MiB that no file system keeps as a hole
 
@@ -122,7 +122,7 @@ def breaks(mover, lab, late=False):
     broken(mover, "cancelled", cancel, late, stays=True)
 
     def kill(source, _target, task):
-        kill_task(lab, source, task)
+        lib.kill_task(task)
     broken(mover, "its task killed", kill, late)
 
 
@@ -131,7 +131,7 @@ def breaks_outside(mover, lab):
         task = [t["id"] for t in mover.site.rpc[target].call("task.list")["tasks"]
                 if t["method"] == "migration.receive" and t["state"] == "running"]
         check(f"{mover.name}: it is being received", len(task) == 1, task)
-        kill_task(lab, target, task[0])
+        lib.kill_task(task[0])
     broken(mover, "the target's task killed", reception, stays=True)
     for end in ("source", "target"):
         def kill(source, target, _task, end=end):

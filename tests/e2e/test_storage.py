@@ -10,7 +10,6 @@ import time
 
 import lib
 from lib import becomes, check, done, eventually, holds, refused, same
-from migration import kill_task
 
 MIB = 1 << 20
 KINDS = {
@@ -143,7 +142,7 @@ def killed(lab, rpc, count):
                   "resize": {"volume": volume, "size": 16 * MIB}, "delete": {"volume": volume, "confirm": volume}}[act]
         task = rpc.call(f"volume.{act}", **params)["task"]
         time.sleep(chance.random() * 1.5)
-        kill_task(lab, "node1", task)
+        lib.kill_task(task)
         ended = rpc.call("task.wait", task=task)
         made = ended["state"] == "done" or "finished" in (ended["error"] or "")
         expected = {"resize": 1, "delete": 0 if made else 1}.get(act, int(made))

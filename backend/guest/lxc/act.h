@@ -61,6 +61,8 @@ gboolean lxc_create(const GuestSettings *settings, const GuestWish *wish, const 
 
 /* create.c: with this file, whole when it gets its name, there is a container. */
 gboolean lxc_config_create(const char *native, const char *text, GError **error);
+/* Removes that file's draft, and the container's directory if it is empty then. */
+void lxc_create_tidy(const char *native);
 /* clone.c, configure.c: see GuestDriver. */
 gboolean lxc_volumes(const GuestSettings *settings, const char *native, GuestVolumeFound found,
                      gpointer user, GError **error);

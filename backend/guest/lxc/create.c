@@ -8,9 +8,13 @@
 #include "backend/wire/message.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+#define DRAFT ".config.first"
 
 static void line(GString *config, const char *key, const char *format, ...) G_GNUC_PRINTF(3, 4);
 static void line(GString *config, const char *key, const char *format, ...)
@@ -64,12 +68,26 @@ gboolean lxc_config_create(const char *native, const char *text, GError **error)
     if (chmod(native, 0711) < 0)
         return storage_failure(native, error);
     g_autofree char *uuid = g_uuid_string_random(), *own = lxc_config_set_uuid(text, uuid);
-    if (g_file_set_contents_full(path, own, -1,
-                                 G_FILE_SET_CONTENTS_CONSISTENT | G_FILE_SET_CONTENTS_DURABLE,
-                                 0640, &failure))
-        return TRUE;
-    wire_error_set(error, WIRE_ERROR_STORAGE, "%s", failure->message);
-    return FALSE;
+    g_autofree char *draft = g_build_filename(native, DRAFT, NULL);
+    if (!g_file_set_contents_full(draft, own, -1, G_FILE_SET_CONTENTS_DURABLE, 0640,
+                                  &failure)) {
+        wire_error_set(error, WIRE_ERROR_STORAGE, "%s", failure->message);
+        return FALSE;
+    }
+    int directory = open(native, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    gboolean good = (directory >= 0 && renameat(directory, DRAFT, directory, "config") == 0 &&
+                     fsync(directory) == 0) ||
+                    storage_failure(path, error);
+    if (directory >= 0)
+        (void)close(directory);
+    return good;
+}
+
+void lxc_create_tidy(const char *native)
+{
+    g_autofree char *draft = g_build_filename(native, DRAFT, NULL);
+    (void)unlink(draft);
+    (void)rmdir(native);
 }
 
 static const char *path_of(const GuestWish *wish, int role)

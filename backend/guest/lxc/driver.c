@@ -30,6 +30,7 @@ const GuestDriver guest_driver_lxc = {
     .recover = lxc_recover,
     .root_user = lxc_root_user,
     .create = lxc_create,
+    .create_tidy = lxc_create_tidy,
     .volumes = lxc_volumes,
     .clone = lxc_clone,
     .stream = lxc_stream,
