@@ -256,12 +256,14 @@ static gboolean is_of_session(int process, pid_t session)
     (void)close(fd);
     const char *after = got > 0 ? strrchr(stat, ')') : NULL;
     int found_session;
+    char state;
     /* NOLINTNEXTLINE(cert-err34-c): the kernel's own numbers */
-    return after && sscanf(after + 1, " %*c %*d %*d %d", &found_session) == 1 &&
-           found_session == session;
+    return after && sscanf(after + 1, " %c %*d %*d %d", &state, &found_session) == 2 &&
+           state != 'Z' && found_session == session;
 }
 
-static gboolean has_variable(int process, const char *id)
+/* *blank: the process shows no environment, as while it starts a program and while it ends. */
+static gboolean has_variable(int process, const char *id, gboolean *blank)
 {
     g_autofree char *wanted = g_strdup_printf("%s=%s", TASK_VARIABLE, id);
     char text[(64 << 10) + 1] = "";
@@ -270,14 +272,17 @@ static gboolean has_variable(int process, const char *id)
         return FALSE;
     ssize_t got = read(fd, text, sizeof text - 1);
     (void)close(fd);
+    *blank = got <= 0;
     return got > 0 && memmem(text, (size_t)got + 1, wanted, strlen(wanted) + 1) != NULL;
 }
 
-void task_files_kill_session(pid_t session, const char *id)
+/* Whether any process was there that is or may be the task's. */
+static gboolean kill_once(pid_t session, const char *id)
 {
+    gboolean any = FALSE;
     DIR *processes = session > 1 ? opendir("/proc") : NULL;
     if (!processes)
-        return;
+        return FALSE;
     const struct dirent *entry;
     while ((entry = readdir(processes))) {
         pid_t pid = (pid_t)g_ascii_strtoll(entry->d_name, NULL, 10);
@@ -290,13 +295,25 @@ void task_files_kill_session(pid_t session, const char *id)
         if (pidfd >= 0) {
             /* The directory of a process that died can't be read any more, so what
              * passes both checks is what the pidfd holds. */
-            if (is_of_session(process, session) && has_variable(process, id))
+            gboolean blank = FALSE;
+            gboolean its = is_of_session(process, session) && has_variable(process, id, &blank);
+            any = any || its || blank;
+            if (its)
                 (void)syscall(SYS_pidfd_send_signal, pidfd, SIGKILL, NULL, 0);
             (void)close(pidfd);
         }
         (void)close(process);
     }
     (void)closedir(processes);
+    return any;
+}
+
+void task_files_kill_session(pid_t session, const char *id)
+{
+    enum { PATIENCE_US = 2000000, PAUSE_US = 5000 };
+    gint64 end = g_get_monotonic_time() + PATIENCE_US;
+    while (kill_once(session, id) && g_get_monotonic_time() < end)
+        g_usleep(PAUSE_US);
 }
 
 /* Removal. */

@@ -72,7 +72,8 @@ char *task_files_log_piece(int tasks, const char *id, guint64 offset, guint64 *n
                            guint64 *size, GError **error);
 
 /* Kills what is left of a dead task's session: processes of that session that
- * carry the task's identifier in their environment. */
+ * carry the task's identifier in their environment. Waits for their end, but only two seconds
+ * for one that a hung storage holds. */
 void task_files_kill_session(pid_t session, const char *id);
 
 /* Removes the directory and what is in it. */

@@ -27,10 +27,12 @@ typedef struct {
 } Program;
 
 /* In the child, between fork and exec: async-signal-safe calls only. */
-static void set_up(gpointer user)
+static void set_up(gpointer parent)
 {
     (void)setpgid(0, 0);
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+    if (getppid() != GPOINTER_TO_INT(parent))
+        _exit(1); /* the parent has died just before */
 }
 
 /* A file in memory, so that nobody has to wait until it is read. -1: nothing. */
@@ -53,9 +55,9 @@ static gboolean start(Program *program, GError **error)
     int input = open_input(program);
     gboolean started = g_spawn_async_with_pipes_and_fds(
         "/", program->words, (const char *const *)environment,
-        G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD | G_SPAWN_CLOEXEC_PIPES, set_up, NULL,
-        input, -1, -1, NULL, NULL, 0, &program->process, NULL, &program->pipes[0],
-        &program->pipes[1], &problem);
+        G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD | G_SPAWN_CLOEXEC_PIPES, set_up,
+        GINT_TO_POINTER(getpid()), input, -1, -1, NULL, NULL, 0, &program->process, NULL,
+        &program->pipes[0], &program->pipes[1], &problem);
     if (input >= 0)
         (void)close(input);
     if (started)

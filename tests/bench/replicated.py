@@ -134,10 +134,11 @@ class Etcd:
 
 def rows_of(count, ours, theirs):
     rows = []
-    for writers, what in ((1, 'one writer'), (64, '64 writers')):
+    # Three nodes must hold 4.1 ms for one writer, and 2,578 commits a second for 64.
+    for writers, what, limit in ((1, 'one writer', 4.1), (64, '64 writers', 24.8)):
         mine, peers = zip(*[(ours.write(writers), theirs.write(writers)) for _ in range(ROUNDS)])
         latency, their_latency = median([m[1] for m in mine]), median([p[1] for p in peers])
-        rows.append(Row(f'commit, {count} nodes, {what}', 'ms', latency, None, 'etcd', their_latency, ratio=1,
+        rows.append(Row(f'commit, {count} nodes, {what}', 'ms', latency, limit if count == 3 else None, 'etcd', their_latency,
                         note=f'{median([m[0] for m in mine]):.0f} a second, etcd {median([p[0] for p in peers]):.0f}'))
     return rows
 

@@ -13,6 +13,7 @@ from lib import becomes, check, done, same
 from test_backup import READER, STORE, in_guest
 
 GUESTS = ("v1", "c1", "c2")
+HITS = []  # of each round, whether its kill found a process
 OTHERS = ("backup.restore", "backup.clean", "backup.verify", "backup.prune")
 KILLS, EVERY, KEPT, FLIPS, SEED = 100, 10, 3, 24, 17
 WRITER = "while sleep 1; do dd if=/dev/urandom of=/data/new bs=64k count=32 conv=notrunc,fsync; done >/dev/null 2>&1 &"
@@ -52,12 +53,13 @@ def one_round(lab, rpc, chance, number, good):
         rpc.send(other, last=KEPT)
         time.sleep(chance.random() * 0.05)
         rpc = lab.agent_restart("kill")
+        HITS.append(True)
         lib.eventually(lambda: all(map(rpc.guest, GUESTS)))
     else:
         params = {"backup": good["c1"][-1], "name": f"r{number}"} if other == "backup.restore" else {}
         tasks[rpc.call(other, **params)["task"]] = None
-        time.sleep(chance.random() * 2)
-        lib.kill_task(chance.choice(list(tasks)))
+        time.sleep(chance.random() ** 2 * 0.5)
+        HITS.append(any(map(lib.kill_task, chance.sample(list(tasks), len(tasks)))))
     for task, guest in tasks.items():
         ended = rpc.receive(rpc.send("task.wait", task=task), lib.TASK)
         if ended["state"] == "done" and guest:
@@ -67,11 +69,11 @@ def one_round(lab, rpc, chance, number, good):
     return rpc
 
 
-def all_readable(lab, rpc, good, number):
+def all_readable(lab, rpc, good):
     """By the reader that shares no code: whatever is there, and the last ones of each guest are."""
     read = lab.try_run("python3", READER, "check", STORE)
     missing = [backup for backups in good.values() for backup in backups[-KEPT:] if backup not in read.stdout]
-    check(f"{number} kills: all backups are readable", read.returncode == 0 and not missing, (missing, read.stderr))
+    check(f"{sum(HITS)} kills: all backups are readable", read.returncode == 0 and not missing, (missing, read.stderr))
     for guest in rpc.call("guest.list")["guests"]:
         if guest["name"].startswith("r"):
             rpc.task("guest.delete", guest=guest["id"], confirm=guest["name"])
@@ -100,10 +102,11 @@ def test(lab):
     check("the VM writes all the time", in_guest(lab, "v1", WRITER))
     good = {guest: [done(f"{guest} is saved", rpc, "backup.run", guest=guest)["result"]["backup"]] for guest in GUESTS}
     chance = random.Random(SEED)
-    for number in range(1, kills + 1):
+    while sum(HITS) < kills:
+        number = len(HITS) + 1
         rpc = one_round(lab, rpc, chance, number, good)
-        if number % EVERY == 0 or number == kills:
-            all_readable(lab, rpc, good, number)
+        if number % EVERY == 0 or sum(HITS) == kills:
+            all_readable(lab, rpc, good)
     for name in GUESTS:
         becomes(f"{name} still runs", "running", lambda name=name: rpc.state(name))
     done("what nobody needs goes", rpc, "backup.clean")

@@ -206,6 +206,17 @@ static gboolean wait_monitor(const char *path, const char *name, GError **error)
     return TRUE;
 }
 
+gboolean lxc_act_settle(const char *path, const char *name, GError **error)
+{
+    g_autoptr(LxcHandle) handle = lxc_handle_open(path, name, error);
+    if (!handle)
+        return FALSE;
+    /* A monitor answers only once its start has ended, well or badly. */
+    GuestState state = lxc_state_parse(handle->state(handle));
+    return state == GUEST_STATE_RUNNING || state == GUEST_STATE_PAUSED ||
+           wait_monitor(path, name, error);
+}
+
 /* ---- acts ---- */
 
 static gboolean start(const char *path, const char *name, const json_t *params, const Job *job,

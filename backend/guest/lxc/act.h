@@ -59,6 +59,10 @@ gboolean lxc_snapshots_remove(const char *native, const Job *job, GError **error
 gboolean lxc_create(const GuestSettings *settings, const GuestWish *wish, const Job *job,
                     GError **error);
 
+/* For a recovery: waits for the end of a start or a stop that a killed task has left under way.
+ * liblxc gives up a start whose caller has died. */
+gboolean lxc_act_settle(const char *path, const char *name, GError **error);
+
 /* create.c: with this file, whole when it gets its name, there is a container. */
 gboolean lxc_config_create(const char *native, const char *text, GError **error);
 /* Removes that file's draft, and the container's directory if it is empty then. */
