@@ -187,11 +187,9 @@ gboolean backup_restore_recover(const TaskRequest *request, const json_t *note, 
                                 char **outcome, GError **error)
 {
     g_auto(GuestCreation) creation = {0};
-    if (!guest_creation_begin(&creation, request, job, error))
+    if (!guest_creation_resume(&creation, request, job, error))
         return FALSE;
     const GuestSaver *saver = creation.driver->saver;
-    if (creation.driver->create_tidy)
-        creation.driver->create_tidy(request->native);
     if ((saver->restore_recover &&
          !saver->restore_recover(&creation.settings, note, job, error)) ||
         !guest_volumes_release(request, note, job, error))

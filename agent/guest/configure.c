@@ -320,7 +320,7 @@ gboolean guest_configure_recover(const TaskRequest *request, const json_t *note,
     g_auto(GuestCreation) work = {0};
     json_t *before = json_object_get(note, "seed");
     guest_creation_tidy(note);
-    if (!guest_creation_begin(&work, request, job, error) ||
+    if (!guest_creation_resume(&work, request, job, error) ||
         !guest_volumes_release(request, note, job, error))
         return FALSE;
     json_object_set(work.volumes.note, "seed", before);

@@ -234,16 +234,21 @@ gboolean guest_create_run(const TaskRequest *request, const Job *job, json_t **r
            guest_creation_end(&creation, result, error);
 }
 
+gboolean guest_creation_resume(GuestCreation *creation, const TaskRequest *request,
+                               const Job *job, GError **error)
+{
+    return guest_creation_begin(creation, request, job, error) &&
+           creation->driver->settle(&creation->settings, request->native, error);
+}
+
 gboolean guest_create_recover(const TaskRequest *request, const json_t *note, const Job *job,
                               char **outcome, GError **error)
 {
     g_auto(GuestCreation) creation = {0};
     g_autoptr(GError) failure = NULL;
-    if (!guest_creation_begin(&creation, request, job, error))
+    if (!guest_creation_resume(&creation, request, job, error))
         return FALSE;
     guest_creation_tidy(note);
-    if (creation.driver->create_tidy)
-        creation.driver->create_tidy(request->native);
     g_autofree char *definition =
         creation.driver->definition(&creation.settings, request->native, TRUE, &failure);
     if (definition) {

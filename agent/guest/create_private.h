@@ -22,6 +22,9 @@ typedef struct {
 
 gboolean guest_creation_begin(GuestCreation *creation, const TaskRequest *request,
                               const Job *job, GError **error);
+/* The same for a recovery, which may go by the guest's definition afterwards. */
+gboolean guest_creation_resume(GuestCreation *creation, const TaskRequest *request,
+                               const Job *job, GError **error);
 void guest_creation_clear(GuestCreation *creation);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(GuestCreation, guest_creation_clear)
 

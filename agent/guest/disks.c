@@ -290,7 +290,7 @@ gboolean guest_disk_recover(const TaskRequest *request, const json_t *note, cons
 {
     g_auto(GuestCreation) work = {0};
     const char *disk = wire_get_string(note, "disk", NULL);
-    if (!guest_creation_begin(&work, request, job, error) ||
+    if (!guest_creation_resume(&work, request, job, error) ||
         (disk && !work.driver->disks->settle(&work.settings, request->native, disk, error)) ||
         !guest_volumes_release(request, note, job, error))
         return FALSE;

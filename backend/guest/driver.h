@@ -203,9 +203,9 @@ typedef struct {
      * the last thing that is written. */
     gboolean (*create)(const GuestSettings *settings, const GuestWish *wish, const Job *job,
                        GError **error);
-    /* Removes what a creation, a clone or a restore that was cut off had begun of the
-     * definition. It does nothing to a guest that is there. May be NULL. */
-    void (*create_tidy)(const char *native);
+    /* The first step of a recovery that goes by the guest's definition: afterwards a definition
+     * that the killed task was writing is there as a whole, or nothing is left of it. */
+    gboolean (*settle)(const GuestSettings *settings, const char *native, GError **error);
     /* Calls found() for each volume that a copy of the guest needs a copy of. */
     gboolean (*volumes)(const GuestSettings *settings, const char *native,
                         GuestVolumeFound found, gpointer user, GError **error);

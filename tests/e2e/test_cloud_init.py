@@ -56,7 +56,7 @@ def test(lab):
 
     done("the clone gets an address", rpc, "guest.configure", guest="twin", address=f"{net}.62/24")
     for what, value in boot(lab, rpc, "twin").items():
-        check(f"the clone has a {what} of its own", value and value != first[what], value)
+        check(f"the clone has its own {what}", value and value != first[what], value)
     login(lab, f"{net}.62")
 
 

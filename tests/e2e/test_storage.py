@@ -141,7 +141,7 @@ def killed(lab, rpc, count):
                   "copy": {"storage": storage, "name": "killed", "volume": "dir:import/source.raw"},
                   "resize": {"volume": volume, "size": 16 * MIB}, "delete": {"volume": volume, "confirm": volume}}[act]
         task = rpc.call(f"volume.{act}", **params)["task"]
-        time.sleep(chance.random() * 1.5)
+        time.sleep(chance.random() ** 3 * 0.8)
         lib.kill_task(task)
         ended = rpc.call("task.wait", task=task)
         made = ended["state"] == "done" or "finished" in (ended["error"] or "")

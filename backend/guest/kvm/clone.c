@@ -122,8 +122,7 @@ gboolean kvm_clone(const GuestSettings *settings, const char *source, const Gues
     put_volumes(xml, wish);
     put_identity(kvm_edit_root(xml), wish);
     g_autofree char *text = kvm_edit_print(xml);
-    g_autoptr(KvmDomain) made =
-        virDomainDefineXMLFlags(connection, text, VIR_DOMAIN_DEFINE_VALIDATE);
+    g_autoptr(KvmDomain) made = kvm_define(connection, text, VIR_DOMAIN_DEFINE_VALIDATE);
     if (!made)
         kvm_error_set(error, "libvirt does not take the definition of vm %s", wish->name);
     return made != NULL;

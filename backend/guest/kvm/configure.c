@@ -232,7 +232,7 @@ gboolean kvm_act_configure(const KvmAct *act, GError **error)
     kvm_fields_put(xml, changes);
     g_autofree char *text = kvm_edit_print(xml);
     g_autoptr(KvmDomain) defined =
-        virDomainDefineXMLFlags(act->connection, text, VIR_DOMAIN_DEFINE_VALIDATE);
+        kvm_define(act->connection, text, VIR_DOMAIN_DEFINE_VALIDATE);
     if (!defined) {
         kvm_error_set(error, "vm %s stays as it was, libvirt does not take the change",
                       act->name);

@@ -99,8 +99,7 @@ gboolean kvm_create(const GuestSettings *settings, const GuestWish *wish, const 
     g_autofree char *text = definition_new(connection, wish, job, error);
     if (!text)
         return FALSE;
-    g_autoptr(KvmDomain) domain =
-        virDomainDefineXMLFlags(connection, text, VIR_DOMAIN_DEFINE_VALIDATE);
+    g_autoptr(KvmDomain) domain = kvm_define(connection, text, VIR_DOMAIN_DEFINE_VALIDATE);
     if (!domain) {
         kvm_error_set(error, "libvirt does not take the definition of vm %s", wish->name);
         return FALSE;

@@ -1,10 +1,59 @@
-/* Giving a VM another definition as a whole, as somebody has written it. */
+/* Giving a VM a definition as a whole: one of Gantry's, or as somebody has written it. */
 #include "backend/guest/kvm/snapshots.h"
 
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
+#include <fcntl.h>
 #include <string.h>
+#include <unistd.h>
+
+enum { SETTLE_US = 10000000 };
+
+/* In /run, as no call outlasts a reboot. NULL for what is no UUID. */
+static char *mark_of(const char *native)
+{
+    return native && g_uuid_string_is_valid(native)
+               ? g_strconcat("/run/gantry-defining-", native, NULL)
+               : NULL;
+}
+
+KvmDomain *kvm_define(KvmConnection *connection, const char *text, unsigned flags)
+{
+    g_autoptr(KvmXml) xml = kvm_xml_parse(text, strlen(text), NULL);
+    g_autofree char *mark =
+        xml ? mark_of(kvm_xml_text(kvm_xml_child(kvm_xml_root(xml), "uuid"))) : NULL;
+    int file = mark ? open(mark, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600) : -1;
+    KvmDomain *domain = virDomainDefineXMLFlags(connection, text, flags);
+    if (file >= 0) {
+        (void)unlink(mark);
+        (void)close(file);
+    }
+    return domain;
+}
+
+gboolean kvm_settle(const GuestSettings *settings, const char *native, GError **error)
+{
+    g_autofree char *mark = mark_of(native);
+    if (!mark || access(mark, F_OK) != 0)
+        return TRUE;
+    g_autoptr(KvmConnection) connection = kvm_connect_patiently(settings->libvirt_uri, error);
+    if (!connection)
+        return FALSE;
+    /* This waits for the one step of a definition that can take long: the look at a new QEMU.
+     */
+    free(virConnectGetCapabilities(connection));
+    g_autoptr(KvmDomain) before = kvm_domain_find(connection, native, NULL);
+    for (gint64 end = g_get_monotonic_time() + SETTLE_US; g_get_monotonic_time() < end;) {
+        g_autoptr(KvmDomain) appeared =
+            before ? NULL : kvm_domain_find(connection, native, NULL);
+        if (appeared)
+            break;
+        g_usleep(SETTLE_US / 100);
+    }
+    (void)unlink(mark);
+    return TRUE;
+}
 
 /* What names it may not change here: Gantry would take it for another VM. */
 static gboolean check_identity(const KvmAct *act, const KvmXml *xml, GError **error)
@@ -35,7 +84,7 @@ gboolean kvm_act_define(const KvmAct *act, GError **error)
     kvm_definition_keep(xml, now);
     g_autofree char *whole = kvm_edit_print(xml);
     g_autoptr(KvmDomain) defined =
-        virDomainDefineXMLFlags(act->connection, whole, VIR_DOMAIN_DEFINE_VALIDATE);
+        kvm_define(act->connection, whole, VIR_DOMAIN_DEFINE_VALIDATE);
     if (!defined)
         kvm_error_set(error, "vm %s stays as it was, libvirt does not take the definition",
                       act->name);

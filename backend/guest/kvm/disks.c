@@ -343,7 +343,7 @@ static gboolean redefine(Subject *subject, const GuestDisk *disk, const StorageA
     kvm_disk_replace_source(element, to);
     g_autofree char *text = kvm_edit_print(subject->saved);
     g_autoptr(KvmDomain) defined =
-        virDomainDefineXMLFlags(subject->connection, text, VIR_DOMAIN_DEFINE_VALIDATE);
+        kvm_define(subject->connection, text, VIR_DOMAIN_DEFINE_VALIDATE);
     if (!defined)
         kvm_error_set(error, "libvirt does not take the disk %s of vm %s at its new place",
                       disk->name, subject->name);

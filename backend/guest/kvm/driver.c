@@ -24,6 +24,7 @@ const GuestDriver guest_driver_kvm = {
     .act = kvm_act,
     .recover = kvm_recover,
     .create = kvm_create,
+    .settle = kvm_settle,
     .volumes = kvm_volumes,
     .clone = kvm_clone,
     .stream = kvm_stream,

@@ -29,6 +29,14 @@ KvmConnection *kvm_connect(const char *uri, GError **error);
 /* The same for what has to be put right in a VM: waits up to a minute for a daemon that has
  * ended and is started anew. */
 KvmConnection *kvm_connect_patiently(const char *uri, GError **error);
+/* define.c: virDomainDefineXMLFlags() for tasks, with libvirt's last error after a failure.
+ *
+ * libvirtd finishes the call of a task that is killed meanwhile, and tells nobody when. A
+ * recovery that looked too early would remove the disks of a VM that appears a moment later. So
+ * each call leaves a mark while it lasts, and kvm_settle() (GuestDriver.settle) gives libvirtd
+ * up to ten seconds, counted from its first answer, when it finds the mark of a dead task. */
+KvmDomain *kvm_define(KvmConnection *connection, const char *text, unsigned flags);
+gboolean kvm_settle(const GuestSettings *settings, const char *native, GError **error);
 /* By which libvirt tells hosts apart: it moves no running domain between two that have the
  * same. The caller frees it; NULL: it does not say. */
 char *kvm_host_uuid(KvmConnection *connection);

@@ -87,7 +87,7 @@ gboolean kvm_move_owner(KvmConnection *connection, uid_t *uid, gid_t *gid, GErro
 gboolean kvm_move_define(KvmConnection *connection, const char *xml, gboolean autostart,
                          GError **error)
 {
-    g_autoptr(KvmDomain) domain = virDomainDefineXMLFlags(connection, xml, 0);
+    g_autoptr(KvmDomain) domain = kvm_define(connection, xml, 0);
     if (!domain) {
         kvm_error_set(error, "it can't be defined here");
         return FALSE;

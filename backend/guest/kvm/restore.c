@@ -133,7 +133,7 @@ static gboolean define(const Restoring *restoring, KvmConnection *connection, GE
     xmlChar *text = NULL;
     int size = 0;
     xmlDocDumpMemory(restoring->xml, &text, &size);
-    g_autoptr(KvmDomain) domain = virDomainDefineXML(connection, (const char *)text);
+    g_autoptr(KvmDomain) domain = kvm_define(connection, (const char *)text, 0);
     xmlFree(text);
     if (!domain)
         kvm_error_set(error, "the restored VM can't be defined");

@@ -455,7 +455,7 @@ static gboolean put_definition_back(const Work *work, GError **error)
     kvm_edit_text(domain, "name", "%s", act->name);
     kvm_definition_keep(then, now);
     g_autofree char *text = kvm_edit_print(then);
-    g_autoptr(KvmDomain) defined = virDomainDefineXML(act->connection, text);
+    g_autoptr(KvmDomain) defined = kvm_define(act->connection, text, 0);
     if (!defined)
         kvm_error_set(error, "libvirt does not take the old definition of vm %s", act->name);
     return defined != NULL;

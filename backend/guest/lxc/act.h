@@ -66,7 +66,7 @@ gboolean lxc_act_settle(const char *path, const char *name, GError **error);
 /* create.c: with this file, whole when it gets its name, there is a container. */
 gboolean lxc_config_create(const char *native, const char *text, GError **error);
 /* Removes that file's draft, and the container's directory if it is empty then. */
-void lxc_create_tidy(const char *native);
+gboolean lxc_create_tidy(const GuestSettings *settings, const char *native, GError **error);
 /* clone.c, configure.c: see GuestDriver. */
 gboolean lxc_volumes(const GuestSettings *settings, const char *native, GuestVolumeFound found,
                      gpointer user, GError **error);

@@ -83,11 +83,12 @@ gboolean lxc_config_create(const char *native, const char *text, GError **error)
     return good;
 }
 
-void lxc_create_tidy(const char *native)
+gboolean lxc_create_tidy(const GuestSettings *settings, const char *native, GError **error)
 {
     g_autofree char *draft = g_build_filename(native, DRAFT, NULL);
     (void)unlink(draft);
     (void)rmdir(native);
+    return TRUE;
 }
 
 static const char *path_of(const GuestWish *wish, int role)
