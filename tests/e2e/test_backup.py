@@ -45,9 +45,9 @@ def first_disk(rpc, guest):
     return rpc.call("guest.disks", guest=guest)["disks"][0]["where"]
 
 
-def copy_paused(lab):
+def copy_paused(lab, disk=f"{IMAGES}/v1.qcow2"):
     """The disk as it is while nobody writes."""
-    lab.run("qemu-img", "convert", "-U", "-O", "raw", f"{IMAGES}/v1.qcow2", "/srv/local/was.raw")
+    lab.run("qemu-img", "convert", "-U", "-O", "raw", disk, "/srv/local/was.raw")
 
 
 # A VM's disks are frozen and nothing of them is read yet: then a socket appears.
@@ -128,7 +128,8 @@ def small_chunks(lab, rpc):
     lab.virsh("suspend", "v1")
     done("and again, paused", rpc, "backup.run", guest="v1", namespace="small")
     lab.virsh("qemu-monitor-command", "v1", "--hmp", 'qemu-io -d virtio-disk0/virtio-backend "write -P 7 61M 4k"')
-    copy_paused(lab)
+    lab.virsh("qemu-monitor-command", "v1", "--hmp", 'qemu-io -d virtio-disk0/virtio-backend flush')
+    copy_paused(lab, first_disk(rpc, "v1"))
     saved = done("and after one write", rpc, "backup.run", guest="v1", namespace="small")["result"]
     same("which costs one small chunk", 1 << 20, saved["read"])
     disk_is(lab, "the backup is the disk", saved["backup"], "/srv/local/was.raw")

@@ -528,8 +528,10 @@ static gboolean roll_back(const Work *work, const json_t *params, GError **error
                        work->snapshot);
         return FALSE;
     }
-    gboolean good = recovers ? lxc_act_settle(work->path, work->name, error)
-                             : stage(work, &way, wanted, error);
+    /* However that ends: volumes of two moments must not stay. */
+    if (recovers)
+        (void)lxc_act_settle(work->path, work->name, NULL);
+    gboolean good = recovers || stage(work, &way, wanted, error);
     if (good && way.staged)
         good = switch_over(work, &way, error) &&
                (!wanted || lxc_monitor_listens(work->path, work->name) ||
