@@ -46,5 +46,9 @@ gboolean backup_verify_run(const TaskRequest *request, const Job *job, json_t **
     }
     *result = json_pack("{s:i,s:I,s:I}", "backups", (int)figures.backups, "chunks",
                         (json_int_t)figures.chunks, "bytes", (json_int_t)figures.bytes);
+    json_object_set_new(
+        *result, "remarks",
+        json_pack("[o]", json_sprintf("nothing is damaged in %s; backups read: %u",
+                                      datastore_path(store), figures.backups)));
     return TRUE;
 }

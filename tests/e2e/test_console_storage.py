@@ -20,6 +20,28 @@ def backup(lab):
             console.go("Space", "^ Guests")
             console.go("Enter", "Definition +Backups")
             console.go("BTab", r"web +8.* good +local")
+        with tap.check("a guest that is deleted comes back"):
+            lab.run("node1", "gantry", "guest", "delete", "web", "--confirm", "web", "--all-disks")
+            console.go("2", "^ Guests", "there are none")
+            console.go(":", "Command")
+            console.go("restore a lost", "restore a lost guest")
+            console.go("Enter", "Restore a lost guest", "vm/100/")
+            console.go("PageDown", "backup restore vm/100/")
+            console.go("Enter", r"web .*stopped")
+        with tap.check("the backups are verified"):
+            console.go(":", "Command")
+            console.go("verify", "verify backups")
+            console.go("Enter", "Verify backups")
+            console.go("PageDown", "backup verify")
+            console.go("Enter", "verify backups.*done")
+        with tap.check("a job's field that is emptied is taken back"):
+            lab.run("node1", "gantry", "backup", "job-add", "night", "03:00", "--guests", "web")
+            console.go(":", "Command")
+            console.type("backups")
+            console.go("Enter", "^ Backup jobs", "night")
+            console.go("Enter", "Only these guests +web")
+            console.type("Tab", "C-u", "PageDown")
+            console.go("PageDown", "Only these guests: web -> nothing")
 
 
 def main():

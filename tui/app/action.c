@@ -117,6 +117,12 @@ static const Action table[] = {
     {"backup.job.add", "add a backup job", NULL, NULL, IN_ANY, DO_FORM, -1, DANGER_NONE,
      "backup.job_add", NULL, NULL, NULL, "saves guests at certain times, each by its own node",
      RUN_ON_NODE | RUN_AT_NODE, NULL},
+    {"backup.restore", "restore a lost guest", NULL, NULL, IN_ANY, DO_FORM, -1, DANGER_NONE,
+     "backup.restore", NULL, NULL, NULL, "from any backup that the node sees",
+     RUN_ON_NODE | RUN_AT_NODE, NULL},
+    {"backup.verify", "verify backups", NULL, NULL, IN_ANY, DO_FORM, -1, DANGER_NONE,
+     "backup.verify", NULL, NULL, NULL, "reads all of a storage's, and names what is damaged",
+     RUN_ON_NODE | RUN_AT_NODE, NULL},
     /* These three are for the list of jobs, which knows the job's name. */
     {"backup.job.set", "change a backup job", NULL, NULL, 0, DO_FORM, -1, DANGER_NONE,
      "backup.job_set", NULL, NULL, NULL, "its times, guests and how long backups stay",

@@ -295,7 +295,7 @@ static const struct {
     {"image", "guest.media", take_media, NULL},
     {"nic", "guest.fields", take_devices, "it does not say what it is set to"},
     {"ssd", "guest.fields", take_devices, "it does not say what it is set to"},
-    {"backup", "backup.list", take_backups, "it has no backup on its node"},
+    {"backup", "backup.list", take_backups, "the node sees no backup for this"},
     {"disk", "guest.disks", take_offers, "it has no disk"},
     {"volume", "guest.disks", take_offers, NULL},
     {"drive", "guest.disks", take_offers, NULL},

@@ -156,7 +156,8 @@ static bool is_untouched(const MethodForm *form, const Field *field)
         return true;
     if (form->setup.assigns && !field->row->required)
         return same && (form->setup.now || !field->row->initial);
-    return !field->row->required && (!*text || same);
+    /* Who empties a setting that something has now wants it taken back. */
+    return !field->row->required && (same || (!*text && !form->setup.now));
 }
 
 /* A new object; NULL with an error, and *wrong is the field at fault. */

@@ -26,8 +26,8 @@
     {                                                                                          \
         "chunk_size", WIRE_TYPE_STRING, false,                                                 \
             .choices = "4M|1M", .label = "Chunk size",                                         \
-            .help = "of a VM's disks: 1M saves less after scattered changes, in four times "   \
-                    "the files; when absent as last time, at first 4M"                         \
+            .help = "1M makes a VM's later backups smaller, in four times as many files; "     \
+                    "when absent the size stays, at first 4M"                                  \
     }
 
 #define PROTECTED                                                                              \
@@ -113,7 +113,7 @@ static const WireParameter run_parameters[] = {
      .admin = true,                                                                            \
      .label = "Keep last",                                                                     \
      .page = "Keep",                                                                           \
-     .help = "keep so many of a guest's newest backups; without any rule all are kept"},       \
+     .help = "keep so many of a guest's newest backups; with all rules 0 all are kept"},       \
         KEEP("hourly", "and the newest of so many hours"), KEEP("daily", "of so many days"),   \
         KEEP("weekly", "of so many weeks"), KEEP("monthly", "of so many months"),              \
         KEEP("yearly", "and of so many years")
@@ -196,7 +196,7 @@ const WireMethod wire_methods_backup[] = {
                    "has guests saved at certain times, each by its own node",
                    "an empty object"),
     STORED_COMMAND("backup.job_set", ADMIN, job_set_parameters,
-                   "changes a backup job; an empty value takes a setting back",
+                   "changes a backup job; an empty text or 0 takes a setting back",
                    "an empty object"),
     READ("backup.list", list_parameters, "the backups of a storage", "backups"),
     TASK_ROW("backup.restore", ADMIN, restore_parameters,
