@@ -70,7 +70,7 @@ def by_console():
         console.type(HOST, "Enter", "Enter", "Enter")
         console.shows(r"Go on\?")
         console.type("y", "Enter")
-        console.shows(r"votes in", patience=CLUSTER)
+        console.shows(r"votes in", "any key leaves", patience=CLUSTER)
         console.go("Enter", r"Quorum device +\S+: votes, 1 vote, ffsplit, Connected, TLS")
     return True
 

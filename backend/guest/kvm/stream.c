@@ -20,13 +20,16 @@
 
 enum {
     PIECE = 16384,
+    STUCK_MS = 300,                /* after which a sending is taken for stuck */
     END_PATIENCE = G_USEC_PER_SEC, /* for the threads to end */
 };
 
 typedef struct {
+    KvmConnection *connection; /* the stream holds it */
     virStreamPtr stream;
-    int data; /* the caller's descriptor, a copy */
-    int end;  /* eventfd */
+    gint sends; /* atomic: counts their beginnings and ends, so it is odd during one */
+    int data;   /* the caller's descriptor, a copy */
+    int end;    /* eventfd */
     GMutex lock;
     GCond ended;
     int threads;
@@ -125,20 +128,44 @@ static gpointer copy_to_guest(gpointer pointer)
         ssize_t length = read(console->data, piece, sizeof piece);
         if (length < 0 && (errno == EINTR || errno == EAGAIN))
             continue;
+        g_atomic_int_inc(&console->sends);
         if (length <= 0 || !send_all(console->stream, piece, (size_t)length))
             break;
+        g_atomic_int_inc(&console->sends);
     }
     thread_ends(console);
     return NULL;
 }
 
+/* The thread that waits in libvirt for the guest's bytes also writes those of the other one.
+ * libvirt 9.0 fails to wake it if it was just going to sleep, and then no key arrives until the
+ * guest says something. Any further call wakes it. */
+static gpointer wake_reader(gpointer pointer)
+{
+    Console *console = pointer;
+    unsigned long version;
+    (void)virConnectGetLibVersion(console->connection, &version);
+    console_unref(console);
+    return NULL;
+}
+
 /* Waits for either side to end: a thread that does, or the caller's peer hanging
  * up while both threads wait for something else. */
-static void wait_for_end(const Console *console)
+static void wait_for_end(Console *console)
 {
     struct pollfd wait[] = {{console->data, 0, 0}, {console->end, POLLIN, 0}};
-    while (poll(wait, G_N_ELEMENTS(wait), -1) < 0 && errno == EINTR)
-        ;
+    int ready, before = 0;
+    guint stuck = 0;
+    while ((ready = poll(wait, G_N_ELEMENTS(wait), STUCK_MS)) == 0 ||
+           (ready < 0 && errno == EINTR)) {
+        int sends = g_atomic_int_get(&console->sends);
+        stuck = sends % 2 && sends == before ? stuck + 1 : 0;
+        before = sends;
+        /* Ever more rarely: a guest that takes no input holds a sending, too. */
+        if (stuck > 0 && (stuck & (stuck - 1)) == 0)
+            g_thread_unref(
+                g_thread_new("console-wake", wake_reader, g_atomic_rc_box_acquire(console)));
+    }
     (void)eventfd_write(console->end, 1);
 }
 
@@ -220,6 +247,7 @@ static gboolean run_console(KvmConnection *connection, KvmDomain *domain,
     if (!stream)
         return FALSE;
     Console *console = g_atomic_rc_box_new0(Console);
+    console->connection = connection;
     console->stream = stream;
     console->data = dup(request->data);
     console->end = eventfd(0, EFD_CLOEXEC);
