@@ -174,6 +174,7 @@ def outages(lab):
 
 def past_the_agent(lab, home):
     """Who starts a guest by hand, on a node that may not run it, is refused; but for a person who knows."""
+    eventually(lambda: lab.run("virsh", "domstate", "db", node=home) == "shut off")  # libvirt sees the end of QEMU late
     said = lab.try_run("virsh", "start", "db", node=home)
     check("virsh starts none where it may not run", said.returncode != 0 and "high availability" in said.stderr, said)
     said = lab.try_run("lxc-start", "-n", "pot", "-l", "DEBUG", "-o", "/tmp/pot.log", node=home)
