@@ -23,9 +23,11 @@ static gboolean read_kind(const json_t *params, GuestKind *kind, GError **error)
     g_autofree char *above = g_path_get_dirname(group), *type = g_path_get_basename(above);
     if (!guest_kind_from_name(type, kind))
         wire_error_set(error, WIRE_ERROR_STATE, "%s is no backup of a VM or a container", name);
-    else if (*kind != GUEST_KIND_VM && json_object_get(params, "disks"))
+    else if (guest_driver_of(*kind)->volume_format == STORAGE_TREE &&
+             json_object_get(params, "disks"))
         wire_error_set_field(error, WIRE_ERROR_PARAMS, "disks",
-                             "a container comes back with all its volumes");
+                             "a %s comes back with all its volumes",
+                             guest_driver_of(*kind)->noun);
     else
         return TRUE;
     return FALSE;

@@ -1,10 +1,10 @@
 /* The task backup.run. */
 #include "agent/backup/place.h"
 #include "agent/backup/tasks_private.h"
-#include "agent/guest/drivers.h"
 #include "agent/guest/tasks.h"
 #include "backend/backup/name.h"
 #include "backend/guest/backup.h"
+#include "backend/guest/driver.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -16,9 +16,8 @@ enum { NICENESS = 15 };
 
 static const GuestSaver *saver_of(const char *object)
 {
-    GuestKind kind;
-    int number;
-    return guest_id_parse(object, &kind, &number) ? guest_driver_of(kind)->saver : NULL;
+    const GuestDriver *driver = guest_driver_of_id(object);
+    return driver ? driver->saver : NULL;
 }
 
 Datastore *backup_task_open(const TaskRequest *request, gboolean create, const char **storage,

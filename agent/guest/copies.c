@@ -36,8 +36,9 @@ static gboolean may_be_ours(const GuestCopies *copies, const json_t *object)
     const char *own = copies->table->agent->node;
     if (!object || g_strcmp0(wire_get_string(object, "node", own), own) == 0)
         return FALSE;
-    return g_strcmp0(wire_get_string(object, "kind", ""), guest_kind_name(GUEST_KIND_VM)) ==
-               0 ||
+    GuestKind kind;
+    return (guest_kind_from_name(wire_get_string(object, "kind", ""), &kind) &&
+            guest_driver_of(kind)->native_is_unique) ||
            g_strcmp0(wire_get_string(object, "from", ""), own) == 0;
 }
 
@@ -79,7 +80,7 @@ static gboolean load(const StoreDocument *document, gpointer user)
 
 static gboolean is_one(const GuestTable *table, const Guest *guest, int number)
 {
-    if (guest->summary->kind == GUEST_KIND_VM)
+    if (guest->driver->native_is_unique)
         return TRUE;
     g_autoptr(GBytes) here = guest_documents_definition(table->documents, guest->number);
     g_autoptr(GBytes) there = guest_documents_definition(table->documents, number);

@@ -1,9 +1,9 @@
 #include "agent/guest/create_private.h"
 
-#include "agent/guest/drivers.h"
 #include "agent/guest/tasks.h"
 #include "agent/storage/images.h"
 #include "backend/guest/cloud_init.h"
+#include "backend/guest/driver.h"
 #include "backend/guest/fields.h"
 #include "backend/proc/program.h"
 #include "backend/wire/error.h"
@@ -97,7 +97,7 @@ static gboolean make_disk(GuestCreation *creation, GError **error)
                              (int)size);
         return FALSE;
     }
-    StorageWish wish = {.format = STORAGE_QCOW2,
+    StorageWish wish = {.format = creation->driver->volume_format,
                         .size = size || copied ? (guint64)size : DISK_SIZE};
     return guest_volumes_make(&creation->volumes, field(creation, "storage"), "disk", wish,
                               copied ? &image : NULL,
@@ -155,7 +155,7 @@ gboolean guest_creation_seed(GuestCreation *creation, const char *storage, const
 }
 
 /* An image may know cloud-init; a system that is installed from a CD is asked everything. */
-static gboolean make_vm_volumes(GuestCreation *creation, GError **error)
+static gboolean make_images(GuestCreation *creation, GError **error)
 {
     const json_t *params = creation->request->params;
     gboolean seeded = field(creation, "image") || guest_fields_tell_inside(params);
@@ -167,7 +167,7 @@ static gboolean make_vm_volumes(GuestCreation *creation, GError **error)
             guest_creation_seed(creation, field(creation, "storage"), params, error));
 }
 
-static gboolean make_container_volumes(GuestCreation *creation, GError **error)
+static gboolean make_tree(GuestCreation *creation, GError **error)
 {
     const json_t *params = creation->request->params;
     uid_t root = 0;
@@ -224,8 +224,8 @@ gboolean guest_create_run(const TaskRequest *request, const Job *job, json_t **r
     g_auto(GuestCreation) creation = {0};
     if (!guest_creation_begin(&creation, request, job, error))
         return FALSE;
-    gboolean vm = creation.driver->kind == GUEST_KIND_VM;
-    if (!(vm ? make_vm_volumes(&creation, error) : make_container_volumes(&creation, error)) ||
+    gboolean tree = creation.driver->volume_format == STORAGE_TREE;
+    if (!(tree ? make_tree(&creation, error) : make_images(&creation, error)) ||
         !job_continue(job, error))
         return FALSE;
     job_progress(job, -1, "writing its definition");

@@ -2,10 +2,10 @@
 #include "agent/guest/create.h"
 
 #include "agent/guest/configure.h"
-#include "agent/guest/drivers.h"
 #include "agent/guest/guests.h"
 #include "agent/task/board.h"
 #include "agent/task/start.h"
+#include "backend/guest/driver.h"
 #include "backend/guest/fields.h"
 #include "backend/wire/error.h"
 
@@ -69,24 +69,19 @@ static gboolean check_source(GuestKind kind, const json_t *params, GError **erro
                              bytes);
         return FALSE;
     }
-    if (kind == GUEST_KIND_VM || json_object_get(params, "template"))
+    if (guest_driver_of(kind)->volume_format != STORAGE_TREE ||
+        json_object_get(params, "template"))
         return TRUE;
     wire_error_set_field(error, WIRE_ERROR_PARAMS, "template",
-                         "a container is made from a template: name one, as STORAGE:VOLUME");
+                         "a %s is made from a template: name one, as STORAGE:VOLUME",
+                         guest_driver_of(kind)->noun);
     return FALSE;
 }
 
 static char *choose_native(const Agent *agent, GuestKind kind, const char *name, GError **error)
 {
-    const char *path = agent->config->lxc_paths ? agent->config->lxc_paths[0] : NULL;
-    if (kind == GUEST_KIND_VM)
-        return g_uuid_string_random();
-    if (path)
-        return g_build_filename(path, name, NULL);
-    wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
-                   "gantryd.yaml of %s names no directory for containers (lxc_paths)",
-                   agent->node);
-    return NULL;
+    const GuestSettings settings = {.lxc_paths = (const char *const *)agent->config->lxc_paths};
+    return guest_driver_of(kind)->native_new(&settings, name, error);
 }
 
 /* ---- the steps ---- */

@@ -1,10 +1,10 @@
 #include "agent/guest/delete.h"
 
-#include "agent/guest/drivers.h"
 #include "agent/guest/guests.h"
 #include "agent/guest/left.h"
 #include "agent/guest/tasks.h"
 #include "agent/guest/volumes.h"
+#include "backend/guest/driver.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -14,12 +14,9 @@
 static char *read_definition(const TaskRequest *request, const GuestDriver **driver,
                              GError **error)
 {
-    GuestKind kind = GUEST_KIND_VM;
-    int number;
     GuestSettings settings = {0};
-    (void)guest_id_parse(request->object, &kind, &number);
     g_autoptr(GPtrArray) lxc_paths = guest_task_settings_read(request->settings, &settings);
-    *driver = guest_driver_of(kind);
+    *driver = guest_driver_of_id(request->object);
     return (*driver)->definition(&settings, request->native, TRUE, error);
 }
 

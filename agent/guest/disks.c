@@ -31,11 +31,11 @@ static gboolean plan_volume(const Work *work, StorageWish *wish, GError **error)
     const char *format = field(work, "format");
     struct stat status = {0};
     g_auto(GuestDisk) root = {0};
-    *wish = (StorageWish){.format = STORAGE_QCOW2,
+    *wish = (StorageWish){.format = work->driver->volume_format,
                           .size = (guint64)wire_get_integer(work->request->params, "size", 0)};
     if (format)
         (void)storage_format_from_name(format, &wish->format);
-    if (work->driver->kind == GUEST_KIND_VM)
+    if (work->driver->volume_format != STORAGE_TREE)
         return TRUE;
     if (!work->driver->disks->find(&work->settings, work->request->native, "/", &root, error))
         return FALSE;
@@ -50,8 +50,9 @@ static gboolean attach(const Work *work, const StorageAddress *address, json_t *
                        GError **error)
 {
     g_autofree char *name = NULL;
-    const GuestVolume volume = {
-        work->driver->kind == GUEST_KIND_VM ? GUEST_VOLUME_DISK : GUEST_VOLUME_ROOT, address};
+    const GuestVolume volume = {work->driver->volume_format != STORAGE_TREE ? GUEST_VOLUME_DISK
+                                                                            : GUEST_VOLUME_ROOT,
+                                address};
     if (!work->driver->disks->attach(&work->settings, work->request->native, &volume,
                                      work->request->params, work->job, &name, error))
         return FALSE;

@@ -3,6 +3,7 @@
 
 #include "agent/cluster/audit.h"
 #include "agent/cluster/document.h"
+#include "backend/guest/driver.h"
 #include "backend/store/documents.h"
 #include "backend/wire/message.h"
 
@@ -58,7 +59,8 @@ gboolean guest_documents_alone_knows(GuestDocuments *documents, const GuestOwner
                               : NULL;
     g_autoptr(GBytes) there = guest_documents_definition(documents, owner->number);
     g_autoptr(GBytes) here = alone ? store_content_bytes(alone) : NULL;
-    return owner->kind == GUEST_KIND_VM || (here && there && g_bytes_equal(here, there));
+    return guest_driver_of(owner->kind)->native_is_unique ||
+           (here && there && g_bytes_equal(here, there));
 }
 
 gboolean guest_documents_alone_has(GuestDocuments *documents, const GuestOwner *owner)

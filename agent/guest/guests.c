@@ -4,8 +4,8 @@
 #include "agent/core/events.h"
 #include "agent/core/figure.h"
 #include "agent/core/inventory.h"
-#include "agent/guest/drivers.h"
 #include "agent/guest/left.h"
+#include "backend/guest/driver.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -56,9 +56,9 @@ static void driver_free(gpointer data)
 static void on_document_changed(int number, gpointer user)
 {
     GuestTable *table = user;
-    static const GuestKind kinds[] = {GUEST_KIND_VM, GUEST_KIND_CT};
-    for (size_t i = 0; i < G_N_ELEMENTS(kinds); i++) {
-        g_autofree char *id = g_strdup_printf("%s/%d", guest_kind_name(kinds[i]), number);
+    for (size_t i = 0; guest_drivers[i]; i++) {
+        g_autofree char *id =
+            g_strdup_printf("%s/%d", guest_kind_name(guest_drivers[i]->kind), number);
         Guest *guest = guest_table_find(table, id);
         if (!guest)
             continue;
@@ -221,12 +221,13 @@ static gboolean is_other_kind(const GuestTable *table, const char *text, GError 
                                   ? guest_documents_find(table->documents, number)
                                   : NULL;
     const char *id = wire_get_string(guest, "id", text);
-    if (!guest || g_str_equal(id, text))
+    const GuestDriver *driver = guest_driver_of_id(id);
+    if (!guest || !driver || g_str_equal(id, text))
         return FALSE;
-    wire_error_set_field(
-        error, WIRE_ERROR_NOT_FOUND, "guest", "there is no %s: %d is a %s, %s %s on %s", text,
-        number, kind == GUEST_KIND_VM ? "container" : "VM", id,
-        wire_get_string(guest, "name", ""), wire_get_string(guest, "node", "?"));
+    wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "guest",
+                         "there is no %s: %d is a %s, %s %s on %s", text, number, driver->noun,
+                         id, wire_get_string(guest, "name", ""),
+                         wire_get_string(guest, "node", "?"));
     return TRUE;
 }
 

@@ -98,6 +98,8 @@ void guest_table_set_lost(GuestTable *table, GHashTable *nodes);
 json_t *guest_table_all(const GuestTable *table, const char *node);
 /* The definition of another node's guest as it was last, with that node's name; else NULL. */
 char *guest_table_definition(const GuestTable *table, const char *text, char **node);
+/* The driver of such a guest; else NULL. */
+const GuestDriver *guest_table_driver_elsewhere(const GuestTable *table, const char *text);
 /* A number for a guest that is about to be made: see guest_documents_claim(). WIRE_ERROR_STATE
  * when there is one of that name or number. */
 gboolean guest_table_claim(GuestTable *table, GuestKind kind, int number, const char *native,

@@ -2,10 +2,10 @@
 
 #include "agent/cluster/cluster.h"
 #include "agent/cluster/nodes.h"
-#include "agent/guest/drivers.h"
 #include "agent/guest/guests_private.h"
 #include "agent/guest/tasks.h"
 #include "agent/ha/guest.h"
+#include "backend/guest/driver.h"
 #include "backend/guest/needs.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"

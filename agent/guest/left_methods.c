@@ -1,10 +1,10 @@
 /* recovery.*: what guest.recover (agent/move/drain.h) has the agents of all nodes do for the
  * guests of a node that was lost. */
-#include "agent/guest/drivers.h"
 #include "agent/guest/guests_private.h"
 #include "agent/guest/left.h"
 #include "agent/ha/guest.h"
 #include "agent/rpc/handlers.h"
+#include "backend/guest/driver.h"
 #include "backend/guest/needs.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"

@@ -1,10 +1,10 @@
 #include "agent/guest/marks.h"
 
-#include "agent/guest/drivers.h"
 #include "agent/guest/guests.h"
 #include "agent/guest/tasks.h"
 #include "agent/task/needs.h"
 #include "agent/task/start.h"
+#include "backend/guest/driver.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -103,14 +103,11 @@ static gboolean stay_off(const GuestDriver *driver, const GuestSettings *setting
 gboolean guest_template_run(const TaskRequest *request, const Job *job, json_t **result,
                             GError **error)
 {
-    GuestKind kind = GUEST_KIND_VM;
-    int number;
     GuestSettings settings = {0};
     GuestNeedsDoor door = task_needs_door(request);
     g_autoptr(GPtrArray) lxc_paths = guest_task_settings_read(request->settings, &settings);
     g_autoptr(GPtrArray) paths = g_ptr_array_new_with_free_func(g_free);
-    (void)guest_id_parse(request->object, &kind, &number);
-    const GuestDriver *driver = guest_driver_of(kind);
+    const GuestDriver *driver = guest_driver_of_id(request->object);
     settings.needs = &door;
     if (!driver->volumes(&settings, request->native, add_path, paths, error))
         return FALSE;
@@ -119,7 +116,7 @@ gboolean guest_template_run(const TaskRequest *request, const Job *job, json_t *
         return stay_off(driver, &settings, request->native, job, error);
     }
     const GuestNeedsQuestion question = {
-        .paths = paths, .kind = kind, .native = request->native};
+        .paths = paths, .kind = driver->kind, .native = request->native};
     if (!guest_needs_allow(&settings, &question, error)) {
         g_prefix_error(error, "%s %s must stay a template: ", request->object, request->name);
         return FALSE;

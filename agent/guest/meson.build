@@ -12,7 +12,6 @@ agent_sources += files(
   'documents.c',
   'documents_alone.c',
   'documents_store.c',
-  'drivers.c',
   'guests.c',
   'left.c',
   'left_methods.c',

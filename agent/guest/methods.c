@@ -4,12 +4,12 @@
 #include "agent/guest/configure.h"
 #include "agent/guest/create.h"
 #include "agent/guest/disks.h"
-#include "agent/guest/drivers.h"
 #include "agent/guest/guests.h"
 #include "agent/guest/pools.h"
 #include "agent/rpc/handlers.h"
 #include "agent/stream/stream.h"
 #include "agent/task/board.h"
+#include "backend/guest/driver.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -314,14 +314,12 @@ static void serve_definition(Request *request)
     GError *error = NULL;
     g_autofree char *node = NULL;
     const Guest *guest = asked_guest(request, &error);
-    g_autofree char *copy =
-        guest ? NULL
-              : guest_table_definition(request->agent->guests,
-                                       wire_get_string(request->params, "guest", ""), &node);
+    const GuestTable *table = request->agent->guests;
+    const char *asked = wire_get_string(request->params, "guest", "");
+    const GuestDriver *driver = guest ? NULL : guest_table_driver_elsewhere(table, asked);
+    g_autofree char *copy = driver ? guest_table_definition(table, asked, &node) : NULL;
     if (copy) {
         g_clear_error(&error);
-        const GuestDriver *driver =
-            guest_driver_of(*copy == '<' ? GUEST_KIND_VM : GUEST_KIND_CT);
         json_t *answer = definition_answer(request, driver, copy);
         json_object_set_new(answer, "node", wire_string(node));
         request_answer(request, answer);

@@ -1,11 +1,11 @@
 #include "agent/guest/needs.h"
 
 #include "agent/cluster/cluster.h"
-#include "agent/guest/drivers.h"
 #include "agent/guest/guests.h"
 #include "agent/move/place.h"
 #include "agent/move/route.h"
 #include "agent/storage/catalog.h"
+#include "backend/guest/driver.h"
 #include "backend/peer/book.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"

@@ -31,9 +31,9 @@ static json_t *summary_json(const GuestTable *table, Guest *guest)
         figure_known((gint64)summary->memory_max), "autostart", summary->autostart || turn,
         "persistent", summary->persistent, "pending", summary->pending, "addresses",
         addresses_json(summary->addresses), "stale_since", figure_known(guest->stale_since));
-    if (summary->kind == GUEST_KIND_CT)
+    if (guest->driver->root_user)
         json_object_set_new(fields, "privileged", json_boolean(summary->privileged));
-    else
+    if (guest->driver->ask_agent)
         json_object_set_new(fields, "agent", json_boolean(summary->agent));
     const GuestWork *work = g_hash_table_lookup(table->works, guest->id);
     json_object_set_new(fields, "task", work ? wire_string(work->task) : json_null());

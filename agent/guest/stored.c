@@ -90,6 +90,14 @@ char *guest_table_definition(const GuestTable *table, const char *text, char **n
     return data ? g_strndup(data, size) : NULL;
 }
 
+const GuestDriver *guest_table_driver_elsewhere(const GuestTable *table, const char *text)
+{
+    g_autofree char *node = NULL;
+    int number = guest_documents_elsewhere(table->documents, text, &node);
+    g_autoptr(json_t) guest = number ? guest_documents_find(table->documents, number) : NULL;
+    return guest_driver_of_id(wire_get_string(guest, "id", ""));
+}
+
 void guest_table_set_taken(int number, GError **error)
 {
     wire_error_set_field(error, WIRE_ERROR_STATE, "number",

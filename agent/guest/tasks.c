@@ -4,7 +4,6 @@
 #include "agent/guest/create.h"
 #include "agent/guest/delete.h"
 #include "agent/guest/disks.h"
-#include "agent/guest/drivers.h"
 #include "agent/guest/left.h"
 #include "agent/guest/marks.h"
 #include "agent/ha/keeper_link.h"
@@ -12,6 +11,7 @@
 #include "agent/storage/catalog.h"
 #include "agent/task/needs.h"
 #include "agent/task/start.h"
+#include "backend/guest/driver.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -157,8 +157,7 @@ static gboolean name_is_free(const TaskStart *start, GError **error)
 {
     const char *name = wire_get_string(start->params, "name", "");
     const Guest *other = guest_table_resolve(start->agent->guests, name, NULL);
-    if (!other || other == start->guest ||
-        strncmp(other->id, start->guest->id, strlen("vm/")) != 0)
+    if (!other || other == start->guest || other->driver != start->guest->driver)
         return TRUE;
     wire_error_set_field(error, WIRE_ERROR_PARAMS, "name", "the name %s is taken by %s", name,
                          other->id);
@@ -239,20 +238,20 @@ static gboolean check_configure(TaskStart *start, GError **error)
     return FALSE;
 }
 
-/* A container's native identifier holds its name, so a rename changes it. */
+/* The guest keeps its number when a rename changes its native identifier. */
 static void expect_new_name(Agent *agent, const TaskInfo *info)
 {
-    if (task_info_ended(info) || !g_str_has_prefix(info->object, "ct/"))
+    const GuestDriver *driver = guest_driver_of_id(info->object);
+    if (task_info_ended(info) || !driver->native_renamed)
         return;
-    g_autofree char *directory = g_path_get_dirname(info->native);
     g_autofree char *native =
-        g_build_filename(directory, wire_get_string(info->params, "name", ""), NULL);
+        driver->native_renamed(info->native, wire_get_string(info->params, "name", ""));
     guest_table_expect(agent->guests, info->object, native);
 }
 
 static void end_rename(Agent *agent, const TaskInfo *info)
 {
-    if (info->state != TASK_DONE && g_str_has_prefix(info->object, "ct/"))
+    if (info->state != TASK_DONE && guest_driver_of_id(info->object)->native_renamed)
         guest_table_expect(agent->guests, info->object, info->native);
 }
 

@@ -1,7 +1,7 @@
 #include "agent/ha/leftover.h"
 
-#include "agent/guest/drivers.h"
 #include "agent/guest/guests.h"
+#include "backend/guest/driver.h"
 
 enum { DEADLINE = 20000 /* ms */ };
 

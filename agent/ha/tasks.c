@@ -1,11 +1,11 @@
 #include "agent/ha/tasks.h"
 
 #include "agent/agent.h"
-#include "agent/guest/drivers.h"
 #include "agent/guest/tasks.h"
 #include "agent/ha/guest.h"
 #include "agent/ha/manager.h"
 #include "agent/task/start.h"
+#include "backend/guest/driver.h"
 #include "backend/wire/error.h"
 
 static void put(char **place, const char *text)

@@ -1,13 +1,13 @@
 /* migration.*: what the agents of other nodes ask, and tasks of this one. What libvirt must be
  * asked is asked in a worker. */
 #include "agent/agent.h"
-#include "agent/guest/drivers.h"
 #include "agent/guest/guests.h"
 #include "agent/move/place.h"
 #include "agent/rpc/handlers.h"
 #include "agent/storage/catalog.h"
 #include "agent/task/board.h"
 #include "agent/task/start.h"
+#include "backend/guest/driver.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 

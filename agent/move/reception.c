@@ -1,10 +1,10 @@
 #include "agent/move/reception.h"
 
-#include "agent/guest/drivers.h"
 #include "agent/move/file.h"
 #include "agent/move/place.h"
 #include "agent/move/reception_private.h"
 #include "agent/move/tree.h"
+#include "backend/guest/driver.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 

@@ -1,6 +1,6 @@
-#include "agent/guest/drivers.h"
 #include "agent/ha/gate.h"
 #include "agent/move/reception_private.h"
+#include "backend/guest/driver.h"
 
 gboolean reception_guest_define(Reception *reception, GError **error)
 {

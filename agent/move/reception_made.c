@@ -1,6 +1,6 @@
-#include "agent/guest/drivers.h"
 #include "agent/guest/volumes.h"
 #include "agent/move/reception_private.h"
+#include "backend/guest/driver.h"
 #include "backend/guest/file.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"

@@ -1,8 +1,8 @@
 #include "agent/move/source.h"
 
-#include "agent/guest/drivers.h"
 #include "agent/move/place.h"
 #include "agent/move/source_private.h"
+#include "backend/guest/driver.h"
 #include "backend/guest/file.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"

@@ -1,9 +1,9 @@
 /* The process behind one stream: reads its request from standard input, joins
  * descriptor 3 to the guest (or to the image that comes from there), takes "resize" lines from
  * descriptor 4, and writes how it ended to standard output. */
-#include "agent/guest/drivers.h"
 #include "agent/storage/upload.h"
 #include "agent/stream/stream.h"
+#include "backend/guest/driver.h"
 #include "backend/wire/error.h"
 
 #include <signal.h>

@@ -146,12 +146,24 @@ typedef struct {
 typedef struct {
     const char *name; /* "kvm", "lxc" */
     GuestKind kind;
+    const char *noun;              /* of one, for people: "VM" */
     const char *label;             /* of many, for people: "VMs" */
     const char *definition_format; /* "libvirt-xml" */
     /* Its library keeps each guest's reading apart: one that hangs does not hold the others. */
     gboolean hangs_alone;
     /* The system inside reads its settings from cloud-init's seed (cloud_init.h). */
     gboolean seeded;
+    /* The format of a new volume. A STORAGE_TREE belongs to the guest's root_user(), and the
+     * first one is filled from a template. */
+    StorageFormat volume_format;
+    /* Guests of two nodes that have the same native identifier are the same guest. */
+    gboolean native_is_unique;
+
+    /* The native identifier for a new guest. These two do not block; the caller frees the text.
+     */
+    char *(*native_new)(const GuestSettings *settings, const char *name, GError **error);
+    /* The identifier after a rename. NULL: a guest keeps its identifier. */
+    char *(*native_renamed)(const char *native, const char *name);
 
     GuestObserver *(*observe)(const GuestSettings *settings, GMainContext *context,
                               const GuestEvents *events, gpointer user);
@@ -229,3 +241,9 @@ typedef struct {
 
 extern const GuestDriver guest_driver_kvm; /* guest/kvm/driver.c */
 extern const GuestDriver guest_driver_lxc; /* guest/lxc/driver.c */
+
+/* Ended by NULL. */
+extern const GuestDriver *const guest_drivers[];
+const GuestDriver *guest_driver_find(const char *name); /* NULL: no driver has that name */
+const GuestDriver *guest_driver_of(GuestKind kind);
+const GuestDriver *guest_driver_of_id(const char *id); /* of vm/100; NULL: that is no guest */

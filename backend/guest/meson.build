@@ -2,6 +2,7 @@ guest_sources = files(
   'cloud_init.c',
   'backup.c',
   'disks.c',
+  'drivers.c',
   'fields.c',
   'file.c',
   'guard.c',

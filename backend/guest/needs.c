@@ -389,11 +389,10 @@ static void add_mounts(GuestNeeds *needs)
 GuestNeeds *guest_needs_here(const GuestSettings *settings, const char *node, GuestKind kind,
                              const char *native, GError **error)
 {
-    static const GuestDriver *const drivers[] = {&guest_driver_kvm, &guest_driver_lxc};
     g_autoptr(GuestNeeds) needs = guest_needs_new(node);
     guest_needs_except(needs, kind, native);
-    for (size_t i = 0; i < G_N_ELEMENTS(drivers); i++)
-        if (!drivers[i]->needs(settings, needs, error))
+    for (size_t i = 0; guest_drivers[i]; i++)
+        if (!guest_drivers[i]->needs(settings, needs, error))
             return NULL;
     add_mounts(needs);
     return g_steal_pointer(&needs);

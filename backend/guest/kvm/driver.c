@@ -4,12 +4,21 @@
 #include "backend/guest/kvm/kvm.h"
 #include "backend/guest/kvm/needs.h"
 
+static char *native_new(const GuestSettings *settings, const char *name, GError **error)
+{
+    return g_uuid_string_random();
+}
+
 const GuestDriver guest_driver_kvm = {
     .name = "kvm",
     .kind = GUEST_KIND_VM,
+    .noun = "VM",
     .label = "VMs",
     .definition_format = "libvirt-xml",
     .seeded = TRUE,
+    .volume_format = STORAGE_QCOW2,
+    .native_is_unique = TRUE,
+    .native_new = native_new,
     .observe = kvm_observe,
     .observe_stop = kvm_observe_stop,
     .observe_look = kvm_observe_look,

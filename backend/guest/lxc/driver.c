@@ -8,13 +8,33 @@
 #include "backend/guest/lxc/observe.h"
 #include "backend/guest/lxc/root.h"
 #include "backend/guest/lxc/stream.h"
+#include "backend/wire/error.h"
+
+static char *native_new(const GuestSettings *settings, const char *name, GError **error)
+{
+    if (settings->lxc_paths && settings->lxc_paths[0])
+        return g_build_filename(settings->lxc_paths[0], name, NULL);
+    wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
+                   "this node's gantryd.yaml names no directory for containers (lxc_paths)");
+    return NULL;
+}
+
+static char *native_renamed(const char *native, const char *name)
+{
+    g_autofree char *directory = g_path_get_dirname(native);
+    return g_build_filename(directory, name, NULL);
+}
 
 const GuestDriver guest_driver_lxc = {
     .name = "lxc",
     .kind = GUEST_KIND_CT,
+    .noun = "container",
     .label = "containers",
     .definition_format = "lxc-config",
     .hangs_alone = TRUE,
+    .volume_format = STORAGE_TREE,
+    .native_new = native_new,
+    .native_renamed = native_renamed,
     .observe = lxc_observe,
     .observe_stop = lxc_observe_stop,
     .observe_look = lxc_observe_look,

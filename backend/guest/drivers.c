@@ -1,4 +1,4 @@
-#include "agent/guest/drivers.h"
+#include "backend/guest/driver.h"
 
 const GuestDriver *const guest_drivers[] = {&guest_driver_kvm, &guest_driver_lxc, NULL};
 
@@ -16,4 +16,11 @@ const GuestDriver *guest_driver_of(GuestKind kind)
         if (guest_drivers[i]->kind == kind)
             return guest_drivers[i];
     return NULL;
+}
+
+const GuestDriver *guest_driver_of_id(const char *id)
+{
+    GuestKind kind;
+    int number;
+    return guest_id_parse(id, &kind, &number) ? guest_driver_of(kind) : NULL;
 }
