@@ -4,7 +4,7 @@
  * can't be saved stops no other one. */
 #include "agent/backup/choice.h"
 #include "agent/backup/old.h"
-#include "agent/backup/tasks_private.h"
+#include "agent/backup/tasks.h"
 #include "agent/task/ask.h"
 #include "backend/backup/collect.h"
 #include "backend/wire/error.h"
@@ -235,8 +235,7 @@ static gboolean tell(const All *all, json_t **result, GError **error)
     return TRUE;
 }
 
-gboolean backup_all_run(const TaskRequest *request, const Job *job, json_t **result,
-                        GError **error)
+static gboolean run(const TaskRequest *request, const Job *job, json_t **result, GError **error)
 {
     g_auto(All)
         all = {.request = request,
@@ -253,3 +252,11 @@ gboolean backup_all_run(const TaskRequest *request, const Job *job, json_t **res
         give_back(&all);
     return tell(&all, result, error);
 }
+
+const TaskKind backup_all_task_kinds[] = {
+    {.method = "backup.all",
+     .lane = TASK_LANE_FREE,
+     .check = backup_task_check_storage,
+     .run = run},
+    {.method = NULL},
+};

@@ -1,12 +1,13 @@
 agent_sources += files(
   'all.c',
   'choice.c',
+  'clean.c',
   'jobs.c',
-  'keep.c',
   'methods.c',
   'old.c',
   'place.c',
   'restore.c',
   'run.c',
   'tasks.c',
+  'verify.c',
 )

@@ -1,6 +1,6 @@
 #include "agent/backup/restore.h"
 
-#include "agent/backup/tasks_private.h"
+#include "agent/backup/tasks.h"
 #include "agent/guest/create_private.h"
 #include "agent/guest/pools.h"
 #include "agent/task/start.h"
@@ -70,7 +70,7 @@ void backup_restore_begin(Request *request, const json_t *saved)
     guest_create_serve_as(request, params);
 }
 
-gboolean backup_restore_check(TaskStart *start, GError **error)
+static gboolean check(TaskStart *start, GError **error)
 {
     GuestKind kind;
     const Guest *guest = guest_table_resolve(start->agent->guests,
@@ -99,7 +99,7 @@ static void on_words_set(const json_t *result, const GError *error, gpointer use
 }
 
 /* By the method that people call, whose checks a backup needs as much as they do. */
-void backup_restore_ended(Agent *agent, const TaskInfo *info)
+static void ended(Agent *agent, const TaskInfo *info)
 {
     static const char *const words[] = {"tags", "notes", "description", "pool"};
     if (json_object_get(info->params, "over"))
@@ -147,8 +147,7 @@ static gboolean make_volume(const GuestRestore *restore, int role, const char *o
         role == GUEST_VOLUME_SEED ? "cloudinit" : "disk", wish, NULL, address, error);
 }
 
-gboolean backup_restore_run(const TaskRequest *request, const Job *job, json_t **result,
-                            GError **error)
+static gboolean run(const TaskRequest *request, const Job *job, json_t **result, GError **error)
 {
     g_auto(GuestCreation) creation = {0};
     const char *name = wire_get_string(request->params, "backup", "");
@@ -185,8 +184,8 @@ gboolean backup_restore_run(const TaskRequest *request, const Job *job, json_t *
     return TRUE;
 }
 
-gboolean backup_restore_recover(const TaskRequest *request, const json_t *note, const Job *job,
-                                char **outcome, GError **error)
+static gboolean recover(const TaskRequest *request, const json_t *note, const Job *job,
+                        char **outcome, GError **error)
 {
     g_auto(GuestCreation) creation = {0};
     if (!guest_creation_resume(&creation, request, job, error))
@@ -199,3 +198,13 @@ gboolean backup_restore_recover(const TaskRequest *request, const json_t *note, 
     *outcome = g_strdup("what it had begun is finished or removed");
     return TRUE;
 }
+
+const TaskKind backup_restore_task_kinds[] = {
+    {.method = "backup.restore",
+     .lane = TASK_LANE_BULK,
+     .check = check,
+     .run = run,
+     .recover = recover,
+     .ended = ended},
+    {.method = NULL},
+};

@@ -8,18 +8,9 @@
 #pragma once
 
 #include "agent/rpc/request.h"
-#include "agent/task/kind.h"
 #include "backend/backup/backup.h"
 
 /* What the backup that params name says of its guest: {type, name, document}. Blocks. */
 json_t *backup_restore_look(Datastore *store, const json_t *params, GError **error);
 /* Answers the request with the task for such a guest. */
 void backup_restore_begin(Request *request, const json_t *saved);
-
-/* Of the task's kind. check() is for a restore in the place of a guest. */
-gboolean backup_restore_check(struct TaskStart *start, GError **error);
-gboolean backup_restore_run(const TaskRequest *request, const Job *job, json_t **result,
-                            GError **error);
-gboolean backup_restore_recover(const TaskRequest *request, const json_t *note, const Job *job,
-                                char **outcome, GError **error);
-void backup_restore_ended(struct Agent *agent, const TaskInfo *info);

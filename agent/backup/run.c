@@ -1,7 +1,8 @@
 /* The task backup.run. */
 #include "agent/backup/place.h"
-#include "agent/backup/tasks_private.h"
+#include "agent/backup/tasks.h"
 #include "agent/guest/tasks.h"
+#include "agent/task/start.h"
 #include "backend/backup/name.h"
 #include "backend/guest/backup.h"
 #include "backend/guest/driver.h"
@@ -18,27 +19,6 @@ static const GuestSaver *saver_of(const char *object)
 {
     const GuestDriver *driver = guest_driver_of_id(object);
     return driver ? driver->saver : NULL;
-}
-
-Datastore *backup_task_open(const TaskRequest *request, gboolean create, const char **storage,
-                            GError **error)
-{
-    g_autofree char *path =
-        backup_place(json_object_get(request->settings, "storages"),
-                     wire_get_string(request->params, "storage", NULL), storage, error);
-    if (!path || (create && !datastore_create(path, error)))
-        return NULL;
-    return datastore_open(path, error);
-}
-
-char *backup_task_group(const TaskRequest *request, const char *guest)
-{
-    g_auto(GStrv) levels =
-        g_strsplit(wire_get_string(request->params, "namespace", ""), "/", -1);
-    GString *group = g_string_new(NULL);
-    for (char **level = levels; *level; level++)
-        g_string_append_printf(group, "ns/%s/", *level);
-    return g_string_free(g_string_append(group, guest), FALSE);
 }
 
 /* The gaps are those of Proxmox's notes-template. */
@@ -130,7 +110,7 @@ static gboolean save_to(const TaskRequest *request, const GuestSaver *saver, Dat
     return TRUE;
 }
 
-gboolean backup_run(const TaskRequest *request, const Job *job, json_t **result, GError **error)
+static gboolean run(const TaskRequest *request, const Job *job, json_t **result, GError **error)
 {
     (void)setpriority(PRIO_PROCESS, 0, NICENESS);
     const GuestSaver *saver = saver_of(request->object);
@@ -142,8 +122,8 @@ gboolean backup_run(const TaskRequest *request, const Job *job, json_t **result,
             backup_protect(store, wire_get_string(*result, "backup", ""), TRUE, error));
 }
 
-gboolean backup_run_recover(const TaskRequest *request, const json_t *note, const Job *job,
-                            char **outcome, GError **error)
+static gboolean recover(const TaskRequest *request, const json_t *note, const Job *job,
+                        char **outcome, GError **error)
 {
     GuestSettings settings;
     g_autoptr(GPtrArray) paths = guest_task_settings_read(request->settings, &settings);
@@ -161,3 +141,23 @@ gboolean backup_run_recover(const TaskRequest *request, const json_t *note, cons
                                    "but chunks, which the next clean-up removes");
     return TRUE;
 }
+
+static gboolean check(TaskStart *start, GError **error)
+{
+    if (!guest_answers(start->guest, error))
+        return FALSE;
+    /* Tags and notes are part of a backup. */
+    json_object_set_new(start->params, "document",
+                        guest_table_document(start->agent->guests, start->guest));
+    return TRUE;
+}
+
+const TaskKind backup_run_task_kinds[] = {
+    {.method = "backup.run",
+     .lane = TASK_LANE_BULK,
+     .lets = TASK_LETS_POWER,
+     .check = check,
+     .run = run,
+     .recover = recover},
+    {.method = NULL},
+};

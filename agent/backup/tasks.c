@@ -1,53 +1,32 @@
 #include "agent/backup/tasks.h"
 
-#include "agent/backup/restore.h"
-#include "agent/backup/tasks_private.h"
+#include "agent/backup/place.h"
 #include "agent/task/start.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
-static gboolean check_run(TaskStart *start, GError **error)
-{
-    if (!guest_answers(start->guest, error))
-        return FALSE;
-    /* Tags and notes are part of a backup. */
-    json_object_set_new(start->params, "document",
-                        guest_table_document(start->agent->guests, start->guest));
-    return TRUE;
-}
-
-/* About a whole storage: its lock sees to it that they wait for each other. */
-static gboolean check_storage(TaskStart *start, GError **error)
+gboolean backup_task_check_storage(TaskStart *start, GError **error)
 {
     task_start_set_object(start, "", wire_get_string(start->params, "storage", "backups"), "");
     return TRUE;
 }
 
-const TaskKind backup_task_kinds[] = {
-    {.method = "backup.run",
-     .lane = TASK_LANE_BULK,
-     .lets = TASK_LETS_POWER,
-     .check = check_run,
-     .run = backup_run,
-     .recover = backup_run_recover},
-    {.method = "backup.all",
-     .lane = TASK_LANE_FREE,
-     .check = check_storage,
-     .run = backup_all_run},
-    {.method = "backup.restore",
-     .lane = TASK_LANE_BULK,
-     .check = backup_restore_check,
-     .run = backup_restore_run,
-     .recover = backup_restore_recover,
-     .ended = backup_restore_ended},
-    {.method = "backup.clean",
-     .lane = TASK_LANE_BULK,
-     .helps = TRUE,
-     .check = check_storage,
-     .run = backup_clean_run},
-    {.method = "backup.verify",
-     .lane = TASK_LANE_BULK,
-     .check = check_storage,
-     .run = backup_verify_run},
-    {.method = NULL},
-};
+Datastore *backup_task_open(const TaskRequest *request, gboolean create, const char **storage,
+                            GError **error)
+{
+    g_autofree char *path =
+        backup_place(json_object_get(request->settings, "storages"),
+                     wire_get_string(request->params, "storage", NULL), storage, error);
+    if (!path || (create && !datastore_create(path, error)))
+        return NULL;
+    return datastore_open(path, error);
+}
+
+char *backup_task_group(const TaskRequest *request, const char *guest)
+{
+    g_auto(GStrv) levels =
+        g_strsplit(wire_get_string(request->params, "namespace", ""), "/", -1);
+    GString *group = g_string_new(NULL);
+    for (char **level = levels; *level; level++)
+        g_string_append_printf(group, "ns/%s/", *level);
+    return g_string_free(g_string_append(group, guest), FALSE);
+}

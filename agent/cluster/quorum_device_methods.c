@@ -11,11 +11,10 @@
 
 enum { CERTIFICATES_DEADLINE = 240000 /* ms: several programs */ };
 
-/* One step with certificates, in a worker: a copy of what it needs, and what it has made. */
+/* One step with certificates runs in a worker, with a copy of what it needs. It returns the
+ * answer. */
 typedef struct {
-    const char *method; /* of the table of methods */
-    char *authority, *cluster, *passed;
-    char *made;
+    char *authority, *cluster, *certificate, *bundle;
 } Step;
 
 static void step_free(gpointer data)
@@ -23,35 +22,33 @@ static void step_free(gpointer data)
     Step *step = data;
     g_free(step->authority);
     g_free(step->cluster);
-    g_free(step->passed);
-    g_free(step->made);
+    g_free(step->certificate);
+    g_free(step->bundle);
     g_free(step);
 }
 
-static gpointer run_step(gpointer data, GError **error)
+static gpointer run_prepare(gpointer data, GError **error)
 {
     const Step *step = data;
-    char *made = NULL;
-    if (g_str_equal(step->method, "cluster.device_prepare"))
-        made = cluster_certificates_request(step->authority, step->cluster, error);
-    else if (g_str_equal(step->method, "cluster.device_certify"))
-        made = cluster_certificates_take(step->passed, error);
-    else if (cluster_certificates_accept(step->authority, step->passed, error))
-        made = g_strdup("");
-    return made;
+    g_autofree char *made = cluster_certificates_request(step->authority, step->cluster, error);
+    return made ? json_pack("{s:s}", "request", made) : NULL;
 }
 
-static void on_step(gpointer result, const GError *error, gpointer user)
+static gpointer run_certify(gpointer data, GError **error)
 {
-    Request *request = user;
-    g_autofree char *made = result;
-    json_t *answer = NULL;
-    if (!error && g_str_equal(request->method->name, "cluster.device_prepare"))
-        answer = json_pack("{s:s}", "request", made);
-    else if (!error && g_str_equal(request->method->name, "cluster.device_certify"))
-        answer = json_pack("{s:s}", "bundle", made);
-    else if (!error)
-        answer = json_object();
+    g_autofree char *made = cluster_certificates_take(((const Step *)data)->certificate, error);
+    return made ? json_pack("{s:s}", "bundle", made) : NULL;
+}
+
+static gpointer run_accept(gpointer data, GError **error)
+{
+    const Step *step = data;
+    return cluster_certificates_accept(step->authority, step->bundle, error) ? json_object()
+                                                                             : NULL;
+}
+
+static void on_step(gpointer answer, const GError *error, gpointer request)
+{
     request_finish(request, answer, error ? g_error_copy(error) : NULL);
 }
 
@@ -68,7 +65,7 @@ gboolean cluster_needs_no_device(const Request *request, GError **error)
     return FALSE;
 }
 
-static void serve_step(Request *request)
+static void serve_step(Request *request, gpointer (*run)(gpointer step, GError **error))
 {
     GError *error = NULL;
     if (!cluster_needs_quorum(request, &error) || !cluster_needs_no_device(request, &error)) {
@@ -76,20 +73,34 @@ static void serve_step(Request *request)
         return;
     }
     Step *step = g_new0(Step, 1);
-    step->method = request->method->name;
     step->authority = g_strdup(cluster_asked(request, "authority"));
     step->cluster = g_strdup(corosync_conf_cluster(cluster_conf_of(request)));
-    step->passed = g_strdup(cluster_asked(
-        request,
-        g_str_equal(step->method, "cluster.device_certify") ? "certificate" : "bundle"));
-    worker_submit(request->agent->workers, &(WorkerJob){.key = "qdevice-certutil",
-                                                        .deadline = CERTIFICATES_DEADLINE,
-                                                        .run = run_step,
-                                                        .data = step,
-                                                        .free_data = step_free,
-                                                        .free_result = g_free,
-                                                        .done = on_step,
-                                                        .user = request});
+    step->certificate = g_strdup(cluster_asked(request, "certificate"));
+    step->bundle = g_strdup(cluster_asked(request, "bundle"));
+    worker_submit(request->agent->workers,
+                  &(WorkerJob){.key = "qdevice-certutil",
+                               .deadline = CERTIFICATES_DEADLINE,
+                               .run = run,
+                               .data = step,
+                               .free_data = step_free,
+                               .free_result = (GDestroyNotify)json_decref,
+                               .done = on_step,
+                               .user = request});
+}
+
+static void serve_prepare(Request *request)
+{
+    serve_step(request, run_prepare);
+}
+
+static void serve_certify(Request *request)
+{
+    serve_step(request, run_certify);
+}
+
+static void serve_accept(Request *request)
+{
+    serve_step(request, run_accept);
 }
 
 static void serve_add(Request *request)
@@ -147,7 +158,7 @@ static void serve_remove(Request *request)
 }
 
 const HandlerRow handlers_cluster_device[] = {
-    {"cluster.device_prepare", serve_step},  {"cluster.device_certify", serve_step},
-    {"cluster.device_accept", serve_step},   {"cluster.device_add", serve_add},
-    {"cluster.device_remove", serve_remove}, {NULL, NULL},
+    {"cluster.device_prepare", serve_prepare}, {"cluster.device_certify", serve_certify},
+    {"cluster.device_accept", serve_accept},   {"cluster.device_add", serve_add},
+    {"cluster.device_remove", serve_remove},   {NULL, NULL},
 };

@@ -243,16 +243,21 @@ static gboolean run_expected(ClusterWork *work, GError **error)
 
 /* ---- the kinds ---- */
 
-static gboolean run_cluster(const TaskRequest *request, const Job *job,
-                            gboolean (*act)(ClusterWork *work, GError **error), GError **error)
+typedef struct {
+    gboolean (*run)(ClusterWork *work, GError **error);
+} Variant;
+
+static gboolean run_cluster(const TaskRequest *request, const Job *job, json_t **result,
+                            GError **error)
 {
+    const Variant *variant = request->variant;
     ClusterWork work = {.request = request,
                         .job = job,
                         .node = wire_get_string(request->settings, "node", ""),
                         .directory = corosync_directory_open(COROSYNC_DIRECTORY, error)};
     if (work.directory < 0)
         return FALSE;
-    gboolean good = act(&work, error);
+    gboolean good = variant->run(&work, error);
     (void)close(work.directory);
     return good;
 }
@@ -265,7 +270,7 @@ static gboolean recover_cluster(const TaskRequest *request, const json_t *note, 
                         .job = job,
                         .node = wire_get_string(request->settings, "node", ""),
                         .directory = corosync_directory_open(COROSYNC_DIRECTORY, error)};
-    gboolean leaving = strcmp(request->method, "cluster.leave") == 0;
+    gboolean leaving = ((const Variant *)request->variant)->run == run_leave;
     if (work.directory < 0)
         return FALSE;
     gboolean good = TRUE;
@@ -285,41 +290,37 @@ static gboolean recover_cluster(const TaskRequest *request, const json_t *note, 
     return good;
 }
 
-#define TASK(name, act)                                                                        \
-    static gboolean task_##name(const TaskRequest *request, const Job *job, json_t **result,   \
-                                GError **error)                                                \
-    {                                                                                          \
-        return run_cluster(request, job, act, error);                                          \
-    }
-TASK(create, run_create)
-TASK(accept, run_accept)
-TASK(add, cluster_work_add)
-TASK(remove, cluster_work_remove)
-TASK(leave, run_leave)
-TASK(expected, run_expected)
-TASK(device_add, cluster_work_device_add)
-TASK(device_remove, cluster_work_device_remove)
-TASK(address, cluster_work_address)
-TASK(link_add, cluster_work_link_add)
-TASK(link_remove, cluster_work_link_remove)
-TASK(rekey, cluster_work_rekey)
-TASK(rename, cluster_work_rename)
-TASK(restart, run_restart)
-
 static void refresh(Agent *agent, const TaskInfo *info)
 {
-    if (info->state == TASK_DONE && strcmp(info->method, "cluster.accept") == 0)
-        cluster_store_adopt(cluster_part_store(agent->cluster));
     cluster_part_refresh(agent->cluster);
 }
 
-#define KIND(name)                                                                             \
+static void adopt_store(Agent *agent, const TaskInfo *info)
+{
+    if (info->state == TASK_DONE)
+        cluster_store_adopt(cluster_part_store(agent->cluster));
+    refresh(agent, info);
+}
+
+#define KIND(name, its_run, its_changed)                                                       \
     {                                                                                          \
-        .method = "cluster." #name, .lane = TASK_LANE_FREE, .run = task_##name,                \
-        .recover = recover_cluster, .changed = refresh                                         \
+        .method = (name), .lane = TASK_LANE_FREE, .variant = &(const Variant){its_run},        \
+        .run = run_cluster, .recover = recover_cluster, .changed = (its_changed)               \
     }
 const TaskKind cluster_task_kinds[] = {
-    KIND(accept),        KIND(add),      KIND(address), KIND(create),   KIND(device_add),
-    KIND(device_remove), KIND(expected), KIND(leave),   KIND(link_add), KIND(link_remove),
-    KIND(rekey),         KIND(remove),   KIND(rename),  KIND(restart),  {.method = NULL},
+    KIND("cluster.accept", run_accept, adopt_store),
+    KIND("cluster.add", cluster_work_add, refresh),
+    KIND("cluster.address", cluster_work_address, refresh),
+    KIND("cluster.create", run_create, refresh),
+    KIND("cluster.device_add", cluster_work_device_add, refresh),
+    KIND("cluster.device_remove", cluster_work_device_remove, refresh),
+    KIND("cluster.expected", run_expected, refresh),
+    KIND("cluster.leave", run_leave, refresh),
+    KIND("cluster.link_add", cluster_work_link_add, refresh),
+    KIND("cluster.link_remove", cluster_work_link_remove, refresh),
+    KIND("cluster.rekey", cluster_work_rekey, refresh),
+    KIND("cluster.remove", cluster_work_remove, refresh),
+    KIND("cluster.rename", cluster_work_rename, refresh),
+    KIND("cluster.restart", run_restart, refresh),
+    {.method = NULL},
 };

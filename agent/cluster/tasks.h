@@ -12,5 +12,3 @@
 
 #define CLUSTER_CONF_ACCEPTED "corosync.conf.gantry-accepted"
 #define CLUSTER_KEY_ACCEPTED  "authkey.gantry-accepted"
-
-extern const TaskKind cluster_task_kinds[];

@@ -130,13 +130,13 @@ static json_t *read_changes(const Work *work, const char *prefix, GError **error
  */
 static void drop_unchanged(json_t *changes, const json_t *before)
 {
-    static const char *const names[] = {"bios", "secureboot", "tpm",    "machine", "cpu",
-                                        "vga",  "rng",        "memory", "bridge"};
-    for (size_t i = 0; i < G_N_ELEMENTS(names); i++) {
-        const json_t *wanted = json_object_get(changes, names[i]);
-        const json_t *there = json_object_get(before, names[i]);
-        if (json_equal(wanted, there) || (json_is_null(wanted) && json_is_false(there)))
-            (void)json_object_del(changes, names[i]);
+    for (const WireParameter *row = wire_method_find("guest.configure")->parameters; row->name;
+         row++) {
+        const json_t *wanted = json_object_get(changes, row->name);
+        const json_t *there = json_object_get(before, row->name);
+        if (row->disturbs &&
+            (json_equal(wanted, there) || (json_is_null(wanted) && json_is_false(there))))
+            (void)json_object_del(changes, row->name);
     }
 }
 

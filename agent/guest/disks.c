@@ -1,6 +1,7 @@
 #include "agent/guest/disks.h"
 
 #include "agent/guest/create_private.h"
+#include "agent/task/start.h"
 #include "backend/guest/disks.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
@@ -256,38 +257,32 @@ static gboolean run_eject(Work *work, json_t **result, GError **error)
 
 /* ---- the tasks ---- */
 
-static const struct {
-    const char *method;
+typedef struct {
     gboolean (*run)(Work *work, json_t **result, GError **error);
-} runs[] = {
-    {"guest.disk_add", run_add},        {"guest.disk_attach", run_attach},
-    {"guest.disk_detach", run_detach},  {"guest.disk_resize", run_resize},
-    {"guest.disk_move", run_move},      {"guest.insert", run_insert},
-    {"guest.eject", run_eject},         {"guest.disk_import", run_import},
-    {"guest.drive_add", run_drive_add},
-};
+} Variant;
 
-void guest_disk_locks(const TaskInfo *info, GPtrArray *objects)
+static gboolean check(TaskStart *start, GError **error)
+{
+    return guest_permits(start->guest, GUEST_ACT_DISK, error);
+}
+
+static void locks(const TaskInfo *info, GPtrArray *objects)
 {
     const char *volume = wire_get_string(info->params, "volume", NULL);
     if (volume)
         g_ptr_array_add(objects, g_strdup(volume));
 }
 
-gboolean guest_disk_run(const TaskRequest *request, const Job *job, json_t **result,
-                        GError **error)
+static gboolean run(const TaskRequest *request, const Job *job, json_t **result, GError **error)
 {
     g_auto(GuestCreation) work = {0};
-    size_t i = 0;
-    if (!guest_creation_begin(&work, request, job, error))
-        return FALSE;
-    while (strcmp(runs[i].method, request->method) != 0)
-        i++;
-    return runs[i].run(&work, result, error) && job_note(job, NULL, error);
+    const Variant *variant = request->variant;
+    return guest_creation_begin(&work, request, job, error) &&
+           variant->run(&work, result, error) && job_note(job, NULL, error);
 }
 
-gboolean guest_disk_recover(const TaskRequest *request, const json_t *note, const Job *job,
-                            char **outcome, GError **error)
+static gboolean recover(const TaskRequest *request, const json_t *note, const Job *job,
+                        char **outcome, GError **error)
 {
     g_auto(GuestCreation) work = {0};
     const char *disk = wire_get_string(note, "disk", NULL);
@@ -299,3 +294,21 @@ gboolean guest_disk_recover(const TaskRequest *request, const json_t *note, cons
                                request->object);
     return job_note(job, NULL, error);
 }
+
+#define KIND(name, its_lane, its_run)                                                          \
+    {                                                                                          \
+        .method = (name), .lane = TASK_LANE_##its_lane, .variant = &(const Variant){its_run},  \
+        .check = check, .locks = locks, .run = run, .recover = recover                         \
+    }
+const TaskKind guest_disk_task_kinds[] = {
+    KIND("guest.disk_add", POWER, run_add),
+    KIND("guest.disk_import", BULK, run_import),
+    KIND("guest.drive_add", POWER, run_drive_add),
+    KIND("guest.disk_attach", POWER, run_attach),
+    KIND("guest.disk_detach", PATIENT, run_detach),
+    KIND("guest.disk_resize", POWER, run_resize),
+    KIND("guest.disk_move", BULK, run_move),
+    KIND("guest.insert", POWER, run_insert),
+    KIND("guest.eject", POWER, run_eject),
+    {.method = NULL},
+};

@@ -12,13 +12,6 @@
 #pragma once
 
 #include "agent/rpc/request.h"
-#include "agent/task/kind.h"
 
 /* guest.disks, a RequestHandler: what disks it has, and what could be given to it. */
 void guest_disks_serve(Request *request);
-
-void guest_disk_locks(const TaskInfo *info, GPtrArray *objects);
-gboolean guest_disk_run(const TaskRequest *request, const Job *job, json_t **result,
-                        GError **error);
-gboolean guest_disk_recover(const TaskRequest *request, const json_t *note, const Job *job,
-                            char **outcome, GError **error);

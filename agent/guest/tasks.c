@@ -3,7 +3,6 @@
 #include "agent/guest/configure.h"
 #include "agent/guest/create.h"
 #include "agent/guest/delete.h"
-#include "agent/guest/disks.h"
 #include "agent/guest/left.h"
 #include "agent/guest/marks.h"
 #include "agent/ha/keeper_link.h"
@@ -196,11 +195,6 @@ static gboolean check_delete(TaskStart *start, GError **error)
     return start->guest ? check_act(start, error) : guest_left_check_delete(start, error);
 }
 
-static gboolean check_disk(TaskStart *start, GError **error)
-{
-    return guest_permits(start->guest, GUEST_ACT_DISK, error);
-}
-
 /* Of two who change it at once the second is told. */
 static gboolean is_unchanged(const TaskStart *start, GError **error)
 {
@@ -272,11 +266,6 @@ static const char *const patient[] = {"guest.shutdown", "guest.reboot", NULL};
         .method = "guest." name, .lane = TASK_LANE_##its_lane, .check = check_act,             \
         .run = run_act, .recover = recover_act, __VA_ARGS__                                    \
     }
-#define DISK(name, its_lane)                                                                   \
-    {                                                                                          \
-        .method = "guest." name, .lane = TASK_LANE_##its_lane, .check = check_disk,            \
-        .locks = guest_disk_locks, .run = guest_disk_run, .recover = guest_disk_recover        \
-    }
 #define FIELDS(name, its_check, its_run)                                                       \
     {                                                                                          \
         .method = "guest." name, .lane = TASK_LANE_POWER, .check = (its_check),                \
@@ -308,15 +297,6 @@ const TaskKind guest_task_kinds[] = {
     FIELDS("nic_remove", check_device, guest_card_remove_run),
     FIELDS("disk_set", check_device, guest_configure_run),
     {.method = "guest.define", .lane = TASK_LANE_POWER, .check = check_define, .run = run_act},
-    DISK("disk_add", POWER),
-    DISK("disk_import", BULK),
-    DISK("drive_add", POWER),
-    DISK("disk_attach", POWER),
-    DISK("disk_detach", PATIENT),
-    DISK("disk_resize", POWER),
-    DISK("disk_move", BULK),
-    DISK("insert", POWER),
-    DISK("eject", POWER),
     {.method = "guest.template",
      .lane = TASK_LANE_POWER,
      .check = guest_template_check,

@@ -4,8 +4,6 @@
 #include "agent/task/kind.h"
 #include "backend/guest/driver.h"
 
-extern const TaskKind guest_task_kinds[];
-
 /* What all of them do, with these drivers (ended by NULL): the kind of the object (vm/100)
  * chooses one, the method's verb is the act. */
 gboolean guest_task_run(const GuestDriver *const *drivers, const TaskRequest *request,

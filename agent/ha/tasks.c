@@ -1,9 +1,10 @@
-#include "agent/ha/tasks.h"
-
-#include "agent/agent.h"
+/* ha/tasks - ha.start: defines a guest here if it is not, from the store's copy, and starts it.
+ */
 #include "agent/guest/tasks.h"
+#include "agent/agent.h"
 #include "agent/ha/guest.h"
 #include "agent/ha/manager.h"
+#include "agent/task/kind.h"
 #include "agent/task/start.h"
 #include "backend/guest/driver.h"
 #include "backend/wire/error.h"

@@ -37,13 +37,14 @@ static void guest_free(gpointer data)
 
 static Drain drain_begin(const TaskRequest *request, const Job *job)
 {
-    gboolean lost = strcmp(request->method, "guest.recover") == 0;
+    const DrainWay *way = request->variant;
+    gboolean lost = *way == DRAIN_FROM_LOST;
     gint64 parallel = lost ? PARALLEL_LOST : PARALLEL_DEFAULT;
     return (Drain){.request = request,
                    .job = job,
                    .own = wire_get_string(request->settings, "node", ""),
                    .state = wire_get_string(request->settings, "state", ""),
-                   .back = strcmp(request->method, "node.undrain") == 0,
+                   .back = *way == DRAIN_BACK,
                    .lost = lost ? wire_get_string(request->params, "node", "") : NULL,
                    .parallel = (guint)wire_get_integer(request->params, "parallel", parallel),
                    .began = g_get_real_time() / G_USEC_PER_SEC,

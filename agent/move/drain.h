@@ -22,7 +22,9 @@
 
 #include "agent/task/kind.h"
 
-/* What both tasks do: see tasks.c. */
+/* The variant of the task's kind: see tasks.c. */
+typedef enum { DRAIN_AWAY, DRAIN_BACK, DRAIN_FROM_LOST } DrainWay;
+
 gboolean drain_run(const TaskRequest *request, const Job *job, json_t **result, GError **error);
 gboolean drain_recover(const TaskRequest *request, const json_t *note, const Job *job,
                        char **outcome, GError **error);

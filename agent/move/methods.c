@@ -6,6 +6,7 @@
 #include "agent/rpc/handlers.h"
 #include "agent/storage/catalog.h"
 #include "agent/task/board.h"
+#include "agent/task/kinds.h"
 #include "agent/task/start.h"
 #include "backend/guest/driver.h"
 #include "backend/wire/error.h"
@@ -40,8 +41,8 @@ static void serve_cancel(Request *request)
     TaskEngine *engine = task_board_engine(request->agent->tasks);
     const char *id = wire_get_string(request->params, "task", "");
     const TaskInfo *task = task_engine_find(engine, id);
-    if (task && !g_str_equal(task->method, "guest.migrate") &&
-        !g_str_equal(task->method, "guest.plan"))
+    const TaskKind *kind = task ? task_kind_find(task->method) : NULL;
+    if (task && !(kind && kind->peers_cancel))
         wire_error_set_field(&error, WIRE_ERROR_NOT_ALLOWED, "task", "%s moves no guest", id);
     else
         (void)task_engine_cancel(engine, id, request->user, &error);

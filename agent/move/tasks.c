@@ -1,5 +1,5 @@
-#include "agent/move/tasks.h"
-
+/* move/tasks - the tasks that move guests: guest.migrate and guest.plan (source.h), node.drain
+ * and node.undrain (drain.h), migration.receive (reception.h). */
 #include "agent/agent.h"
 #include "agent/cluster/settings.h"
 #include "agent/guest/left.h"
@@ -9,10 +9,10 @@
 #include "agent/move/route.h"
 #include "agent/move/source.h"
 #include "agent/task/board.h"
+#include "agent/task/kind.h"
+#include "agent/task/kinds.h"
 #include "agent/task/start.h"
 #include "backend/wire/error.h"
-
-#define MOVE_METHOD "guest.migrate"
 
 enum { PACE_TASKS = 200, PACE_BYTES = 1 << 20 /* less says nothing of the network */ };
 
@@ -26,8 +26,9 @@ static double measured_pace(const TaskStart *start)
         const TaskInfo *info = tasks->pdata[i];
         double bytes = wire_get_number(info->result, "bytes", 0);
         double ms = wire_get_number(info->result, "ms", (info->ended - info->started) * 1000);
-        if (info->state == TASK_DONE && g_str_equal(info->method, MOVE_METHOD) &&
-            bytes >= PACE_BYTES && ms > 0 && !json_object_get(info->params, "bandwidth") &&
+        const TaskKind *kind = task_kind_find(info->method);
+        if (info->state == TASK_DONE && kind && kind->run == move_run && bytes >= PACE_BYTES &&
+            ms > 0 && !json_object_get(info->params, "bandwidth") &&
             json_equal(json_object_get(info->params, "node"),
                        json_object_get(start->params, "node")) &&
             json_equal(json_object_get(info->params, "link"),
@@ -92,13 +93,16 @@ static void end_reception(Agent *agent, const TaskInfo *info)
 }
 
 const TaskKind move_task_kinds[] = {
-    {.method = MOVE_METHOD,
+    {.method = "guest.migrate",
+     .peers_cancel = TRUE,
      .lane = TASK_LANE_BULK,
      .check = check_move,
      .run = move_run,
      .recover = move_recover,
      .ended = end_move},
     {.method = "guest.plan",
+     .plans = TRUE,
+     .peers_cancel = TRUE,
      .lane = TASK_LANE_POWER,
      .check = check_move,
      .run = move_plan_run,
@@ -109,16 +113,19 @@ const TaskKind move_task_kinds[] = {
      .recover = move_reception_recover,
      .ended = end_reception},
     {.method = "node.drain",
+     .variant = &(const DrainWay){DRAIN_AWAY},
      .lane = TASK_LANE_FREE,
      .check = check_drain,
      .run = drain_run,
      .recover = drain_recover},
     {.method = "guest.recover",
+     .variant = &(const DrainWay){DRAIN_FROM_LOST},
      .lane = TASK_LANE_FREE,
      .check = guest_recover_check,
      .run = drain_run,
      .recover = drain_recover},
     {.method = "node.undrain",
+     .variant = &(const DrainWay){DRAIN_BACK},
      .lane = TASK_LANE_FREE,
      .check = check_drain,
      .run = drain_run,

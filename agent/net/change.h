@@ -17,8 +17,6 @@
 
 #define NET_CONFIRM 60 /* seconds */
 
-extern const TaskKind net_task_kinds[];
-
 /* What that method, or the end of its name, would change with these parameters. Blocks. */
 NetPlan *net_change_plan(const char *method, const json_t *params, GError **error);
 

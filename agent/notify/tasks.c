@@ -1,7 +1,8 @@
-#include "agent/notify/tasks.h"
-
+/* notify/tasks - the tasks notify.send and notify.test: a message to one target, or a trial to
+ * all of them. Mail goes by the node's own sendmail(1), the rest by curl(1). */
 #include "agent/cluster/document.h"
 #include "agent/notify/notifier.h"
+#include "agent/task/kind.h"
 #include "agent/task/start.h"
 #include "backend/proc/program.h"
 #include "backend/wire/error.h"

@@ -7,7 +7,5 @@
 
 #include "agent/task/kind.h"
 
-extern const TaskKind volume_task_kinds[]; /* and image.get: images.c */
-
 gboolean image_get_run(const TaskRequest *request, const Job *job, json_t **result,
                        GError **error);

@@ -113,8 +113,8 @@ static void tell_end(const TaskBoard *board, const TaskInfo *info)
 
 gboolean task_is_plan(const TaskInfo *info)
 {
-    return g_str_equal(info->method, "guest.plan") ||
-           wire_get_boolean(info->params, "plan", FALSE);
+    const TaskKind *kind = task_kind_find(info->method);
+    return (kind && kind->plans) || wire_get_boolean(info->params, "plan", FALSE);
 }
 
 static void show(TaskBoard *board, const TaskInfo *info)

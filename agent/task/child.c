@@ -131,12 +131,14 @@ static gboolean write_end(Child *child, const char *name, json_t *result, const 
     return FALSE;
 }
 
-static const TaskKind *find_kind(TaskKindFind find, const char *method, GError **error)
+static const TaskKind *find_kind(TaskKindFind find, TaskRequest *request, GError **error)
 {
-    const TaskKind *kind = find(method);
-    if (!kind)
+    const TaskKind *kind = find(request->method);
+    if (kind)
+        request->variant = kind->variant;
+    else
         wire_error_set(error, WIRE_ERROR_METHOD, "no task does %s in this version of gantryd",
-                       method);
+                       request->method);
     return kind;
 }
 
@@ -145,7 +147,7 @@ static int run_task(Child *child, TaskKindFind find)
     Job job = {&job_events, child};
     g_autoptr(GError) error = NULL;
     g_autoptr(json_t) result = NULL;
-    const TaskKind *kind = find_kind(find, child->view.method, &error);
+    const TaskKind *kind = find_kind(find, &child->view, &error);
     gboolean done =
         kind && job_continue(&job, &error) && kind->run(&child->view, &job, &result, &error);
     if (!done && !error)
@@ -176,7 +178,7 @@ static int recover_task(Child *child, TaskKindFind find)
     (void)unlinkat(child->directory, "outcome.json", 0); /* of an earlier one, which failed */
     g_autoptr(json_t) note =
         task_files_read(child->directory, "note.json", TASK_FILE_MAX, &error);
-    const TaskKind *kind = note ? find_kind(find, child->view.method, &error) : NULL;
+    const TaskKind *kind = note ? find_kind(find, &child->view, &error) : NULL;
     job_log(&job, "cleaning up: finishing or undoing what the task began");
     if (kind && !kind->recover)
         wire_error_set(&error, WIRE_ERROR_INTERNAL, "%s leaves notes and can't read them",

@@ -1,13 +1,13 @@
 /* task/kind - one row a kind of long task: all that the agent knows of it.
  *
- *     const TaskKind backup_task_kinds[] = {
+ *     const TaskKind backup_run_task_kinds[] = {
  *         {.method = "backup.run", .lane = TASK_LANE_BULK, .lets = TASK_LETS_POWER,
- *          .check = check_run, .run = run, .recover = recover},
+ *          .check = check, .run = run, .recover = recover},
  *         {.method = NULL}};
  *
- * The method's row (backend/wire/methods/) has its parameters and who may call it; a table of
- * kinds stands in kinds.c. With both, the method is served: see start.h. Nothing else in the
- * agent names the method.
+ * A task's file ends with such a table, needs no header, and has a line in kinds.c. The
+ * method's row (backend/wire/methods/) has its parameters and who may call it. With both, the
+ * method is served: see start.h. The agent decides nothing by the name of a method.
  *
  * check(), locks(), changed() and ended() are called in the agent's main loop and must not
  * block. run() and recover() are called in a process of the task's own, which may block, make
@@ -51,6 +51,7 @@ typedef struct {
     guint uid;
     const json_t *params;   /* an object */
     const json_t *settings; /* the agent's, an object: see TaskSettings */
+    gconstpointer variant;  /* of its kind */
 } TaskRequest;
 
 typedef struct TaskKind {
@@ -61,6 +62,9 @@ typedef struct TaskKind {
     gboolean elsewhere; /* its guest may be one of a node that is not there: check() finds it */
     gboolean helps;     /* it makes room, or somebody needs it when there is none: it runs also
                            while its record can't be written */
+    gboolean plans;     /* it only finds out what another task would do: lists leave it out */
+    gboolean peers_cancel; /* the agent of a node that drains may cancel it */
+    gconstpointer variant; /* what tells kinds apart that share run() or recover() */
 
     /* Whether it makes sense now, and what the task is about: see start.h. May be NULL. */
     gboolean (*check)(struct TaskStart *start, GError **error);

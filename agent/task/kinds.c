@@ -1,21 +1,26 @@
 #include "agent/task/kinds.h"
 
-#include "agent/backup/tasks.h"
-#include "agent/cluster/tasks.h"
-#include "agent/guest/tasks.h"
-#include "agent/ha/tasks.h"
-#include "agent/move/tasks.h"
-#include "agent/net/change.h"
-#include "agent/notify/tasks.h"
-#include "agent/storage/tasks.h"
-#include "agent/task/sequence.h"
+/* One line for each file that defines NAME_task_kinds[]. */
+#define TABLES(TABLE)                                                                          \
+    TABLE(backup_all)                                                                          \
+    TABLE(backup_clean)                                                                        \
+    TABLE(backup_restore)                                                                      \
+    TABLE(backup_run)                                                                          \
+    TABLE(backup_verify)                                                                       \
+    TABLE(cluster)                                                                             \
+    TABLE(guest)                                                                               \
+    TABLE(guest_disk)                                                                          \
+    TABLE(ha)                                                                                  \
+    TABLE(move)                                                                                \
+    TABLE(net)                                                                                 \
+    TABLE(notify)                                                                              \
+    TABLE(sequence)                                                                            \
+    TABLE(volume)
 
-/* Each ended by a row without a method. */
-static const TaskKind *const tables[] = {
-    backup_task_kinds, cluster_task_kinds,  guest_task_kinds,
-    ha_task_kinds,     move_task_kinds,     net_task_kinds,
-    notify_task_kinds, sequence_task_kinds, volume_task_kinds,
-};
+#define DECLARE(name) extern const TaskKind name##_task_kinds[];
+#define LIST(name)    name##_task_kinds,
+TABLES(DECLARE)
+static const TaskKind *const tables[] = {TABLES(LIST)};
 
 const TaskKind *task_kind_find(const char *method)
 {

@@ -37,6 +37,9 @@ typedef struct {
     bool secret;   /* nobody reads its value again: wire_method_redact() */
     bool verbatim; /* a list whose words may begin with a dash: a program's arguments */
     bool admin;    /* only an administrator may give it, whoever may call the method */
+    bool fresh;    /* it names a new object, so a form offers none that exists */
+    bool disturbs; /* a guest's field: writing it costs the guest something, so an unchanged
+                      value is not written again */
 
     /* For long rows, whose form has pages. All may be NULL. */
     const char *label;   /* for people; the name when absent */
@@ -61,7 +64,10 @@ typedef struct {
     bool stored;        /* it changes the store: how often is limited for each user */
     bool command;       /* `gantry NOUN VERB` calls it, with these parameters */
     bool documents; /* it answers with what the store holds: refused where that can't be read */
-    const char *words; /* of the command that calls it, where those are not its name */
+    const char *words;    /* of the command that calls it, where those are not its name */
+    bool waits;           /* the answer comes when a task has ended, however long that takes */
+    const char *switches; /* letters that its command has itself: f follows, n reads no input */
+    const char *removal;  /* the method that tells which files would go */
 } WireMethod;
 
 /* The rows, ended by one without a name. */

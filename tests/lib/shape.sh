@@ -18,6 +18,7 @@ grep -rn '#include "tui/' agent | complain "the agent knows no console"
 grep -rn '#include "agent/' tui | complain "the console knows no agent"
 grep -rnE '#include "backend/guest/(kvm|lxc)/' agent tui backend --include='*.[ch]' | grep -v '^backend/guest/' |
     complain "a kind of guest is used through backend/guest/driver.h"
+grep -rnE '([=!]= *|case )GUEST_KIND_|"(vm|ct)/"' agent | complain "what kinds of guests differ in stands in their drivers"
 
 # A list of methods outside of the tables is one that nobody thinks of when a method comes.
 grep -ohE '"[a-z]+\.[a-z_]+"' backend/wire/methods/*.c | sort -u >"${TMPDIR:-/tmp}/methods.$$"
@@ -25,6 +26,9 @@ trap 'rm -f "${TMPDIR:-/tmp}/methods.$$"' EXIT
 grep -rnFf "${TMPDIR:-/tmp}/methods.$$" agent backend tui --include='*.c' |
     grep -vE '^(backend/wire/methods|backend/proxmox)/|(tasks|methods)\.c:|^tui/(command/table|app/action)' |
     grep -E '"[a-z]+\.[a-z_]+", *"[a-z]+\.[a-z_]+"' | complain "what is said of a method stands in its row"
+# Code names a method to call it, and decides nothing by the name.
+grep -rnFf "${TMPDIR:-/tmp}/methods.$$" agent backend tui --include='*.[ch]' | grep -E 'strcmp|g_str_equal|#define' |
+    complain "what is special about a method stands in its row"
 
 for package in $(sed -n 's/^\(console\|agent\) *\([^| ]*-dev\).*/\2/p' packages.txt | grep -v '^libc6-dev'); do
     grep -q "^ $package\>" debian/control || echo "$package"

@@ -372,8 +372,10 @@ void console_fill_in(Console *console, const Action *action, const GPtrArray *ta
     asking->action = action;
     asking->node = g_strdup(node->name);
     asking->offers = offers_of(model, node->base.node);
-    if (strcmp(action->method, "storage.add") == 0) /* its storage is a new one */
-        json_object_del(asking->offers, "storage");
+    for (const WireParameter *row = wire_method_find(action->method)->parameters;
+         row && row->name; row++)
+        if (row->fresh)
+            json_object_del(asking->offers, row->name);
     if (guest || link)
         asking->params =
             json_pack("{s:s}", guest ? "guest" : "network", model_object_id(object));

@@ -105,12 +105,12 @@ static gboolean take_option(Parser *parser, const char *word, GError **error)
         return TRUE;
     }
     if ((g_str_equal(word, "-f") || g_str_equal(word, "--follow")) && parser->method &&
-        g_str_equal(parser->method->name, "task.log")) {
+        parser->method->switches && strchr(parser->method->switches, 'f')) {
         parser->out->follow = TRUE;
         return TRUE;
     }
-    if (g_str_equal(word, "-n") && parser->method &&
-        g_str_equal(parser->method->name, "guest.exec")) {
+    if (g_str_equal(word, "-n") && parser->method && parser->method->switches &&
+        strchr(parser->method->switches, 'n')) {
         parser->out->no_input = TRUE;
         return TRUE;
     }

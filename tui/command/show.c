@@ -42,13 +42,15 @@ static json_t *parameters(const Act *act)
 }
 
 /* The parameter that names an object, and the method that looks it up. */
-static const WireParameter *object_parameter(const WireMethod *method, const char **look_up)
+static const WireParameter *object_parameter(const Act *act, const char **look_up)
 {
+    const WireMethod *method = act->method;
     for (const WireParameter *p = method->parameters; p && p->name; p++) {
         *look_up = p->type == WIRE_TYPE_GUEST  ? "guest.show"
                    : p->type == WIRE_TYPE_TASK ? "task.show"
                                                : NULL;
-        if (!*look_up && strcmp(method->name, "storage.show") == 0)
+        if (!*look_up && act->command->kind == COMMAND_SHOW &&
+            act->command->object == OBJECT_STORAGE && g_str_equal(p->name, "storage"))
             *look_up = method->name;
         if (*look_up)
             return p;
@@ -170,7 +172,7 @@ static gboolean in_cluster(const Act *act)
 Connection *act_find_connection(const Act *act, GError **error)
 {
     const char *look_up = NULL;
-    const WireParameter *parameter = object_parameter(act->method, &look_up);
+    const WireParameter *parameter = object_parameter(act, &look_up);
     gboolean named = parameter && json_object_get(act->arguments->params, parameter->name);
     if (named && in_cluster(act))
         return search_cluster(act, parameter, look_up, error);
@@ -275,7 +277,7 @@ static void ask_for_columns(const Act *act)
 static json_t *ask_one(const Act *act, GError **error)
 {
     Connection *connection = act_find_connection(act, error);
-    guint deadline = g_str_equal(act->method->name, "task.wait") ? 0 : ANSWER_DEADLINE;
+    guint deadline = act->method->waits ? 0 : ANSWER_DEADLINE;
     return connection ? client_call(act->client, connection, act->method->name, parameters(act),
                                     deadline, error)
                       : NULL;
@@ -303,7 +305,7 @@ gboolean act_list(const Act *act, GError **error)
 gboolean act_show(const Act *act, GError **error)
 {
     const char *look_up;
-    if (client_count(act->client) > 1 && !object_parameter(act->method, &look_up)) {
+    if (client_count(act->client) > 1 && !object_parameter(act, &look_up)) {
         /* node show over several nodes: one after the other */
         g_autoptr(json_t) all = ask_all(act);
         if (act->options->format != OUTPUT_TABLE)
@@ -321,8 +323,7 @@ gboolean act_show(const Act *act, GError **error)
     g_autoptr(json_t) result = ask_one(act, error);
     if (!result)
         return FALSE;
-    if (g_str_equal(act->method->name, "task.wait") &&
-        strcmp(wire_get_string(result, "state", ""), "done") != 0)
+    if (act->method->waits && strcmp(wire_get_string(result, "state", ""), "done") != 0)
         *act->status = 1;
     return act_print(act, result);
 }

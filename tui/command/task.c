@@ -194,11 +194,11 @@ static gboolean tell_removal(const Act *act, GError **error)
 {
     size_t index;
     const json_t *entry;
-    if (strcmp(act->method->name, "guest.delete") != 0 || !isatty(STDIN_FILENO))
+    if (!act->method->removal || !isatty(STDIN_FILENO))
         return TRUE;
     Connection *connection = act_find_connection(act, error);
     g_autoptr(json_t) plan =
-        connection ? client_call(act->client, connection, "guest.removal",
+        connection ? client_call(act->client, connection, act->method->removal,
                                  json_copy(act->arguments->params), REMOVAL_DEADLINE, error)
                    : NULL;
     json_array_foreach(json_object_get(plan, "files"), index, entry)

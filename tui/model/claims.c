@@ -1,4 +1,5 @@
 #include "tui/model/claims.h"
+#include "tui/model/verbs.h"
 
 #include <string.h>
 
@@ -164,7 +165,7 @@ static bool is_migrated(const Model *model, const ModelObject *object)
         !model_make_key(&key, object->node, OBJECT_TASK, guest->task))
         return false;
     const ModelTask *task = g_hash_table_lookup(model->index[OBJECT_TASK], &key);
-    return task && g_strcmp0(task->method, "guest.migrate") == 0;
+    return task && verb_of(task->method)->sends;
 }
 
 gboolean claims_leave(Model *model, ModelObject *object)

@@ -17,7 +17,7 @@ const Verb *verb_of(const char *method)
         {"guest.resume", "resume", "Resuming", "resumed"},
         {"guest.save", "save", "Saving", "saved"},
         {"guest.discard", "discard the memory of", "Discarding the memory of", "discarded"},
-        {"guest.migrate", "migrate", "Migrating", "migrated"},
+        {"guest.migrate", "migrate", "Migrating", "migrated", .sends = true},
         {"guest.rename", "rename", "Renaming", "renamed"},
         {"guest.delete", "delete", "Deleting", "deleted"},
         {"guest.create", "create", "Creating", "created"},
@@ -39,7 +39,7 @@ const Verb *verb_of(const char *method)
         {"node.undrain", "undrain", "Undraining", "undrained"},
         {"guest.recover", "recover the guests of", "Recovering the guests of",
          "has its guests elsewhere"},
-        {"migration.receive", "receive", "Receiving", "received"},
+        {"migration.receive", "receive", "Receiving", "received", .receives = true},
         {NULL, NULL, NULL, NULL},
     };
     const Verb *verb = verbs;
@@ -58,14 +58,14 @@ const char *verb_plain(const char *method, char *buffer, size_t size)
 bool task_is_whole(const ModelObject *object, gpointer model)
 {
     const ModelTask *task = (const ModelTask *)object;
-    if (g_strcmp0(task->method, "migration.receive") != 0)
+    if (!verb_of(task->method)->receives)
         return true;
     const GPtrArray *all = model_objects(model, OBJECT_TASK);
     for (guint i = 0; i < all->len; i++) {
         const ModelTask *other = all->pdata[i];
         bool ended = !isnan(other->ended) && other->ended < task->created;
-        if (g_strcmp0(other->method, "guest.migrate") == 0 && !ended &&
-            g_strcmp0(other->object, task->object) == 0)
+        if (!ended && g_strcmp0(other->object, task->object) == 0 &&
+            verb_of(other->method)->sends)
             return false;
     }
     return true;

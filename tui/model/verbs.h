@@ -5,9 +5,10 @@
 
 typedef struct {
     const char *method;
-    const char *plain; /* "start" */
-    const char *now;   /* "Starting" */
-    const char *done;  /* "started" */
+    const char *plain;    /* "start" */
+    const char *now;      /* "Starting" */
+    const char *done;     /* "started" */
+    bool sends, receives; /* the two halves of a move, each a task of its node */
 } Verb;
 
 /* Never NULL; of a method without a verb all three are NULL. */

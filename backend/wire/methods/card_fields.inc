@@ -1,5 +1,6 @@
 /* The fields of a network card: rows of WireParameter. See guest_fields.inc. */
     {"bridge", WIRE_TYPE_STRING, false, 1, 15, .page = "Network", .label = "Bridge",
+     .disturbs = true,
      .initial = "vmbr0",
      .help = "the node's bridge that it is plugged into; 'none': no network"},
     {"model", WIRE_TYPE_STRING, false, .choices = "virtio|e1000|e1000e|rtl8139",

@@ -193,7 +193,8 @@ const WireMethod wire_methods_guest[] = {
     TASK_COMMAND("guest.save", OPERATOR, guest_parameters,
                  "writes a VM's memory to disk and stops it"),
     TASK_COMMAND("guest.discard", OPERATOR, guest_parameters, "removes a VM's saved memory"),
-    TASK_COMMAND("guest.delete", ADMIN, delete_parameters, "deletes a guest"),
+    TASK_COMMAND("guest.delete", ADMIN, delete_parameters, "deletes a guest",
+                 .removal = "guest.removal"),
     TASK_COMMAND(
         "guest.take", ADMIN, take_parameters,
         "takes a guest of a node that is off, or has left the cluster, to this one, which "
@@ -222,7 +223,8 @@ const WireMethod wire_methods_guest[] = {
     /* These are root in the guest without being asked: one privilege. */
     CHANGE("guest.shell", ADMIN, shell_parameters, "opens a shell of root in a container",
            "stream"),
-    CHANGE("guest.exec", ADMIN, exec_parameters, "runs a program in a guest", "stream"),
+    CHANGE("guest.exec", ADMIN, exec_parameters, "runs a program in a guest", "stream",
+           .switches = "n"),
     CHANGE("guest.agent", ADMIN, agent_parameters,
            "has the agent in a VM do something, as root", "result, what it returns"),
     READ("guest.agent_info", agent_info_parameters, "what the agent in a VM says of its system",

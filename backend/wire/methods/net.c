@@ -58,7 +58,7 @@ const WireMethod wire_methods_net[] = {
              "removes a network that nothing is plugged into, on trial as network.set"),
     TASK_ROW("network.set", ADMIN, change_parameters,
              "changes a network, and undoes it unless network.confirm comes over the new one"),
-    CHANGE("network.confirm", ADMIN, confirm_parameters,
-           "keeps the change of a network that is on trial", "nothing"),
+    CHANGE_COMMAND("network.confirm", ADMIN, confirm_parameters,
+                   "keeps the change of a network that is on trial", "nothing"),
     {.name = NULL},
 };

@@ -11,7 +11,8 @@ static const WireParameter storage_parameters[] = {STORAGE, END_OF_PARAMETERS};
 /* Which of these a kind takes, and which it needs, is in its driver (backend/storage/driver.h);
  * the driver tells what is there to choose from, too. */
 static const WireParameter storage_add_parameters[] = {
-    {"storage", WIRE_TYPE_STRING, true, 1, 64, .label = "Name", .help = "the storage's name"},
+    {"storage", WIRE_TYPE_STRING, true, 1, 64, .label = "Name", .fresh = true,
+     .help = "the storage's name"},
     {"kind", WIRE_TYPE_STRING, true, .choices = "dir|btrfs|nfs|lvmthin|zfs|rbd",
      .label = "Kind",
      .help =

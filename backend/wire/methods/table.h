@@ -66,14 +66,14 @@ enum { SECONDS_MAX = 86400 };
         name, role, true, true, parameters, help, "task, the identifier of the task"           \
     }
 /* As TASK_ROW, and a command: gantry NOUN VERB. */
-#define TASK_COMMAND(name, role, parameters, help)                                             \
+#define TASK_COMMAND(name, role, parameters, help, ...)                                        \
     {                                                                                          \
         name, role, true, true, parameters, help, "task, the identifier of the task",          \
-            .command = true                                                                    \
+            .command = true, __VA_ARGS__                                                       \
     }
-#define CHANGE(name, role, parameters, help, result)                                           \
+#define CHANGE(name, role, parameters, help, result, ...)                                      \
     {                                                                                          \
-        name, role, false, true, parameters, help, result                                      \
+        name, role, false, true, parameters, help, result, __VA_ARGS__                         \
     }
 /* As CHANGE, and a command. */
 #define CHANGE_COMMAND(name, role, parameters, help, result)                                   \
@@ -89,9 +89,9 @@ enum { SECONDS_MAX = 86400 };
     {                                                                                          \
         name, role, false, true, parameters, help, result, .stored = true, .command = true     \
     }
-#define READ(name, parameters, help, result)                                                   \
+#define READ(name, parameters, help, result, ...)                                              \
     {                                                                                          \
-        name, VIEWER, false, false, parameters, help, result                                   \
+        name, VIEWER, false, false, parameters, help, result, __VA_ARGS__                      \
     }
 
 /* As READ, of what the store holds. */
