@@ -5,10 +5,6 @@
 
 #include <stdio.h>
 
-/* Kinds that have not worked on a real machine yet, as far as anybody has seen. One goes from
- * here when tests/vmlab/storage.sh has passed with it. */
-static const char *const untried[] = {"nfs", "lvmthin", "zfs", NULL};
-
 static void print_kinds(void)
 {
     puts(".Bl -tag -width Ds");
@@ -19,8 +15,6 @@ static void print_kinds(void)
         puts(".br\nParameters:");
         for (size_t i = 0; names[i]; i++)
             printf(".Cm %s%s\n", names[i], names[i + 1] ? " ," : " .");
-        if (g_strv_contains(untried, (*driver)->kind))
-            puts(".br\nThis kind has not been tried on a real machine yet.");
     }
     puts(".El");
 }

@@ -1,21 +1,17 @@
 /* Storages: /nodes/{node}/storage, and /storage. */
 #include "backend/proxmox/config.h"
 #include "backend/proxmox/objects.h"
+#include "backend/wire/storage_kinds.h"
 
 #include <string.h>
 
 #define BACKUPS "backup/"
 
 /* What Proxmox calls a kind of storage, and what it may have. */
-#define FILES "images,rootdir,iso,vztmpl,import,backup"
+#define KIND(name, words, theirs, content) {#name, theirs, content},
 static const struct {
     const char *type, *theirs, *content;
-} kinds[] = {{"dir", "dir", FILES},
-             {"btrfs", "btrfs", FILES},
-             {"nfs", "nfs", FILES},
-             {"lvmthin", "lvmthin", "images"},
-             {"zfs", "zfspool", "images,rootdir"},
-             {"rbd", "rbd", "images"}};
+} kinds[] = {WIRE_STORAGE_KINDS(KIND)};
 
 json_t *proxmox_storage_make(const json_t *storage)
 {

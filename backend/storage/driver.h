@@ -172,10 +172,10 @@ typedef struct StorageDriver {
                       char **clone, GError **error);
 } StorageDriver;
 
-extern const StorageDriver storage_driver_btrfs, storage_driver_dir, storage_driver_lvmthin,
-    storage_driver_nfs, storage_driver_rbd, storage_driver_zfs;
+/* Kinds that keep files build on this one. */
+extern const StorageDriver storage_driver_dir;
 
-/* Ended by NULL. */
+/* One for each row of backend/wire/storage_kinds.h, ended by NULL. */
 extern const StorageDriver *const storage_drivers[];
 const StorageDriver *storage_driver_find(const char *kind); /* NULL: no such kind */
 /* Takes out of params (of storage.add) what the driver wants to know: a new object. An error

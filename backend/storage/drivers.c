@@ -1,16 +1,14 @@
 #include "backend/storage/driver.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/storage_kinds.h"
 
 #include <string.h>
 
-const StorageDriver *const storage_drivers[] = {&storage_driver_dir,
-                                                &storage_driver_btrfs,
-                                                &storage_driver_nfs,
-                                                &storage_driver_lvmthin,
-                                                &storage_driver_zfs,
-                                                &storage_driver_rbd,
-                                                NULL};
+#define DECLARE(name, ...) extern const StorageDriver storage_driver_##name;
+#define LIST(name, ...)    &storage_driver_##name,
+WIRE_STORAGE_KINDS(DECLARE)
+const StorageDriver *const storage_drivers[] = {WIRE_STORAGE_KINDS(LIST) NULL};
 
 const StorageDriver *storage_driver_find(const char *kind)
 {

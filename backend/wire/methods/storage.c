@@ -1,5 +1,6 @@
 /* Methods: storages. */
 #include "backend/wire/methods/table.h"
+#include "backend/wire/storage_kinds.h"
 
 #define STORAGE                                                                                \
     {                                                                                          \
@@ -8,16 +9,19 @@
 
 static const WireParameter storage_parameters[] = {STORAGE, END_OF_PARAMETERS};
 
+/* Each begins with its separator; the parameter leaves the first one out. */
+#define CHOICE(name, ...)       "|" #name
+#define WORDS(name, words, ...) "; " words
+static const char kind_choices[] = WIRE_STORAGE_KINDS(CHOICE);
+static const char kind_words[] = WIRE_STORAGE_KINDS(WORDS);
+
 /* Which of these a kind takes, and which it needs, is in its driver (backend/storage/driver.h);
  * the driver tells what is there to choose from, too. */
 static const WireParameter storage_add_parameters[] = {
     {"storage", WIRE_TYPE_STRING, true, 1, 64, .label = "Name", .fresh = true,
      .help = "the storage's name"},
-    {"kind", WIRE_TYPE_STRING, true, .choices = "dir|btrfs|nfs|lvmthin|zfs|rbd",
-     .label = "Kind",
-     .help =
-         "a directory; one on btrfs; an export of an NFS server; a thin pool of LVM; a pool "
-         "of ZFS; one of Ceph"},
+    {"kind", WIRE_TYPE_STRING, true, .choices = kind_choices + 1, .label = "Kind",
+     .help = kind_words + 2},
     {"path", WIRE_TYPE_STRING, false, 2, 1024, .when = "kind=dir|btrfs", .label = "Directory",
      .offers = "storage.scan", .help = "its directory, an absolute path"},
     {"mountpoint", WIRE_TYPE_BOOLEAN, false, .when = "kind=dir|btrfs",
