@@ -20,7 +20,7 @@
 
 /* Version of the protocol: another major is refused, a newer minor is served. */
 #define WIRE_PROTOCOL_MAJOR 1
-#define WIRE_PROTOCOL_MINOR 0
+#define WIRE_PROTOCOL_MINOR 1 /* guest.show has `brief`, guest.list `rows` */
 
 typedef enum { WIRE_REQUEST, WIRE_NOTIFICATION, WIRE_RESPONSE, WIRE_FAILURE } WireMessageKind;
 

@@ -41,6 +41,18 @@ static json_t *parameters(const Act *act)
     return json_copy(act->arguments->params);
 }
 
+/* An older agent refuses the parameters that only spare it work. */
+static gboolean all_speak_minor(const Act *act, int minor)
+{
+    for (guint i = 0; i < client_count(act->client); i++) {
+        const ClientNode *node = client_node(act->client, i);
+        const RpcPeer *peer = node->error ? NULL : connection_peer(node->connection);
+        if (!node->error && (!peer || peer->minor < minor))
+            return FALSE;
+    }
+    return TRUE;
+}
+
 /* The parameter that names an object, and the method that looks it up. */
 static const WireParameter *object_parameter(const Act *act, const char **look_up)
 {
@@ -73,7 +85,7 @@ static Connection *search(const Act *act, const WireParameter *parameter, const 
         if (!failure) {
             json_t *params = json_object();
             json_object_set(params, parameter->name, (json_t *)(gintptr)name);
-            if (parameter->type == WIRE_TYPE_GUEST)
+            if (parameter->type == WIRE_TYPE_GUEST && all_speak_minor(act, 1))
                 json_object_set_new(params, "brief", json_true());
             result = client_call(act->client, node->connection, look_up, params,
                                  ANSWER_DEADLINE, &failure);
@@ -261,7 +273,8 @@ static json_t *ask_all(const Act *act)
 static void ask_for_columns(const Act *act)
 {
     json_t *params = act->arguments->params;
-    if (!wire_parameter_find(act->method, "rows") || act->options->format != OUTPUT_TABLE)
+    if (!wire_parameter_find(act->method, "rows") || act->options->format != OUTPUT_TABLE ||
+        !all_speak_minor(act, 1))
         return;
     /* The fields that a person names are not in the order of the columns. */
     gboolean named = json_object_get(params, "fields") != NULL;
