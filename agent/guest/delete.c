@@ -184,8 +184,8 @@ gboolean guest_delete_recover(const TaskRequest *request, const json_t *note, co
 
 void guest_delete_ended(Agent *agent, const TaskInfo *info)
 {
-    /* Of a recovery the record has only its outcome, at the end of the error. */
-    if (info->state != TASK_DONE && !(info->error && g_str_has_suffix(info->error, "; " GONE)))
+    if (info->state != TASK_DONE &&
+        !g_str_equal(wire_get_string(info->result, "outcome", ""), GONE))
         return;
     if (json_object_get(info->params, GUEST_LEFT))
         guest_table_forget_other(agent->guests, info->object);

@@ -34,7 +34,7 @@ typedef struct {
     char *error;                    /* why it failed, or NULL */
     WireErrorCode code;             /* with error */
     char *field;                    /* with error, or NULL */
-    json_t *result;                 /* when done, or NULL */
+    json_t *result;                 /* when done; {"outcome"} after a recovery; or NULL */
     gboolean unrecovered;           /* a note waits to be finished or undone */
 
     double progress; /* percent; below 0: not known */

@@ -272,12 +272,14 @@ static gboolean shut_door(Reception *reception, GError **error)
 /* *here: something of it is. */
 static gboolean look_here(Reception *reception, gboolean *here, gboolean *runs, GError **error)
 {
-    const GuestMover *mover = guest_driver_of(reception->offer->kind)->mover;
+    const GuestDriver *driver = guest_driver_of(reception->offer->kind);
     g_autoptr(GError) failure = NULL;
     GuestPresence found;
     for (int waited = 0; waited < SETTLE_SECONDS * 1000000; waited += SETTLE_US) {
         g_clear_error(&failure);
-        if (mover->look(&reception->settings, reception->offer->native, &found, &failure)) {
+        if (driver->settle(&reception->settings, reception->offer->native, &failure) &&
+            driver->mover->look(&reception->settings, reception->offer->native, &found,
+                                &failure)) {
             *here = found.defined;
             *runs = found.active && !found.paused;
             return TRUE;

@@ -397,6 +397,8 @@ static void settle_failed(Task *task, const TaskOnDisk *on_disk)
     if (outcome) {
         add_to_error(task, "; ");
         add_to_error(task, outcome);
+        json_decref(task->info->result);
+        task->info->result = json_pack("{s:s}", "outcome", outcome);
     }
     end_failed(task);
 }

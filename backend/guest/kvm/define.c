@@ -18,18 +18,38 @@ static char *mark_of(const char *native)
                : NULL;
 }
 
+/* Returns what mark_remove() takes. A call goes on without its mark. */
+static char *mark_make(const char *native)
+{
+    char *mark = mark_of(native);
+    int file = mark ? open(mark, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600) : -1;
+    if (file >= 0)
+        (void)close(file);
+    return mark;
+}
+
+static void mark_remove(char *mark)
+{
+    if (mark)
+        (void)unlink(mark);
+    g_free(mark);
+}
+
 KvmDomain *kvm_define(KvmConnection *connection, const char *text, unsigned flags)
 {
     g_autoptr(KvmXml) xml = kvm_xml_parse(text, strlen(text), NULL);
-    g_autofree char *mark =
-        xml ? mark_of(kvm_xml_text(kvm_xml_child(kvm_xml_root(xml), "uuid"))) : NULL;
-    int file = mark ? open(mark, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600) : -1;
+    char *mark = xml ? mark_make(kvm_xml_text(kvm_xml_child(kvm_xml_root(xml), "uuid"))) : NULL;
     KvmDomain *domain = virDomainDefineXMLFlags(connection, text, flags);
-    if (file >= 0) {
-        (void)unlink(mark);
-        (void)close(file);
-    }
+    mark_remove(mark);
     return domain;
+}
+
+gboolean kvm_attach(KvmDomain *domain, const char *native, const char *text, unsigned flags)
+{
+    char *mark = mark_make(native);
+    gboolean attached = virDomainAttachDeviceFlags(domain, text, flags) == 0;
+    mark_remove(mark);
+    return attached;
 }
 
 gboolean kvm_settle(const GuestSettings *settings, const char *native, GError **error)

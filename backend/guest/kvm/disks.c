@@ -235,7 +235,7 @@ static gboolean disks_attach(const GuestSettings *settings, const char *native,
     if (strcmp(bus, "scsi") == 0)
         add_controller(&subject, flags);
     g_autofree char *text = kvm_edit_print_element(element);
-    if (virDomainAttachDeviceFlags(subject.domain, text, flags) == 0) {
+    if (kvm_attach(subject.domain, native, text, flags)) {
         *name = g_steal_pointer(&target);
         return TRUE;
     }

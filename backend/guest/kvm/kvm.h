@@ -36,6 +36,8 @@ KvmConnection *kvm_connect_patiently(const char *uri, GError **error);
  * each call leaves a mark while it lasts, and kvm_settle() (GuestDriver.settle) gives libvirtd
  * up to ten seconds, counted from its first answer, when it finds the mark of a dead task. */
 KvmDomain *kvm_define(KvmConnection *connection, const char *text, unsigned flags);
+/* virDomainAttachDeviceFlags(), with the same mark. */
+gboolean kvm_attach(KvmDomain *domain, const char *native, const char *text, unsigned flags);
 gboolean kvm_settle(const GuestSettings *settings, const char *native, GError **error);
 /* By which libvirt tells hosts apart: it moves no running domain between two that have the
  * same. The caller frees it; NULL: it does not say. */

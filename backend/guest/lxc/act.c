@@ -206,15 +206,15 @@ static gboolean wait_monitor(const char *path, const char *name, GError **error)
     return TRUE;
 }
 
-gboolean lxc_act_settle(const char *path, const char *name, GError **error)
+void lxc_act_settle(const char *path, const char *name)
 {
-    g_autoptr(LxcHandle) handle = lxc_handle_open(path, name, error);
+    g_autoptr(LxcHandle) handle = lxc_handle_open(path, name, NULL);
     if (!handle)
-        return FALSE;
+        return;
     /* A monitor answers only once its start has ended, well or badly. */
     GuestState state = lxc_state_parse(handle->state(handle));
-    return state == GUEST_STATE_RUNNING || state == GUEST_STATE_PAUSED ||
-           wait_monitor(path, name, error);
+    if (state != GUEST_STATE_RUNNING && state != GUEST_STATE_PAUSED)
+        (void)wait_monitor(path, name, NULL);
 }
 
 /* ---- acts ---- */

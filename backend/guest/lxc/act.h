@@ -61,7 +61,7 @@ gboolean lxc_create(const GuestSettings *settings, const GuestWish *wish, const 
 
 /* For a recovery: waits for the end of a start or a stop that a killed task has left under way.
  * liblxc gives up a start whose caller has died. */
-gboolean lxc_act_settle(const char *path, const char *name, GError **error);
+void lxc_act_settle(const char *path, const char *name);
 
 /* create.c: with this file, whole when it gets its name, there is a container. */
 gboolean lxc_config_create(const char *native, const char *text, GError **error);

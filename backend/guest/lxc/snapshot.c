@@ -530,7 +530,7 @@ static gboolean roll_back(const Work *work, const json_t *params, GError **error
     }
     /* However that ends: volumes of two moments must not stay. */
     if (recovers)
-        (void)lxc_act_settle(work->path, work->name, NULL);
+        lxc_act_settle(work->path, work->name);
     gboolean good = recovers || stage(work, &way, wanted, error);
     if (good && way.staged)
         good = switch_over(work, &way, error) &&
