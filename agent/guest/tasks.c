@@ -5,7 +5,7 @@
 #include "agent/guest/delete.h"
 #include "agent/guest/left.h"
 #include "agent/guest/marks.h"
-#include "agent/ha/keeper_link.h"
+#include "agent/ha/keeper_client.h"
 #include "agent/ha/manager.h"
 #include "agent/storage/catalog.h"
 #include "agent/task/needs.h"

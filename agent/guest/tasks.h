@@ -16,7 +16,7 @@ gboolean guest_task_recover(const GuestDriver *const *drivers, const TaskRequest
 const GuestDriver *guest_task_define(const TaskRequest *request, const GuestSettings *settings,
                                      GError **error);
 
-/* The act START, unless this node may not run the guest now (ha/keeper_link.h). */
+/* The act START, unless this node may not run the guest now (ha/keeper_client.h). */
 gboolean guest_start(const GuestDriver *driver, const GuestSettings *settings,
                      const char *native, const json_t *params, const Job *job, json_t **result,
                      GError **error);

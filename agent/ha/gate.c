@@ -1,7 +1,7 @@
 #include "agent/ha/gate.h"
 
 #include "agent/ha/keeper.h"
-#include "agent/ha/keeper_link.h"
+#include "agent/ha/keeper_client.h"
 #include "agent/ha/roll.h"
 #include "agent/task/ask.h"
 #include "backend/wire/error.h"

@@ -7,8 +7,8 @@
  * and no agent for that; its memory is locked, and it runs before all that has no real-time
  * priority.
  *
- * What the agent tells it (ha/keeper_link.h) it keeps in KEEPER_DIRECTORY, which is in memory:
- * a keeper that was killed goes on where it was.
+ * What the agent tells it (ha/keeper_client.h) it keeps in KEEPER_DIRECTORY, which is in
+ * memory: a keeper that was killed goes on where it was.
  */
 #pragma once
 

@@ -8,7 +8,7 @@
 #include "agent/guest/documents.h"
 #include "agent/ha/away.h"
 #include "agent/ha/guest.h"
-#include "agent/ha/keeper_link.h"
+#include "agent/ha/keeper_client.h"
 #include "agent/ha/leftover.h"
 #include "agent/ha/maintenance.h"
 #include "agent/ha/members.h"
@@ -149,7 +149,7 @@ static void ask(HaManager *manager)
         json_object_set(question, "members", manager->members);
     json_object_set_new(question, "need", json_boolean(need && manager->members));
     manager->asked = ha_clock_now();
-    if (keeper_link_ask(manager->link, question))
+    if (keeper_client_ask(manager->link, question))
         manager->is_stale = FALSE;
 }
 
@@ -695,7 +695,7 @@ HaManager *ha_manager_new(Agent *agent)
 {
     HaManager *manager = g_new0(HaManager, 1);
     manager->agent = agent;
-    manager->link = keeper_link_new(on_answer, manager);
+    manager->link = keeper_client_new(on_answer, manager);
     manager->roll = ha_roll_new(agent);
     manager->entries = g_hash_table_new_full(NULL, NULL, NULL, entry_free);
     store_each(agent->store, HA_GUEST_FOLDER, load, manager);
@@ -711,7 +711,7 @@ void ha_manager_free(HaManager *manager)
     g_source_remove(manager->timer);
     g_clear_handle_id(&manager->soon, g_source_remove);
     store_unwatch(manager->agent->store, manager->watch);
-    keeper_link_free(manager->link);
+    keeper_client_free(manager->link);
     ha_roll_free(manager->roll);
     g_hash_table_unref(manager->entries);
     json_decref(manager->members);

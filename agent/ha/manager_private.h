@@ -3,7 +3,7 @@
 #pragma once
 
 #include "agent/ha/guest.h"
-#include "agent/ha/keeper_link.h"
+#include "agent/ha/keeper_client.h"
 #include "agent/ha/manager.h"
 #include "agent/ha/roll.h"
 
@@ -27,7 +27,7 @@ typedef struct {
 
 struct HaManager {
     Agent *agent;
-    KeeperLink *link;
+    KeeperClient *link;
     HaRoll *roll;
     GHashTable *entries; /* number -> HaEntry */
     guint watch, timer, turns, soon;

@@ -5,7 +5,7 @@ executable('gantry-keeper', 'keeper.c', 'keeper_guests.c', 'keeper_memory.c', 'k
 agent_sources += files(
   'away.c',
   'guest.c',
-  'keeper_link.c',
+  'keeper_client.c',
   'leave.c',
   'leftover.c',
   'maintenance.c',

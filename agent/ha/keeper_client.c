@@ -1,4 +1,4 @@
-#include "agent/ha/keeper_link.h"
+#include "agent/ha/keeper_client.h"
 
 #include "agent/ha/gate.h"
 #include "agent/ha/keeper.h"
@@ -16,7 +16,7 @@
 
 enum { ANSWER_MAX = 64 << 10, PATIENCE = 5 /* s */ };
 
-struct KeeperLink {
+struct KeeperClient {
     KeeperAnswered answered;
     gpointer user;
     int socket;
@@ -35,66 +35,67 @@ static int dial(int flags)
     return -1;
 }
 
-static void hang_up(KeeperLink *link)
+static void hang_up(KeeperClient *client)
 {
-    g_clear_handle_id(&link->source, g_source_remove);
-    if (link->socket >= 0)
-        (void)close(link->socket);
-    link->socket = -1;
-    link->is_waiting = FALSE;
+    g_clear_handle_id(&client->source, g_source_remove);
+    if (client->socket >= 0)
+        (void)close(client->socket);
+    client->socket = -1;
+    client->is_waiting = FALSE;
 }
 
 static gboolean on_answer(int socket, GIOCondition condition, gpointer user)
 {
-    KeeperLink *link = user;
+    KeeperClient *client = user;
     g_autofree char *packet = g_malloc(ANSWER_MAX);
     ssize_t size = recv(socket, packet, ANSWER_MAX, MSG_DONTWAIT);
     if (size < 0 && errno == EAGAIN)
         return G_SOURCE_CONTINUE;
     g_autoptr(json_t) answer = size > 0 ? json_loadb(packet, (size_t)size, 0, NULL) : NULL;
-    link->is_waiting = FALSE;
+    client->is_waiting = FALSE;
     if (!answer) {
-        link->source = 0;
-        hang_up(link);
+        client->source = 0;
+        hang_up(client);
     }
-    link->answered(answer, link->user);
+    client->answered(answer, client->user);
     return answer ? G_SOURCE_CONTINUE : G_SOURCE_REMOVE;
 }
 
-gboolean keeper_link_ask(KeeperLink *link, json_t *question)
+gboolean keeper_client_ask(KeeperClient *client, json_t *question)
 {
     g_autoptr(json_t) owned = question;
-    if (link->is_waiting)
+    if (client->is_waiting)
         return FALSE;
-    if (link->socket < 0) {
-        link->socket = dial(SOCK_NONBLOCK);
-        if (link->socket >= 0)
-            link->source = g_unix_fd_add(link->socket, G_IO_IN | G_IO_HUP, on_answer, link);
+    if (client->socket < 0) {
+        client->socket = dial(SOCK_NONBLOCK);
+        if (client->socket >= 0)
+            client->source =
+                g_unix_fd_add(client->socket, G_IO_IN | G_IO_HUP, on_answer, client);
     }
     char *text = json_dumps(owned, JSON_COMPACT);
-    link->is_waiting = link->socket >= 0 &&
-                       send(link->socket, text, strlen(text), MSG_DONTWAIT | MSG_NOSIGNAL) > 0;
+    client->is_waiting = client->socket >= 0 && send(client->socket, text, strlen(text),
+                                                     MSG_DONTWAIT | MSG_NOSIGNAL) > 0;
     free(text);
-    if (!link->is_waiting) {
-        hang_up(link);
-        link->answered(NULL, link->user);
+    if (!client->is_waiting) {
+        hang_up(client);
+        client->answered(NULL, client->user);
     }
     return TRUE;
 }
 
-KeeperLink *keeper_link_new(KeeperAnswered answered, gpointer user)
+KeeperClient *keeper_client_new(KeeperAnswered answered, gpointer user)
 {
-    KeeperLink *link = g_new0(KeeperLink, 1);
-    *link = (KeeperLink){.answered = answered, .user = user, .socket = -1};
-    return link;
+    KeeperClient *client = g_new0(KeeperClient, 1);
+    *client = (KeeperClient){.answered = answered, .user = user, .socket = -1};
+    return client;
 }
 
-void keeper_link_free(KeeperLink *link)
+void keeper_client_free(KeeperClient *client)
 {
-    if (!link)
+    if (!client)
         return;
-    hang_up(link);
-    g_free(link);
+    hang_up(client);
+    g_free(client);
 }
 
 /* NULL: it does not answer; *runs: there is one. */
