@@ -50,6 +50,9 @@ need() {
     return 1
 }
 
+# Half the compiler's time of -O2 -g, and reports still have files and lines.
+sanitized=("-Db_sanitize=address,undefined" -Doptimization=1 -Ddebug=false -Dc_args=-g1)
+
 build() { # DIRECTORY OPTIONS...
     local directory=$1
     shift
@@ -59,8 +62,7 @@ build() { # DIRECTORY OPTIONS...
 
 build_fuzz() { # DIRECTORY
     local targets
-    [ -e "$1/build.ninja" ] || CC="ccache clang" meson setup "$1" -Dfuzz=true -Doptimization=1 \
-        -Db_sanitize=address,undefined -Db_lundef=false || return
+    [ -e "$1/build.ninja" ] || CC="ccache clang" meson setup "$1" -Dfuzz=true "${sanitized[@]}" || return
     targets=$(ninja -C "$1" -t targets all | sed -n 's|^\(tests/fuzz/fuzz-[^:./]*\):.*|\1|p')
     # shellcheck disable=SC2086 # a list of names
     ninja -C "$1" $targets
@@ -132,7 +134,7 @@ if wanted lint; then lint; fi
 if wanted unit; then suite "Unit tests" build-test unit; fi
 if wanted sim; then suite "Simulated cluster" build-test sim; fi
 if wanted sanitize || wanted e2e || wanted long; then
-    need "Building with sanitizers" build build-test-sanitize -Db_sanitize=address,undefined -Db_lundef=false || exit
+    need "Building with sanitizers" build build-test-sanitize "${sanitized[@]}" || exit
 fi
 if wanted sanitize; then suite "Unit tests with sanitizers" build-test-sanitize unit; fi
 for part in e2e long; do

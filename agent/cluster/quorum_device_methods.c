@@ -77,15 +77,14 @@ static void serve_step(Request *request, gpointer (*run)(gpointer step, GError *
     step->cluster = g_strdup(corosync_conf_cluster(cluster_conf_of(request)));
     step->certificate = g_strdup(cluster_asked(request, "certificate"));
     step->bundle = g_strdup(cluster_asked(request, "bundle"));
-    worker_submit(request->agent->workers,
-                  &(WorkerJob){.key = "qdevice-certutil",
-                               .deadline = CERTIFICATES_DEADLINE,
-                               .run = run,
-                               .data = step,
-                               .free_data = step_free,
-                               .free_result = (GDestroyNotify)json_decref,
-                               .done = on_step,
-                               .user = request});
+    worker_submit(request->agent->workers, &(WorkerJob){.key = "qdevice-certutil",
+                                                        .deadline = CERTIFICATES_DEADLINE,
+                                                        .run = run,
+                                                        .data = step,
+                                                        .free_data = step_free,
+                                                        .free_result = wire_json_free,
+                                                        .done = on_step,
+                                                        .user = request});
 }
 
 static void serve_prepare(Request *request)

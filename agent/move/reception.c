@@ -275,9 +275,13 @@ static gboolean look_here(Reception *reception, gboolean *here, gboolean *runs, 
     const GuestDriver *driver = guest_driver_of(reception->offer->kind);
     g_autoptr(GError) failure = NULL;
     GuestPresence found;
+    /* The other node named the guest's directory: only one that this task made may be touched.
+     */
+    gboolean foreign = driver->mover->make && !json_object_get(reception->note, "directory");
     for (int waited = 0; waited < SETTLE_SECONDS * 1000000; waited += SETTLE_US) {
         g_clear_error(&failure);
-        if (driver->settle(&reception->settings, reception->offer->native, &failure) &&
+        if ((foreign ||
+             driver->settle(&reception->settings, reception->offer->native, &failure)) &&
             driver->mover->look(&reception->settings, reception->offer->native, &found,
                                 &failure)) {
             *here = found.defined;

@@ -183,31 +183,23 @@ static gboolean delete_volume(const TaskRequest *request, const Subject *subject
     return subject->driver->release(&subject->place, subject->volume, error);
 }
 
-static const struct {
-    const char *method;
+/* The variant of a task that changes a volume. */
+typedef struct {
     StorageAct act;
     gboolean (*run)(const TaskRequest *request, const Subject *subject, GError **error);
-} changes[] = {
-    {"volume.resize", STORAGE_CAN_RESIZE, resize},
-    {"volume.snapshot", STORAGE_CAN_SNAPSHOT, take_snapshot},
-    {"volume.rollback", STORAGE_CAN_ROLL_BACK, roll_back},
-    {"volume.snapshot_delete", STORAGE_CAN_SNAPSHOT, delete_snapshot},
-    {"volume.delete", STORAGE_CAN_DELETE, delete_volume},
-};
+} Change;
 
 static gboolean change(const TaskRequest *request, const Job *job, GError **error)
 {
-    size_t i = 0;
+    const Change *variant = request->variant;
     g_auto(Subject) subject = {0};
     g_autoptr(json_t) note = json_object();
-    while (strcmp(changes[i].method, request->method) != 0)
-        i++;
     if (!find_subject(request, &subject, error) ||
-        !storage_driver_permits(subject.driver, subject.address.format, changes[i].act, FALSE,
+        !storage_driver_permits(subject.driver, subject.address.format, variant->act, FALSE,
                                 error) ||
         !guest_volumes_allow(request, &subject.address, error) || !job_note(job, note, error))
         return FALSE;
-    gboolean done = changes[i].run(request, &subject, error);
+    gboolean done = variant->run(request, &subject, error);
     return job_note(job, NULL, done ? error : NULL) && done;
 }
 
@@ -307,9 +299,10 @@ static void lock_image(const TaskInfo *info, GPtrArray *objects)
                     g_strdup_printf("image %s", wire_get_string(info->params, "image", "")));
 }
 
-#define CHANGE(name, its_lane, its_recovery)                                                   \
+#define CHANGE(name, its_lane, act, its_run, its_recovery)                                     \
     {                                                                                          \
-        .method = "volume." name, .lane = TASK_LANE_##its_lane, .check = check,                \
+        .method = (name), .lane = TASK_LANE_##its_lane,                                        \
+        .variant = &(const Change){STORAGE_CAN_##act, its_run}, .check = check,                \
         .locks = lock_volume, .run = run_change, .recover = (its_recovery)                     \
     }
 const TaskKind volume_task_kinds[] = {
@@ -334,10 +327,10 @@ const TaskKind volume_task_kinds[] = {
      .locks = lock_volume,
      .run = run_copy,
      .recover = recover_new},
-    CHANGE("resize", POWER, finish_change),
-    CHANGE("snapshot", POWER, finish_change),
-    CHANGE("rollback", POWER, finish_change),
-    CHANGE("snapshot_delete", BULK, finish_change),
-    CHANGE("delete", BULK, recover_delete),
+    CHANGE("volume.resize", POWER, RESIZE, resize, finish_change),
+    CHANGE("volume.snapshot", POWER, SNAPSHOT, take_snapshot, finish_change),
+    CHANGE("volume.rollback", POWER, ROLL_BACK, roll_back, finish_change),
+    CHANGE("volume.snapshot_delete", BULK, SNAPSHOT, delete_snapshot, finish_change),
+    CHANGE("volume.delete", BULK, DELETE, delete_volume, recover_delete),
     {.method = NULL},
 };

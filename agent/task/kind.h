@@ -7,7 +7,7 @@
  *
  * A task's file ends with such a table, needs no header, and has a line in kinds.c. The
  * method's row (backend/wire/methods/) has its parameters and who may call it. With both, the
- * method is served: see start.h. The agent decides nothing by the name of a method.
+ * method is served: see start.h. What is special about a task stands in its row.
  *
  * check(), locks(), changed() and ended() are called in the agent's main loop and must not
  * block. run() and recover() are called in a process of the task's own, which may block, make

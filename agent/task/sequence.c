@@ -31,7 +31,7 @@ static json_t *read_steps(const json_t *params, GError **error)
  * call it: an act on a guest, or waiting. */
 static gboolean may_be_step(const WireMethod *method)
 {
-    return g_str_has_suffix(method->name, ".wait") ||
+    return method->waits ||
            (g_str_has_prefix(method->name, "guest.") && (method->task || method->stored));
 }
 

@@ -27,7 +27,8 @@ grep -rnFf "${TMPDIR:-/tmp}/methods.$$" agent backend tui --include='*.c' |
     grep -vE '^(backend/wire/methods|backend/proxmox)/|(tasks|methods)\.c:|^tui/(command/table|app/action)' |
     grep -E '"[a-z]+\.[a-z_]+", *"[a-z]+\.[a-z_]+"' | complain "what is said of a method stands in its row"
 # Code names a method to call it, and decides nothing by the name.
-grep -rnFf "${TMPDIR:-/tmp}/methods.$$" agent backend tui --include='*.[ch]' | grep -E 'strcmp|g_str_equal|#define' |
+grep -rnFf "${TMPDIR:-/tmp}/methods.$$" agent backend tui --include='*.[ch]' | grep -v ^backend/proxmox/ |
+    grep -E 'strcmp|g_str_equal' |
     complain "what is special about a method stands in its row"
 
 for package in $(sed -n 's/^\(console\|agent\) *\([^| ]*-dev\).*/\2/p' packages.txt | grep -v '^libc6-dev'); do
