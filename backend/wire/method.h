@@ -65,7 +65,7 @@ typedef struct {
     bool command;       /* `gantry NOUN VERB` calls it, with these parameters */
     bool documents; /* it answers with what the store holds: refused where that can't be read */
     const char *words;    /* of the command that calls it, where those are not its name */
-    bool waits;           /* the answer comes when a task has ended, however long that takes */
+    bool waits;           /* the answer comes when a task or stream has ended, however late */
     const char *switches; /* letters that its command has itself: f follows, n reads no input */
     const char *removal;  /* the method that tells which files would go */
 } WireMethod;

@@ -232,6 +232,6 @@ const WireMethod wire_methods_guest[] = {
     READ("stream.resize", stream_resize_parameters, "tells a stream its terminal's size",
          "an empty object"),
     READ("stream.wait", stream_parameters, "waits for the end of a stream",
-         "exit, the program's exit status, or null"),
+         "exit, the program's exit status, or null", .waits = true),
     {.name = NULL},
 };
