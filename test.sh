@@ -114,13 +114,13 @@ check() { # TITLE COMMAND...: a step that counts as a test
 
 lint() {
     check "shellcheck" shellcheck -S warning -e SC1091,SC2154 demo.sh test.sh .ci/run conf/*.sh conf/own-screen conf/before-start tests/lib/*.sh \
-        tests/lab/lab tests/lab/lib/* tests/e2e/run tests/e2e/*.sh
+        tests/lab/lab tests/lab/lib/* tests/e2e/run
     check "the code's shape" tests/lib/shape.sh
     check "clang-format" find agent backend conf man tests tui -name '*.[ch]' -exec clang-format --dry-run -Werror {} +
     check "clang-tidy" tests/lib/tidy.py build-test
 }
 
-export CCACHE_NOHASHDIR=1 # test_install.sh builds the same objects once more
+export CCACHE_NOHASHDIR=1 # test_install.py builds the same objects once more
 export ASAN_OPTIONS=${ASAN_OPTIONS:-detect_stack_use_after_return=1:strict_string_checks=1}
 export UBSAN_OPTIONS=${UBSAN_OPTIONS:-print_stacktrace=1:halt_on_error=1}
 

@@ -1,4 +1,4 @@
-"""lib.py - what end-to-end tests in Python share. Prints TAP, as lib.sh does.
+"""lib.py - what end-to-end tests share. Prints TAP.
 
     import lib
 
@@ -60,6 +60,15 @@ def same(what, expected, found):
 
 def holds(what, word, text):
     return check(what, word in str(text), f"no {word!r} in: {text}")
+
+
+def succeeds(what, ended):
+    """Of a command that has ended, as subprocess.run() and Lab.try_run() return it."""
+    return check(what, ended.returncode == 0, ended)
+
+
+def fails(what, ended):
+    return check(what, ended.returncode != 0, ended)
 
 
 def skip(what, why):
@@ -356,12 +365,13 @@ def _interrupted(number, _frame):
 
 
 def run(test, nodes=1, cluster=False):
-    """cluster: the nodes are one, else they do not know each other."""
+    """cluster: the nodes are one, else they do not know each other. nodes=0: the test brings the lab up."""
     for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
         signal.signal(number, _interrupted)
     lab = Lab()
     try:
-        lab("up", *([] if cluster else ["--apart"]), nodes)
+        if nodes:
+            lab("up", *([] if cluster else ["--apart"]), nodes)
         with lab.closing:
             test(lab)
         judge_noticed()
