@@ -116,6 +116,17 @@ def wait_moving(site, what, node, task, words=("moving", "copying")):
     return check(f"{what}: it is moving", eventually(doing), site.rpc[node].call("task.show", task=task))
 
 
+def cut(site, source, target, task):
+    """The target is cut off until the task has noticed: it cleans up, or has ended."""
+    def noticed():
+        shown = site.rpc[source].call("task.show", task=task)
+        return shown["state"] not in ("queued", "running") or shown["doing"] == "cleaning up"
+    site.lab("fault", "partition", target)
+    check("the task notices that the network is cut", eventually(noticed, MOVE),
+          site.rpc[source].call("task.show", task=task))
+    site.lab("fault", "heal", target)
+
+
 def wait_ended(site, what, node, task):
     """The task, once it has ended; the agents may have been killed meanwhile."""
     for one in NODES:

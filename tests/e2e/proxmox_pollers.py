@@ -4,7 +4,8 @@
     proxmox_pollers.py CLIENTS SECONDS TOKEN PATH...
 
 Each client has a connection of its own, asks for one of the paths every second, and connects
-anew when it was refused. The answer is a line of JSON: how often each status came, how many
+anew when it was refused. They say "polling" at the first answer, and go on until SECONDS after
+the end of standard input. The result is a line of JSON: how often each status came, how many
 answers were not in the form that clients read, and within how many seconds half of the answers,
 99 of 100 and all of them came.
 """
@@ -39,12 +40,20 @@ class Poller:
         return status, good, fields["Connection"] == "keep-alive"
 
 
-async def poll(poller, tls, begin, end, answers):
-    await asyncio.sleep(max(0, begin - time.monotonic()))
-    while time.monotonic() < end:
+async def after_input(seconds):
+    reader = asyncio.StreamReader()
+    await asyncio.get_running_loop().connect_read_pipe(lambda: asyncio.StreamReaderProtocol(reader), sys.stdin)
+    await reader.read()
+    await asyncio.sleep(seconds)
+
+
+async def poll(poller, tls, end, answers):
+    while not end.done():
         asked = time.monotonic()
         status, good, goes_on = await poller.ask()
         answers.append((time.monotonic() - asked, status, good))
+        if len(answers) == 1:
+            print("polling", flush=True)
         if not goes_on:
             poller.streams[1].close()
             await poller.connect(tls)
@@ -57,8 +66,8 @@ async def main(count, seconds, token, paths):
     pollers = [Poller(token, paths[i % len(paths)]) for i in range(count)]
     for poller in pollers:
         await poller.connect(tls)
-    answers, begin = [], time.monotonic() + 0.1
-    await asyncio.gather(*(poll(poller, tls, begin, begin + seconds, answers) for poller in pollers))
+    answers, end = [], asyncio.create_task(after_input(seconds))
+    await asyncio.gather(*(poll(poller, tls, end, answers) for poller in pollers))
     times = sorted(answer[0] for answer in answers)
     print(json.dumps({"statuses": collections.Counter(answer[1] for answer in answers),
                       "malformed": sum(not answer[2] for answer in answers),

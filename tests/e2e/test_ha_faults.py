@@ -37,7 +37,7 @@ def count(lab):
 def counts_on(lab, nodes):
     """The node on which it is counting now, if it is one of these."""
     before = count(lab)
-    time.sleep(0.5)
+    time.sleep(0.5)  # the span that is looked at; callers ask again until they have their answer
     after = count(lab)
     return after[-1][1] if len(after) > len(before) and after[-1][1] in nodes else None
 
@@ -65,7 +65,7 @@ def moves(lab, what, home, fault, mend):
             lambda: sum(node["member"] for node in lab.agent_session(there).call("cluster.nodes")["nodes"]))
     lab.agent_session(home)
     becomes(f"{what}: nothing there is in the guest's way back", "", lambda: lab.run("find", "/var/lib/lxc", "-mindepth", "1", node=home))
-    time.sleep(LEASE + 2)  # what woke up would have gone on meanwhile
+    time.sleep(LEASE + 2)  # nothing may happen: what woke up would have gone on meanwhile
     once(lab, what)
     same(f"{what}: and it is there still", there, eventually(lambda: counts_on(lab, NODES)))
     return there
@@ -95,18 +95,18 @@ def harmless(lab, home):
     same("links that come and go end nothing", before, process(lab, home))
     for daemon in ("gantryd", "libvirtd"):
         lab.fault("stop", daemon, home)
-    time.sleep(LEASE + 3)
+    time.sleep(LEASE + 3)  # the fault: it outlasts a lease
     same("nor do an agent and a libvirtd that hang", before, process(lab, home))
     for daemon in ("gantryd", "libvirtd"):
         lab.fault("cont", daemon, home)
     lab("fault", "diskfull", home)
-    time.sleep(LEASE + 3)
+    time.sleep(LEASE + 3)  # the fault: it outlasts a lease
     same("nor does a full disk", before, process(lab, home))
     lab("fault", "heal", home)
     freeze(lab, home)
-    time.sleep(1)
+    time.sleep(1)  # the fault: it is shorter than a lease
     lab.try_run("sh", "-c", "kill -CONT -1", node=home)
-    time.sleep(LEASE)
+    time.sleep(LEASE)  # nothing may happen, also when the lease from before runs out
     same("nor does a node that stands still for a moment", before, process(lab, home))
     once(lab, "all of that")
     same("it counts", home, eventually(lambda: counts_on(lab, NODES)))
@@ -117,7 +117,7 @@ def silence(lab):
     for node in NODES:
         lab("fault", "partition", node)
     check("without any link it ends", eventually(lambda: not counts_on(lab, NODES)))
-    time.sleep(30)
+    time.sleep(30)  # the fault: it outlasts several leases
     for node in NODES:
         lab("fault", "heal", node)
     began = time.monotonic()

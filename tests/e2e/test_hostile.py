@@ -116,7 +116,7 @@ while time.monotonic() < end:
             with contextlib.suppress(OSError):
                 held[number].connect("/run/gantry.sock")
     print("held", flush=True)
-    time.sleep(0.1)
+    time.sleep(0.1)  # the pace of the attack
 """
 
 

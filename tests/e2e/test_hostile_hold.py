@@ -4,13 +4,14 @@ holds up nobody else. One lab, one idea a function."""
 import os
 import subprocess
 import tempfile
+import time
 
 import lib
 from lib import becomes, check, done, eventually, same
 
 # Opens sessions and keeps them, until there is no descriptor left in the agent.
 OPENER = """
-import contextlib, socket, time
+import contextlib, signal, socket
 held = []
 for _ in range(200):
     held.append(socket.socket(socket.AF_UNIX))
@@ -18,7 +19,7 @@ for _ in range(200):
     with contextlib.suppress(OSError):
         held[-1].connect("/run/gantry.sock")
 print("held", flush=True)
-time.sleep(1000)
+signal.pause()
 """
 
 
@@ -68,7 +69,7 @@ def descriptors(lab, rpc):
     before = int(lab.sh(log))
     ticks = f"cut -d' ' -f14,15 /proc/{pid}/stat"
     spent = sum(map(int, lab.sh(ticks).split()))
-    lab.sh("sleep 3")  # what is measured is that nothing happens
+    time.sleep(3)  # what is measured is that nothing happens
     check("without filling its log", int(lab.sh(log)) - before <= 4, lab.sh(log))
     spent = sum(map(int, lab.sh(ticks).split())) - spent
     check("nor a processor", spent < 100, f"{spent} ticks in 3 s")

@@ -2,10 +2,19 @@
 # first: it takes six minutes
 """test_migration_broken.py - something breaks while a guest moves: it runs on one node, goes on where it was, and
 nothing is left of the move."""
+from functools import partial
+
 import lib
 from lib import becomes, check, eventually
-from migration import (MOVE, NODES, clean, counting, move, no_task_left, other, wait_ended,
-                       wait_moving)
+from migration import MOVE, NODES, clean, counting, cut, move, no_task_left, other, wait_ended, wait_moving
+
+# Holds libvirt up while it prepares for a guest that comes, until there is /tmp/go.
+HOOK = """#!/bin/sh
+[ "$2" = migrate ] || exit 0
+: >/tmp/preparing
+until [ -e /tmp/go ]; do sleep 0.1; done
+: >/tmp/prepared
+"""
 
 
 def broken(site, what, name, act, words=("moving", "copying"), **params):
@@ -52,12 +61,7 @@ def breaks(site, lab):
     def kill(source, _target, task):
         lib.kill_task(task)
     broken(site, "the task itself killed", "local", kill, with_disks=True)
-
-    def cut(_source, target, _task):
-        lab("fault", "partition", target)
-        lib.time.sleep(25)  # longer than the connections last
-        lab("fault", "heal", target)
-    broken(site, "the network cut", "local", cut, with_disks=True)
+    broken(site, "the network cut", "local", partial(cut, site), with_disks=True)
 
 
 def prepared_late(site, lab):
@@ -65,15 +69,25 @@ def prepared_late(site, lab):
     of its own, in which it makes an image that is not there."""
     source = next(iter(site.runs("local")))
     target, images = other(source), {node: site.images(node) for node in NODES}
-    lab.sh("mkdir -p /etc/libvirt/hooks; printf '#!/bin/sh\\n[ \"$2\" != migrate ] || { : >/tmp/preparing; sleep 4; : >/tmp/prepared; }\\n' "
-           ">/etc/libvirt/hooks/qemu; chmod +x /etc/libvirt/hooks/qemu", node=target)
+    lab.sh('mkdir -p /etc/libvirt/hooks && cd /etc/libvirt/hooks && echo "$1" >qemu && chmod +x qemu', HOOK,
+           node=target)
     lab.fault("kill", "libvirtd", target)  # it looks for hooks when it starts
     check("libvirt is there again", eventually(lambda: lab.try_run(
         "virsh", "pool-create-as", "images", "dir", "--target", "/var/lib/libvirt/images", node=target).returncode == 0))
 
-    def kill(source, target, task):
+    def receiving():
+        """The target's tasks that have neither ended nor begun to wait for libvirt. Only their files tell: the agent
+        says "cleaning up" of all that a recovery does."""
+        waiting = lab.try_run("grep", "-rl", "--include=status.json", "waiting for libvirt", "/var/lib/gantry/tasks",
+                              node=target).stdout
+        return [task["id"] for task in site.rpc[target].call("task.list")["tasks"]
+                if task["method"] == "migration.receive" and task["state"] == "running" and task["id"] not in waiting]
+
+    def kill(_source, target, task):
         eventually(lambda: lab.try_run("test", "-e", "/tmp/preparing", node=target).returncode == 0)
         lib.kill_task(task)
+        becomes("the target notices that the task is gone", [], receiving)
+        lab.run("touch", "/tmp/go", node=target)
     broken(site, "killed while libvirt prepares", "local", kill, with_disks=True)
     becomes("libvirt was at work", "", lambda: lab.try_run("ls", "/tmp/prepared", node=target).stderr)
     clean(site, "and after that", images)

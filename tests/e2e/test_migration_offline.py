@@ -4,11 +4,11 @@
 """test_migration_offline.py - moves of guests by their files (VMs that are off, containers that are off
 or restarted) break in the middle: afterwards each is on exactly one node, whole, and as it was, and
 nothing is left over."""
-import time
+from functools import partial
 
 import lib
 from lib import becomes, check, eventually, holds, same
-from migration import MOVE, NODES, Site, no_task_left, other, together, wait_ended
+from migration import MOVE, NODES, Site, cut, no_task_left, other, together, wait_ended
 
 SLOW = 2  # MiB a second; each guest has 16 MiB that no file system keeps as a hole
 
@@ -137,12 +137,7 @@ def breaks_outside(mover, lab):
         def kill(source, target, _task, end=end):
             lab.fault("kill", "gantryd", source if end == "source" else target)
         broken(mover, f"the agent of the {end} killed", kill)
-
-    def cut(_source, target, _task):
-        lab("fault", "partition", target)
-        time.sleep(25)  # longer than the connections last
-        lab("fault", "heal", target)
-    broken(mover, "the network cut", cut)
+    broken(mover, "the network cut", partial(cut, mover.site))
 
 
 def disk_full(mover, lab):

@@ -40,8 +40,11 @@ class Api:
         check("within a second", quickest < 1, f"{quickest:.2f} s")
 
     def poll(self, *words):
-        return self.lab.popen("ws", "/usr/bin/python3", POLLERS, *words[:2], self.token, *words[2:],
-                              stdout=subprocess.PIPE, text=True)
+        """Clients that have had their first answer; their seconds count from told() on."""
+        poll = self.lab.popen("ws", "/usr/bin/python3", POLLERS, *words[:2], self.token, *words[2:],
+                              stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        poll.stdout.readline()
+        return poll
 
 
 def told(poll):
@@ -80,9 +83,8 @@ def many(lab, api):
     same("200 clients at once are all answered", ["200"], list(said["statuses"]))
     check("within a second", said["median"] < 1, said)
     second = Api(lab, "second")
-    poll = second.poll(20, 6, *LISTS)
     eventually(lambda: second("/version")[0] == 200)
-    lab.run("sleep", "2")
+    poll = second.poll(20, 4, *LISTS)
     lab.run("gantry", "token", "remove", "second")
     said = told(poll)
     same("a token that is taken back while in use: 401 from then on", {"200", "401"}, set(said["statuses"]))

@@ -21,9 +21,9 @@ for i in range(int(sys.argv[1])):
         s.sendall(b'{"jsonrpc":"2.0","id":1,"method":"hello","params":{"major":1,"minor":0}}\n')
     except OSError:
         pass
-time.sleep(1)
+end = time.monotonic() + 240
 for s in peers:
-    s.settimeout(5)
+    s.settimeout(max(0.1, end - time.monotonic()))
     try:
         print(s.makefile().readline().strip() or "closed", flush=True)
     except OSError as e:
