@@ -1,11 +1,17 @@
 #include "agent/move/calls.h"
 
 #include <string.h>
+#include <unistd.h>
 
-enum { KEEPALIVE_PROGRAM = 0x6b656570, LENGTH_MAX = 64 << 20 };
+enum {
+    KEEPALIVE_PROGRAM = 0x6b656570,
+    KEEPALIVE_VERSION = 1,
+    KEEPALIVE_PONG = 2,
+    LENGTH_MAX = 64 << 20
+};
 
-/* Both with file descriptors, too, which no other machine can pass. */
-typedef enum { TYPE_CALL = 0, TYPE_REPLY = 1 } Type;
+/* Calls and replies exist with file descriptors, too, which no other machine can pass. */
+typedef enum { TYPE_CALL = 0, TYPE_REPLY = 1, TYPE_MESSAGE = 2 } Type;
 
 static guint32 read_number(const MoveCallsWay *way, guint index)
 {
@@ -59,4 +65,15 @@ void move_calls_pass(MoveCalls *calls, gboolean asked, const void *data, gsize s
 guint move_calls_waiting(const MoveCalls *calls)
 {
     return calls->strange ? 0 : calls->waiting;
+}
+
+void move_calls_keep_alive(const MoveCalls *calls, int libvirt)
+{
+    guint32 pong[MOVE_CALLS_HEAD / sizeof(guint32)] = {
+        MOVE_CALLS_HEAD, KEEPALIVE_PROGRAM, KEEPALIVE_VERSION, KEEPALIVE_PONG, TYPE_MESSAGE};
+    for (size_t i = 0; i < G_N_ELEMENTS(pong); i++)
+        pong[i] = GUINT32_TO_BE(pong[i]);
+    /* In the middle of a message, the bytes would become part of the client's last call. */
+    if (calls->asked.got == 0)
+        (void)!write(libvirt, pong, sizeof pong);
 }

@@ -29,3 +29,6 @@ typedef struct {
 void move_calls_pass(MoveCalls *calls, gboolean asked, const void *data, gsize size);
 /* How many calls wait for an answer. */
 guint move_calls_waiting(const MoveCalls *calls);
+/* Answers a ping for a client that has gone. libvirt hangs up on a silent client after half a
+ * minute, and goes on with its call. */
+void move_calls_keep_alive(const MoveCalls *calls, int libvirt);

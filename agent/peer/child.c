@@ -158,10 +158,12 @@ static void await_answers(MoveCalls *calls, int libvirt)
         struct pollfd one = {libvirt, POLLIN, 0};
         (void)poll(&one, 1, LOOK_MS);
         ssize_t got = read(libvirt, piece, sizeof piece);
-        if (got > 0)
+        if (got > 0) {
             move_calls_pass(calls, FALSE, piece, (gsize)got);
-        else if (got == 0 || (errno != EAGAIN && errno != EINTR))
+            move_calls_keep_alive(calls, libvirt);
+        } else if (got == 0 || (errno != EAGAIN && errno != EINTR)) {
             return;
+        }
     }
 }
 

@@ -29,6 +29,7 @@ typedef struct {
     guint64 log_max;
     gboolean log_full;
     gboolean has_note; /* one is there, or may be after a power cut */
+    gboolean recovers;
 } Child;
 
 static volatile sig_atomic_t is_cancelled;
@@ -45,7 +46,8 @@ static void write_status(Child *child)
     g_autoptr(json_t) status = json_object();
     json_object_set_new(status, "progress",
                         child->progress < 0 ? json_null() : json_real(child->progress));
-    json_object_set_new(status, "doing", wire_string(child->doing));
+    json_object_set_new(status, child->recovers ? "recovery" : "doing",
+                        wire_string(child->doing));
     child->stale = !task_files_write(child->directory, "status.json", status, FALSE, NULL);
     child->written = g_get_monotonic_time();
 }
@@ -170,6 +172,7 @@ static int recover_task(Child *child, TaskKindFind find)
     Job job = {&job_events, child};
     g_autoptr(GError) error = NULL;
     g_autofree char *outcome = NULL;
+    child->recovers = TRUE;
     /* Another recovery, begun by an agent that has ended since, was quicker: its outcome
      * stands. */
     if (faccessat(child->directory, "note.json", F_OK, AT_SYMLINK_NOFOLLOW) != 0 &&

@@ -43,8 +43,10 @@ static gboolean take_on_disk(Task *task, const TaskOnDisk *on_disk)
     TaskInfo *info = task->info;
     const char *doing = wire_get_string(on_disk->status, "doing", NULL);
     double progress = wire_get_number(on_disk->status, "progress", -1);
+    const char *step = wire_get_string(on_disk->status, "recovery", NULL);
+    g_autofree char *cleaning = step ? g_strconcat("cleaning up: ", step, NULL) : NULL;
     if (task->recovering)
-        doing = "cleaning up";
+        doing = cleaning ? cleaning : "cleaning up";
     gboolean differs = info->log_size != on_disk->log_size || info->progress != progress ||
                        g_strcmp0(info->doing, doing) != 0;
     info->log_size = on_disk->log_size;

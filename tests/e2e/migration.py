@@ -120,7 +120,7 @@ def cut(site, source, target, task):
     """The target is cut off until the task has noticed: it cleans up, or has ended."""
     def noticed():
         shown = site.rpc[source].call("task.show", task=task)
-        return shown["state"] not in ("queued", "running") or shown["doing"] == "cleaning up"
+        return shown["state"] not in ("queued", "running") or "cleaning up" in (shown["doing"] or "")
     site.lab("fault", "partition", target)
     check("the task notices that the network is cut", eventually(noticed, MOVE),
           site.rpc[source].call("task.show", task=task))

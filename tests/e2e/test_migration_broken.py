@@ -12,7 +12,7 @@ from migration import MOVE, NODES, clean, counting, cut, move, no_task_left, oth
 HOOK = """#!/bin/sh
 [ "$2" = migrate ] || exit 0
 : >/tmp/preparing
-until [ -e /tmp/go ]; do sleep 0.1; done
+until [ -e /tmp/go ]; do sleep 0.5; done
 : >/tmp/prepared
 """
 
@@ -76,17 +76,16 @@ def prepared_late(site, lab):
         "virsh", "pool-create-as", "images", "dir", "--target", "/var/lib/libvirt/images", node=target).returncode == 0))
 
     def receiving():
-        """The target's tasks that have neither ended nor begun to wait for libvirt. Only their files tell: the agent
-        says "cleaning up" of all that a recovery does."""
-        waiting = lab.try_run("grep", "-rl", "--include=status.json", "waiting for libvirt", "/var/lib/gantry/tasks",
-                              node=target).stdout
+        """The target's tasks that have neither ended nor begun to wait for libvirt."""
         return [task["id"] for task in site.rpc[target].call("task.list")["tasks"]
-                if task["method"] == "migration.receive" and task["state"] == "running" and task["id"] not in waiting]
+                if task["method"] == "migration.receive" and task["state"] == "running"
+                and "cleaning up: waiting for libvirt" not in (task["doing"] or "")]
 
     def kill(_source, target, task):
         eventually(lambda: lab.try_run("test", "-e", "/tmp/preparing", node=target).returncode == 0)
         lib.kill_task(task)
         becomes("the target notices that the task is gone", [], receiving)
+        lib.time.sleep(35)  # the fault itself: libvirt takes longer than it bears a silent client
         lab.run("touch", "/tmp/go", node=target)
     broken(site, "killed while libvirt prepares", "local", kill, with_disks=True)
     becomes("libvirt was at work", "", lambda: lab.try_run("ls", "/tmp/prepared", node=target).stderr)
