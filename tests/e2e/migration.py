@@ -7,6 +7,9 @@ from lib import becomes, check, done, eventually, note, same
 
 NODES = ("node1", "node2")
 MOVE = 480.0  # until a move has ended, whatever broke
+# QEMU's emulator before 9.0 can lose a write during a live migration when the page stayed in its TLB ("physmem: Fix
+# migration dirty bitmap coherency with TCG memory access"). A loop that starts a program empties the TLB in each turn.
+COUNTER = "(i=0; while /bin/sleep 1; do i=$((i+1)); echo $i >/run/counter; done) >/dev/null 2>&1 &"
 
 
 def other(node):
@@ -53,16 +56,17 @@ class Site:
         answer = eventually(ended)
         return base64.b64decode(answer.get("out-data", "")).decode() if answer else None
 
-    def count(self, node, name):
-        """The counter in the guest."""
+    def count(self, node, name, above=0):
+        """The counter in the guest, once it is above that. A guest that has started anew has none."""
         found = []
 
         def look():
             text = (self.agent_exec(node, name, "/bin/cat", "/run/counter") or "").strip()
             found[:] = [int(text)] if text.isdigit() else []
-            return found
-        eventually(look)
-        return found[0] if found else -1
+            return found and found[0] > above
+        if not eventually(look):
+            raise RuntimeError(f"{name} does not count: {self.agent_exec(node, name, '/bin/sh', '-c', 'dmesg | tail')}")
+        return found[0]
 
 
 def move(site, what, node, guest, **params):
@@ -103,8 +107,7 @@ def counting(lab):
     for name in ("shared", "local"):
         lab.run("virsh", "start", name)
         check(f"{name} counts", eventually(lambda n=name: site.agent_exec(
-            "node1", n, "/bin/sh", "-c", "(i=0; while :; do i=$((i+1)); echo $i >/run/counter; "
-            "read -t 0.2 <&3; done) 3<>$(mkfifo /run/never; echo /run/never) >/dev/null 2>&1 &") is not None))
+            "node1", n, "/bin/sh", "-c", COUNTER) is not None))
     return site
 
 

@@ -68,7 +68,7 @@ def live_shared(site):
     task = move(site, "a VM moves live over shared storage", "node1", "shared")
     same("it runs on the target only", {"node2": "running"}, site.runs("shared"))
     same("and is defined there only", ["node2"], site.defined("shared"))
-    check("its counter went on", site.count("node2", "shared") > before > 0, before)
+    check("its counter went on", site.count("node2", "shared", before) > before > 0, before)
     check("libvirt says how long it paused", (task.get("result") or {}).get("downtime_ms", -1) >= 0, task)
     clean(site, "live", images)
     becomes("the console's list has it there", "running", lambda: site.rpc["node2"].state("shared"))
@@ -82,7 +82,7 @@ def live_local(site, lab):
     before = site.count("node1", "local")
     move(site, "a VM moves live with its disk", "node1", "local", with_disks=True)
     same("it runs on the target only", {"node2": "running"}, site.runs("local"))
-    after = site.count("node2", "local")
+    after = site.count("node2", "local", before)
     check("its counter went on", after > before > 0, (before, after))
     same("the disk is there, and gone here", (False, True),
          tuple("local.qcow2" in site.images(node) for node in NODES))

@@ -34,7 +34,7 @@ def broken(site, what, name, act, words=("moving", "copying"), **params):
         return list(runs.values()) == ["running"] and len(site.defined(name)) == 1
     check(f"{what}: it runs on exactly one node", eventually(settled, MOVE), (runs, site.defined(name)))
     node = next(iter(runs), source)
-    check(f"{what}: its counter went on", site.count(node, name) > before > 0, before)
+    check(f"{what}: its counter went on", site.count(node, name, before) > before > 0, before)
     if node == source:
         check(f"{what}: the task says that it stays", end["state"] in ("failed", "cancelled"), end)
     no_task_left(site, what)
