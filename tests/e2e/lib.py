@@ -40,7 +40,7 @@ class Results:
 
 
 def note(text):
-    for line in str(text)[-2000:].splitlines():
+    for line in str(text)[-8000:].splitlines():
         print(f"#   {line}", flush=True)
 
 
@@ -90,6 +90,29 @@ def eventually(ask, seconds=SLOW):
             note(f"waited {seconds} s in vain, at line {traceback.extract_stack(limit=2)[0].lineno}")
             return answer
         time.sleep(max(0.05, min(4 * (now - asked), (now - start) / 3, 3)))
+
+
+class Failed(Exception):
+    """Why a step of a test did not work."""
+
+
+def until(condition, what, patience=SLOW):
+    """Asks until the condition is true, and returns what it gave."""
+    found = eventually(condition, patience)
+    if not found:
+        raise Failed(f"not within {patience:g} s: {what() if callable(what) else what}")
+    return found
+
+
+@contextlib.contextmanager
+def proves(what):
+    """A check of several steps: the body comes to its end, or raises Failed."""
+    try:
+        yield
+    except (Failed, AssertionError, subprocess.SubprocessError, OSError) as error:
+        check(what, False, error)
+    else:
+        check(what, True)
 
 
 def becomes(what, expected, ask, seconds=SLOW):
@@ -263,7 +286,7 @@ class Lab:
         """A lab command that must succeed; what it printed."""
         ended = self.command(*words, **options)
         if ended.returncode:
-            raise RuntimeError(f"lab {' '.join(map(str, words))}: {ended.stderr or ended.stdout}")
+            raise Failed(f"lab {' '.join(map(str, words))}: {ended.stderr or ended.stdout}")
         return ended.stdout.strip()
 
     def run(self, *words, node="node1", **options):
@@ -325,8 +348,8 @@ class Lab:
     def virsh(self, *words):
         return self.run("virsh", "-q", *words)
 
-    def domstate(self, name):
-        return self.try_run("virsh", "-q", "domstate", name).stdout.strip() or None
+    def domstate(self, name, node="node1"):
+        return self.try_run("virsh", "-q", "domstate", name, node=node).stdout.strip() or None
 
     def dominfo(self, name):
         lines = self.virsh("dominfo", name).splitlines()
@@ -336,8 +359,8 @@ class Lab:
         lines = self.virsh("domstats", name, *words).splitlines()[1:]
         return dict(line.strip().split("=", 1) for line in lines)
 
-    def lxc_state(self, name, path="/var/lib/lxc"):
-        return self.try_run("lxc-info", "-P", path, "-n", name, "-sH").stdout.strip() or None
+    def lxc_state(self, name, path="/var/lib/lxc", node="node1"):
+        return self.try_run("lxc-info", "-P", path, "-n", name, "-sH", node=node).stdout.strip() or None
 
     def vm(self, name, *options):
         return self("guest", "node1", "vm", name, *options)

@@ -1,9 +1,7 @@
 """terminal.py - what end-to-end tests of the full-screen console share.
 
-Tap counts and prints results. Lab is the lab of tests/lab. Terminal is the real
-console in a tmux of its own: keys go in, the screen comes out as text. Nothing here
-sleeps for a time that was guessed: what is waited for is asked for again until it is
-so, or PATIENCE is over.
+Terminal is the real console in a tmux of its own: keys go in, the screen comes out as text. What a test waits for is
+asked for again until it is so; else Failed is raised, for lib.proves().
 """
 import contextlib
 import difflib
@@ -11,90 +9,12 @@ import os
 import re
 import shutil
 import subprocess
-import sys
 import tempfile
-import time
 
-from lib import eventually
+from lib import BUILD, HERE, LAB_COMMAND, SLOW, Failed, eventually, until
 
-HERE = os.path.dirname(os.path.realpath(__file__))
-BUILD = os.path.realpath(os.environ.get("BUILD", os.path.join(HERE, "../../build")))
-LAB = os.path.join(HERE, "../lab/lab")
 GANTRY = os.path.join(BUILD, "tui/gantry")
-PATIENCE = float(os.environ.get("PATIENCE", "240"))
 ESC = "\033"
-
-
-class Failed(Exception):
-    """What a check that did not hold has to say."""
-
-
-def until(condition, what, patience=PATIENCE):
-    """Asks until the condition is true, and returns what it gave."""
-    found = eventually(condition, patience)
-    if not found:
-        raise Failed(f"not within {patience:g} s: {what() if callable(what) else what}")
-    return found
-
-
-class Tap:
-    def __init__(self):
-        self.count = self.failed = 0
-
-    @contextlib.contextmanager
-    def check(self, what):
-        """The body proves it, or raises Failed."""
-        self.count += 1
-        begun = time.monotonic()
-        try:
-            yield
-            print(f"ok {self.count} - {what}")
-        except (Failed, AssertionError, subprocess.SubprocessError, OSError) as error:
-            self.failed += 1
-            print(f"not ok {self.count} - {what}")
-            print("\n".join("#   " + line for line in str(error).splitlines()))
-        if time.monotonic() - begun > 10:
-            print(f"# that took {time.monotonic() - begun:.1f} s")
-        sys.stdout.flush()
-
-    def same(self, what, expected, found):
-        with self.check(what):
-            if expected != found:
-                raise Failed(f"expected: {expected!r}\nfound:    {found!r}")
-
-    def end(self):
-        print(f"1..{self.count}")
-        return 1 if self.failed or not self.count else 0
-
-
-class Lab:
-    """The lab that $LAB names, up while the body runs."""
-
-    def __init__(self, nodes):
-        self.nodes = nodes
-
-    def __enter__(self):
-        self("up", "--apart", str(self.nodes))
-        return self
-
-    def __exit__(self, *_):
-        subprocess.run([LAB, "down"], stdout=subprocess.DEVNULL, check=False)
-
-    def __call__(self, *words, check=True):
-        done = subprocess.run([LAB, *words], capture_output=True, text=True, check=False,
-                              stdin=subprocess.DEVNULL, timeout=180)
-        if check and done.returncode:
-            raise Failed(f"lab {' '.join(words)}: {done.stdout}{done.stderr}")
-        return done.stdout.strip()
-
-    def run(self, node, *words, check=True):
-        return self("run", node, *words, check=check)
-
-    def vm_state(self, node, name):
-        return self.run(node, "virsh", "domstate", name, check=False)
-
-    def ct_state(self, node, name):
-        return self.run(node, "lxc-info", "-sH", "-n", name, check=False)
 
 
 class Terminal:
@@ -116,7 +36,7 @@ class Terminal:
         if logs := os.environ.get("LAB_LOGS"):
             # A sanitizer's report must not be lost with the terminal.
             environment["ASAN_OPTIONS"] = f"log_path={logs}/console"
-        self.command = command or [LAB, "ws", "env",
+        self.command = command or [LAB_COMMAND, "ws", "env",
                                    *[f"{name}={value}" for name, value in environment.items()
                                      if value is not None],
                                    GANTRY, *words]
@@ -179,7 +99,7 @@ class Terminal:
         self.tmux("resize-window", "-t", "a", "-x", str(columns), "-y", str(rows))
         self.size = (columns, rows)
 
-    def shows(self, *patterns, patience=PATIENCE):
+    def shows(self, *patterns, patience=SLOW):
         """Waits until the screen matches them all; returns it."""
         wanted = [re.compile(pattern, re.M) for pattern in patterns]
         held = [""]
@@ -190,7 +110,7 @@ class Terminal:
         until(there, lambda: f"{patterns}; the screen:\n{held[0].rstrip()}", patience)
         return held[0]
 
-    def lacks(self, *patterns, patience=PATIENCE):
+    def lacks(self, *patterns, patience=SLOW):
         """Waits until it matches none of them."""
         held = [""]
 
@@ -230,7 +150,7 @@ class Terminal:
             return int(file.read())
         return None
 
-    def ends(self, patience=PATIENCE):
+    def ends(self, patience=SLOW):
         until(lambda: self.dead() is not None, lambda: "it runs on:\n" + self.screen(), patience)
         return self.dead()
 

@@ -1,11 +1,9 @@
 #!/usr/bin/env python3
 """A day at the console: no key does something else than it says, and what came of an act is
 seen. On real nodes of one cluster."""
-import sys
-
-from terminal import Failed, Lab, Tap, Terminal, until
-
-tap = Tap()
+import lib
+from lib import Failed, proves, until
+from terminal import Terminal
 
 
 def at(console, name):
@@ -14,7 +12,7 @@ def at(console, name):
 
 
 def keys(console):
-    with tap.check("a digit before a motion is a count"):
+    with proves("a digit before a motion is a count"):
         console.go("2", "^ Guests", "web1")
         console.type("Home")
         at(console, "web1")
@@ -23,10 +21,10 @@ def keys(console):
         console.shows("^ Guests")
         console.type("2", "k")
         at(console, "web2")
-    with tap.check("and alone it opens its view"):
+    with proves("and alone it opens its view"):
         console.go("5", "^ Links", "vmbr0")
         console.go("2", "^ Guests")
-    with tap.check("a view comes back with the cursor on its object"):
+    with proves("a view comes back with the cursor on its object"):
         at(console, "web2")
         console.type("G")
         at(console, "web4")
@@ -34,12 +32,12 @@ def keys(console):
         console.lacks("^ Guests")
         console.go("2", "^ Guests")
         at(console, "web4")
-    with tap.check("g means the first row, everywhere"):
+    with proves("g means the first row, everywhere"):
         console.go("1", "^ Dashboard")
         console.type("g", "g")
         console.shows("^ Dashboard")
         at(console, "node1")
-    with tap.check("consoles are a list until Enter"):
+    with proves("consoles are a list until Enter"):
         console.go("9", "^ Consoles", "None is open")
         console.go("2", "^ Guests")
         console.type("Home")
@@ -53,7 +51,7 @@ def keys(console):
         console.go("Enter", "web1 on node1 › shell")
         if "lost" in console.screen():
             raise Failed(console.screen())
-    with tap.check("Ctrl-] leaves at once, and comes back with a menu that Esc closes"):
+    with proves("Ctrl-] leaves at once, and comes back with a menu that Esc closes"):
         console.go("C-]", "^ Consoles")
         console.go("C-]", "go on in the program")
         console.type("Escape")
@@ -70,7 +68,7 @@ def palette(console):
     for typed, first, never in [("theme", "skin", "quorum"), ("top", "dashboard", " stop "),
                                 ("vm", "guests", "│ stop"), ("audit", "audit", "delete"),
                                 ("stop web1", "stop ct/100 web1", "delete")]:
-        with tap.check(f":{typed} leads to {first}"):
+        with proves(f":{typed} leads to {first}"):
             console.go(":", "┌ Command")
             console.go(typed, rf"│ : {typed} .*\n.*│ {first} ")
             console.lacks(never)
@@ -78,19 +76,19 @@ def palette(console):
 
 
 def results(lab, console):
-    with tap.check("a bulk act says what came of it, in one sentence"):
+    with proves("a bulk act says what came of it, in one sentence"):
         console.go("2", "^ Guests")
         console.go("*", "marked 4")
         console.go("a", "t  stop ")
         console.go("t", "Applies to 4")
         console.type("y")
         console.shows("^ 4 of 4 stopped")
-    with tap.check("which can be read again"):
+    with proves("which can be read again"):
         console.go("M", "^ Messages", r"▌  \S+  4 of 4 stopped")
         console.go("2", "^ Guests")
         console.go("U", "^ Guests")
         console.lacks("marked")
-    with tap.check("a name that is taken is refused where it was typed, and stays"):
+    with proves("a name that is taken is refused where it was typed, and stays"):
         console.type("Home")
         at(console, "web1")
         console.go("a", "n  rename")
@@ -100,7 +98,7 @@ def results(lab, console):
         console.escape()
         console.go("8", "^ Needs attention")
         console.lacks("rename")
-    with tap.check("a plan that was only looked at is no task"):
+    with proves("a plan that was only looked at is no task"):
         console.go("3", "^ Nodes")
         console.type("Home")
         at(console, "node1")
@@ -111,7 +109,7 @@ def results(lab, console):
         console.lacks("drain|plan")
         if "drain" in lab("gantry", "-H", "node1", "event", "ls"):
             raise Failed("an event tells of it")
-    with tap.check("a move is one row, with the cursor on it, and says how it ended"):
+    with proves("a move is one row, with the cursor on it, and says how it ended"):
         console.go("2", "^ Guests")
         console.type("Home")
         at(console, "web1")
@@ -121,11 +119,11 @@ def results(lab, console):
         console.lacks("┌ Migrate")
         console.go("6", "^ Tasks", "▌ .*migrate ct/100 web1 +root", r"migrate ct/100 web1 .*● done in")
         console.lacks("receive")
-    with tap.check("who did what, once, on all nodes"):
+    with proves("who did what, once, on all nodes"):
         console.go("A", "^ Who did what", r"root +migrate +ct/100 web1 +node1 +done in")
         if console.screen().count("ct/100 web1   ") > 3:
             raise Failed(console.screen())
-    with tap.check("tags are added to all that is marked, and removed"):
+    with proves("tags are added to all that is marked, and removed"):
         console.go("2", "^ Guests")
         console.go("*", "marked 4")
         console.go("T", "┌ Tag", "Applies to 4")
@@ -139,17 +137,15 @@ def results(lab, console):
             raise Failed(tags)
 
 
-def main():
-    with Lab(2) as lab:
-        for i in range(1, 5):
-            lab("guest", "node1", "ct", f"web{i}", "--wait")
-        lab("cluster")
-        with Terminal("node1", "node2") as console:
-            console.shows("quorate 2/2", "2/2 nodes", "4 guests: 4")
-            keys(console)
-            palette(console)
-            results(lab, console)
-    return tap.end()
+def test(lab):
+    for i in range(1, 5):
+        lab("guest", "node1", "ct", f"web{i}", "--wait")
+    lab("cluster")
+    with Terminal("node1", "node2") as console:
+        console.shows("quorate 2/2", "2/2 nodes", "4 guests: 4")
+        keys(console)
+        palette(console)
+        results(lab, console)
 
 
-sys.exit(main())
+lib.run(test, nodes=2)

@@ -3,11 +3,10 @@
 lost and come back, jumps, agents that are not there, clusters; and --plain."""
 import re
 import subprocess
-import sys
 
-from terminal import GANTRY, LAB, Failed, Lab, Tap, Terminal, until
-
-tap = Tap()
+import lib
+from lib import LAB_COMMAND, Failed, proves, until
+from terminal import GANTRY, Terminal
 
 
 def config(lab, name, *lines):
@@ -30,19 +29,19 @@ def contents(path):
 def host_keys(lab):
     path = config(lab, "strange", "User root", "IdentityFile HOME/.ssh/id_ed25519")
     with Terminal("-F", path, "node1") as console:
-        with tap.check("an unknown host key is asked with its fingerprint"):
+        with proves("an unknown host key is asked with its fingerprint"):
             screen = console.shows("SHA256:", "yes/no/fingerprint")
             shown = re.search(r"SHA256:([\w+/]+)", screen).group(1)
-            keys = lab.run("node1", "sh", "-c", "cat /etc/ssh/ssh_host_*_key.pub | ssh-keygen -lf -")
+            keys = lab.run("sh", "-c", "cat /etc/ssh/ssh_host_*_key.pub | ssh-keygen -lf -")
             if shown not in keys or len(shown) < 40:
                 raise Failed(f"{shown} is none of\n{keys}")
-        with tap.check("no refuses the node, and says so"):
+        with proves("no refuses the node, and says so"):
             console.type("no", "Enter")
             console.lacks("yes/no/fingerprint")
             console.shows(r"node1 .*(?i:refused|not accepted|cancelled)")
             if contents(path + ".known"):
                 raise Failed("it was kept")
-        with tap.check("asked again, yes keeps it and goes on"):
+        with proves("asked again, yes keeps it and goes on"):
             console.type("C-r")
             console.shows("yes/no/fingerprint")
             console.type("y", "Enter")
@@ -56,7 +55,7 @@ def host_keys(lab):
     with open(path + ".known", "w", encoding="utf-8") as file:
         file.write(f"node1 ssh-ed25519 {key}\n")
     with Terminal("-F", path, "node1") as console:
-        with tap.check("a changed host key is refused loudly, and never asked about"):
+        with proves("a changed host key is refused loudly, and never asked about"):
             screen = console.shows("(?i)has changed", "0/1 node")
             if "yes/no" in screen:
                 raise Failed(screen)
@@ -77,7 +76,7 @@ def typing(lab):
 
     lab("fault", "stop", "node2", "sshd")
     with Terminal("-F", path, "node1", "node2", size=(120, 30)) as console:
-        with tap.check("a question that comes while somebody types into a filter takes no key"):
+        with proves("a question that comes while somebody types into a filter takes no key"):
             console.shows("1/2 nodes", "web1")
             console.go("2", "^ Guests", "web1")
             console.go("/", "Guests +/")
@@ -91,7 +90,7 @@ def typing(lab):
             not_trusted()
     lab("fault", "stop", "node2", "sshd")
     with Terminal("-F", path, "node1", "node2", size=(120, 30)) as console:
-        with tap.check("nor while somebody types into a guest"):
+        with proves("nor while somebody types into a guest"):
             console.shows("1/2 nodes", "web1")
             console.go("2", "^ Guests", "web1")
             console.go("c", "web1 on node1")
@@ -116,7 +115,7 @@ def jumps(lab):
                    "Host two\nHostName " + lab("addr", "node2") + "\nHostKeyAlias node2\nProxyJump gate\n"
                    + contents(home + "/.ssh/config"))
     with Terminal("-F", home + "/jumps", "one", "two", size=(110, 30)) as console:
-        with tap.check("a jump host asks once for all nodes behind it"):
+        with proves("a jump host asks once for all nodes behind it"):
             console.shows("unknown host key on the way there", "yes, no or the fingerprint")
             console.type("yes", "Enter")
             console.shows("2/2 nodes")
@@ -125,7 +124,7 @@ def jumps(lab):
 def passwords(lab):
     path = config(lab, "nokey", "User viewer", "IdentityFile none", "StrictHostKeyChecking no")
     with Terminal("-F", path, "node1") as console:
-        with tap.check("a password is asked in a dialog, unseen"):
+        with proves("a password is asked in a dialog, unseen"):
             console.shows("(?i)password.*│")
             console.type("viewer")
             console.shows(r"(?i)password:? +\S{6} ")
@@ -133,7 +132,7 @@ def passwords(lab):
             console.type("Enter")
             console.shows("1/1 node", "web1")
     with Terminal("-F", path, "node1") as console:
-        with tap.check("a wrong password is asked again; Esc gives up"):
+        with proves("a wrong password is asked again; Esc gives up"):
             console.shows("(?i)password.*│")
             console.type("wrong", "Enter")
             console.shows(r"(?i)once more|again|wrong|denied")
@@ -142,10 +141,10 @@ def passwords(lab):
             console.shows("(?i)refused|cancelled")
     subprocess.run(["ssh-keygen", "-qt", "ed25519", "-N", "open sesame", "-f", path + ".locked"], check=True,
                    stdin=subprocess.DEVNULL)
-    lab.run("node1", "sh", "-c", 'echo "$1" >>/root/.ssh/authorized_keys', "sh", contents(path + ".locked.pub"))
+    lab.run("sh", "-c", 'echo "$1" >>/root/.ssh/authorized_keys', "sh", contents(path + ".locked.pub"))
     locked = config(lab, "locked", "User root", f"IdentityFile {path}.locked", "StrictHostKeyChecking no")
     with Terminal("-F", locked, "node1") as console:
-        with tap.check("a key's passphrase is asked in a dialog"):
+        with proves("a key's passphrase is asked in a dialog"):
             console.shows("(?i)passphrase", "┌")
             console.type("open sesame", "Enter")
             console.shows("1/1 node", "web1")
@@ -154,19 +153,19 @@ def passwords(lab):
 def losses(lab):
     with Terminal("node1", "node2") as console:
         console.shows("2/2 nodes", "web1", "cache|far")
-        with tap.check("a node whose agent hangs or ends is shown as lost, its rows stay"):
+        with proves("a node whose agent hangs or ends is shown as lost, its rows stay"):
             console.go("2", "^ Guests", "far", "web1")
             # The sessions end, and the one that would take new ones does nothing. The
             # interface stays until the console has seen it: a process that is killed
             # says goodbye only when it is scheduled for the last time.
             console.go("3", "^ Nodes")
             lab("fault", "stop", "node2", "sshd")
-            lab.run("node2", "sh", "-c", "pkill -9 -x -P $(pgrep -ox sshd) sshd")
+            lab.run("sh", "-c", "pkill -9 -x -P $(pgrep -ox sshd) sshd", node="node2")
             console.shows("1/2 nodes", r"node2 .*(?i:lost|waiting|not reached|again|no answer)")
-            lab.run("node2", "ip", "link", "set", "eth0", "down")
+            lab.run("ip", "link", "set", "eth0", "down", node="node2")
             console.go("2", "^ Guests", r" far ", " web1 ")
             console.shows(r"far +node2 +[◌?]")
-        with tap.check("acts there are greyed with the reason"):
+        with proves("acts there are greyed with the reason"):
             console.type("/")
             console.type("name:far", "Enter")
             console.shows("1 of 2")
@@ -174,12 +173,12 @@ def losses(lab):
             console.escape()
             console.escape()
             console.lacks("filter:")
-        with tap.check("for how long is counted there"):
+        with proves("for how long is counted there"):
             console.go("3", "^ Nodes")
             until(lambda: (found := re.search(r"lost (\d+)s ", console.line("node2"))) and int(found.group(1)) >= 4,
                   lambda: console.line("node2"))
-        with tap.check("and it recovers, by itself or at once with Ctrl-R"):
-            lab.run("node2", "ip", "link", "set", "eth0", "up")
+        with proves("and it recovers, by itself or at once with Ctrl-R"):
+            lab.run("ip", "link", "set", "eth0", "up", node="node2")
             lab("fault", "cont", "node2", "sshd")
             console.type("C-r")
             console.shows("2/2 nodes", r"node2 +● up")
@@ -187,13 +186,13 @@ def losses(lab):
 
 
 def agents(lab):
-    with tap.check("an agent that is not there is said, and how to start it"):
-        lab.run("node2", "sh", "-c", "mv /run/gantry.sock /run/away.sock")
+    with proves("an agent that is not there is said, and how to start it"):
+        lab.run("sh", "-c", "mv /run/gantry.sock /run/away.sock", node="node2")
         with Terminal("node2") as console:
             console.shows("(?i)gantryd|agent")
             console.shows("0/1 node")
-        lab.run("node2", "sh", "-c", "mv /run/away.sock /run/gantry.sock")
-    with tap.check("an outsider is told that they have no role"):
+        lab.run("sh", "-c", "mv /run/away.sock /run/gantry.sock", node="node2")
+    with proves("an outsider is told that they have no role"):
         with Terminal("outsider@node1") as console:
             console.shows("(?i)role|permission|group|not allowed|denied")
 
@@ -216,19 +215,19 @@ def to_cluster(console, name):
 
 def clusters():
     with Terminal().config("clusters.yaml", CLUSTERS) as console:
-        with tap.check("the first cluster of clusters.yaml is shown, no other is connected to"):
+        with proves("the first cluster of clusters.yaml is shown, no other is connected to"):
             console.shows("^ east ● 1/1 node", "web1")
             console.go("0", "^ Clusters", "east .*1 of 1 nodes answer, 1 guests +.here", "west .*not connected",
                        "all .*not connected")
             console.escape()
-        with tap.check("another is gone to by key, and shows its own alone"):
+        with proves("another is gone to by key, and shows its own alone"):
             to_cluster(console, "west")
             console.shows("^ west ● 1/1 node", " far ")
             console.lacks("web1")
-        with tap.check("a third with nodes of both"):
+        with proves("a third with nodes of both"):
             to_cluster(console, "all")
             console.shows("^ all ● 2/2 nodes", " far ", " web1 ")
-        with tap.check("a shell that is left open there stays there"):
+        with proves("a shell that is left open there stays there"):
             console.go("3", "^ Nodes", "node1 ", "node2 ")
             console.type("g")
             until(lambda: " node1 " in console.line("▌"), console.screen)
@@ -238,7 +237,7 @@ def clusters():
             to_cluster(console, "east")
             console.shows("^ east ● 1/1 node", "web1")
             console.go("9", "^ Consoles", "None is open")
-        with tap.check("all of them are kept, and come back as they were"):
+        with proves("all of them are kept, and come back as they were"):
             console.go("0", "east .*1 of 1 nodes answer.*here", "west .*1 of 1 nodes answer",
                        "all .*2 of 2 nodes answer")
             console.escape()
@@ -252,17 +251,17 @@ def clusters():
 
 def plain(lab):
     def run(*targets, deadline=60):
-        return subprocess.run([LAB, "ws", GANTRY, "--plain", *targets], capture_output=True, text=True,
+        return subprocess.run([LAB_COMMAND, "ws", GANTRY, "--plain", *targets], capture_output=True, text=True,
                               stdin=subprocess.DEVNULL, timeout=deadline, check=False)
-    with tap.check("--plain prints the dashboard and ends with 0"):
+    with proves("--plain prints the dashboard and ends with 0"):
         done = run("node1", "node2")
         if done.returncode or not all(word in done.stdout for word in ["node1", "node2", "web1"]):
             raise Failed(f"{done}")
         if "\033" in done.stdout:
             raise Failed("escapes in it")
-    with tap.check("--plain ends with the status of what is not reached, and says what"):
+    with proves("--plain ends with the status of what is not reached, and says what"):
         done = run("node1", "10.77.254.254")
-        missing = subprocess.run([LAB, "ws", GANTRY, "-H", "10.77.254.254", "node", "ls"],
+        missing = subprocess.run([LAB_COMMAND, "ws", GANTRY, "-H", "10.77.254.254", "node", "ls"],
                                  capture_output=True, check=False, stdin=subprocess.DEVNULL)
         if done.returncode == 0 or done.returncode != missing.returncode:
             raise Failed(f"{done} {missing}")
@@ -270,19 +269,17 @@ def plain(lab):
             raise Failed(f"{done}")
 
 
-def main():
-    with Lab(2) as lab:
-        lab("guest", "node1", "vm", "web1", "--start")
-        lab("guest", "node2", "ct", "far", "--start")
-        host_keys(lab)
-        typing(lab)
-        jumps(lab)
-        passwords(lab)
-        losses(lab)
-        agents(lab)
-        clusters()
-        plain(lab)
-    return tap.end()
+def test(lab):
+    lab("guest", "node1", "vm", "web1", "--start")
+    lab("guest", "node2", "ct", "far", "--start")
+    host_keys(lab)
+    typing(lab)
+    jumps(lab)
+    passwords(lab)
+    losses(lab)
+    agents(lab)
+    clusters()
+    plain(lab)
 
 
-sys.exit(main())
+lib.run(test, nodes=2)

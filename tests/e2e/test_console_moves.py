@@ -1,11 +1,10 @@
 #!/usr/bin/env python3
 """Guests that move from inside the console: the choice of a node, the plan before anything
 begins, and nodes that are emptied and filled again."""
-import sys
+import lib
+from lib import proves, until
+from terminal import Terminal
 
-from terminal import Lab, Tap, Terminal, until
-
-tap = Tap()
 MOVE = 480.0  # until guests have moved
 ALL = ("db1", "web1", "web2")
 
@@ -14,7 +13,7 @@ def where(lab):
     """The node of each guest, as libvirt and LXC say."""
     found = {}
     for node in ("node1", "node2"):
-        for name in lab.run(node, "sh", "-c", "virsh -q list --all --name; lxc-ls -1").split():
+        for name in lab.run("sh", "-c", "virsh -q list --all --name; lxc-ls -1", node=node).split():
             found.setdefault(name, []).append(node)
     return found
 
@@ -23,13 +22,13 @@ def all_are_on(lab, node):
     wanted = {name: [node] for name in ALL}
     until(lambda: where(lab) == wanted, lambda: where(lab), MOVE)
     for name in ("web1", "web2"):
-        until(lambda n=name: lab.ct_state(node, n) == "RUNNING", f"{name} does not run", MOVE)
+        until(lambda n=name: lab.lxc_state(n, node=node) == "RUNNING", f"{name} does not run", MOVE)
 
 
 def choosing(lab, console):
     console.shows("quorate 2/2", "2/2 nodes", patience=MOVE)
     console.go("2", "^ Guests", *[rf" {name} +node1" for name in ALL])
-    with tap.check("the nodes are offered with what they have, and why one does not do"):
+    with proves("the nodes are offered with what they have, and why one does not do"):
         console.type("Home")
         console.go("m", r"┌ Where shall \S+ \S+ go", r"node2 +\S+ GiB of \S+ GiB free +\d guests",
                    r"node1 +it is there")
@@ -39,26 +38,26 @@ def choosing(lab, console):
 
 
 def planning(lab, console):
-    with tap.check("a plan shows for each marked guest where it would go, how, and what is in the way"):
+    with proves("a plan shows for each marked guest where it would go, how, and what is in the way"):
         console.go("*", "marked 3")
         console.go("m", "┌ Where shall 3 guests go")
         console.go("Enter", "┌ Migrate to node2: 3 guests", "Enter migrate 2 of 3",
                    r"web1 +node1 +node2 +restart .*can go", r"db1 +node1 +node2 +offline .*stays",
                    "only +│?", "fix: copy it, with d", r"node2 has \d+% of its memory")
-    with tap.check("with disks nothing is in the way"):
+    with proves("with disks nothing is in the way"):
         console.go("d", "disks: yes", "Enter migrate 3 guests", r"db1 .*can go")
         console.lacks("fix: copy")
-    with tap.check("what can't be done that way says so"):
+    with proves("what can't be done that way says so"):
         console.go("o", "o live", r"stays|can't")
         console.shows("none can go|Enter migrate")
-    with tap.check("Esc leaves, and nothing has moved"):
+    with proves("Esc leaves, and nothing has moved"):
         console.escape()
         console.shows("migrate: nothing was done")
         all_are_on(lab, "node1")
 
 
 def moving(lab, console):
-    with tap.check("Enter moves those that can go, and leaves the others"):
+    with proves("Enter moves those that can go, and leaves the others"):
         console.shows("marked 3")
         console.go("m", "┌ Where shall 3 guests go")
         console.go("Enter", "Enter migrate 2 of 3")
@@ -66,7 +65,7 @@ def moving(lab, console):
         console.shows(r"web1 +node2 +● ", r"web2 +node2 +● ", r"db1 +node1 ", patience=MOVE)
         until(lambda: where(lab) == {"db1": ["node1"], "web1": ["node2"], "web2": ["node2"]},
               lambda: where(lab), MOVE)
-    with tap.check("those that are there already stay out of it"):
+    with proves("those that are there already stay out of it"):
         console.go("*", "marked 3")
         console.go("m", "┌ Where shall 3 guests go")
         console.type("Home")
@@ -87,14 +86,14 @@ def draining(lab, console):
     console.go("3", "^ Nodes", "node2 +● up")
     console.type("End")
     until(lambda: "node2" in console.line("▌"), console.screen)
-    with tap.check("the plan of a node that is emptied shows where each guest goes, and why one stays"):
+    with proves("the plan of a node that is emptied shows where each guest goes, and why one stays"):
         console.go("a", "┌ node2", "d  drain", "u  undrain")
         console.go("d", "┌ Drain node2: 3 guests", "Enter migrate 2 of 3", r"web1 +node2 +node1 +restart .*can go",
                    r"db1 +node2 +node1 .*stays", "fix: copy it")
         console.escape()
         console.shows("drain: nothing was done")
         all_are_on(lab, "node2")
-    with tap.check("a node is emptied, by a task of its own"):
+    with proves("a node is emptied, by a task of its own"):
         console.go("a", "┌ node2")
         console.go("d", "┌ Drain node2: 3 guests", "Enter migrate 2 of 3")
         console.go("d", "disks: yes", "Enter migrate 3 guests")
@@ -102,14 +101,14 @@ def draining(lab, console):
         console.lacks("┌ Drain")
         all_are_on(lab, "node1")
         console.shows(r"node2 +● up .* 0 +0 ", patience=MOVE)
-    with tap.check("and its guests come back"):
-        until(lambda: "running" not in lab.run("node2", "gantry", "task", "ls"), "a task is left", MOVE)
+    with proves("and its guests come back"):
+        until(lambda: "running" not in lab.run("gantry", "task", "ls", node="node2"), "a task is left", MOVE)
         console.go("a", "┌ node2")
         console.go("u", "┌ Undrain node2: 3 guests", "Enter migrate 2 of 3")
         console.go("d", "disks: yes", "Enter migrate 3 guests")
         console.type("Enter")
         all_are_on(lab, "node2")
-    with tap.check("a node without guests has nothing to give"):
+    with proves("a node without guests has nothing to give"):
         console.type("Home")
         until(lambda: "node1" in console.line("▌"), console.screen)
         console.go("a", "┌ node1")
@@ -119,33 +118,30 @@ def draining(lab, console):
 
 def plainly():
     with Terminal("--ascii", "node1") as console:
-        with tap.check("in ASCII, without colours, on a small screen"):
+        with proves("in ASCII, without colours, on a small screen"):
             console.shows("quorate 2/2", "2/2 nodes", patience=MOVE)
             console.go("2", "^ Guests", "web1 +node2")
             console.go("*", "marked 3")
             console.go("m", r"\+ Where shall 3 guests go")
             console.go("Enter", r"Migrate to node1: 3 guests", "Enter migrate 2 of 3", "Esc")
     with Terminal("--readonly", "node1") as console:
-        with tap.check("a console that changes nothing moves nothing"):
+        with proves("a console that changes nothing moves nothing"):
             console.shows("quorate 2/2", "2/2 nodes", patience=MOVE)
             console.go("2", "^ Guests", "web1 +node2")
             console.go("m", "Can.t migrate: the console was started with --readonly")
 
 
-def main():
-    with Lab(2) as lab:
-        lab("cluster", "lab")
-        lab("guest", "node1", "vm", "db1")
-        for name in ("web1", "web2"):
-            lab("guest", "node1", "ct", name, "--wait")
-        with Terminal("node1", size=(100, 30)) as console:
-            choosing(lab, console)
-            planning(lab, console)
-            moving(lab, console)
-            draining(lab, console)
-        plainly()
-    return tap.end()
+def test(lab):
+    lab("cluster", "lab")
+    lab("guest", "node1", "vm", "db1")
+    for name in ("web1", "web2"):
+        lab("guest", "node1", "ct", name, "--wait")
+    with Terminal("node1", size=(100, 30)) as console:
+        choosing(lab, console)
+        planning(lab, console)
+        moving(lab, console)
+        draining(lab, console)
+    plainly()
 
 
-if __name__ == "__main__":
-    sys.exit(main())
+lib.run(test, nodes=2)

@@ -3,11 +3,11 @@
 palette; on one object and on many; asked about first, ended, and refused."""
 import os
 import subprocess
-import sys
 
-from terminal import Failed, Lab, Tap, Terminal, until
+import lib
+from lib import Failed, proves, until
+from terminal import Terminal
 
-tap = Tap()
 LONG = f"31415.{os.getpid()}"  # a sleep that is known from all others
 CONFIG = """commands:
   - {name: Tell, key: Alt-t, command: [echo, "<{id}|{name}|{node}>", "$HOME; *"]}
@@ -44,16 +44,16 @@ def back(console):
 
 
 def runs(console):
-    with tap.check("a key runs it on this machine, without a shell"):
+    with proves("a key runs it on this machine, without a shell"):
         console.go("M-t", r"^ Command Tell +has ended", r"^ <ct/100\|cache\|node1> \$HOME; \* *$")
         back(console)
-    with tap.check("its errors and its exit status are told"):
+    with proves("its errors and its exit status are told"):
         console.go("M-f", "^ Command Fail +has ended", "^ sighs", "^ exit status 3")
         back(console)
-    with tap.check("a program that is not there is told"):
+    with proves("a program that is not there is told"):
         console.go("M-a", "^ Command Absent +has ended", "no-such-program cache", "No such file")
         back(console)
-    with tap.check("the menu and the palette offer it, each where it fits"):
+    with proves("the menu and the palette offer it, each where it fits"):
         console.go("a", "Esc leave")
         screen = console.go("End", "│ Alt-t +Tell +echo", "Alt-d +Touch")  # they come last
         if "Look" in screen:
@@ -63,7 +63,7 @@ def runs(console):
         console.go("Tell", "│ Tell +echo")
         console.go("Enter", r"^ <ct/100\|cache\|node1>")
         back(console)
-    with tap.check("leaving its page ends it and what it began"):
+    with proves("leaving its page ends it and what it began"):
         console.go("M-l", r"^ Command Last +1 of 1 runs \(Esc ends it\)", "^ begun")
         until(lambda: sleeping(LONG), "it does not sleep")
         back(console)
@@ -75,25 +75,25 @@ def sleeping(seconds):
 
 
 def asked(console):
-    with tap.check("what is dangerous is asked about with its words, n does nothing"):
+    with proves("what is dangerous is asked about with its words, n does nothing"):
         console.go("M-d", "┌ Touch", "This runs on this machine", r"touch .*/did-cache")
         console.type("n")
         console.lacks("┌ ")
         console.shows("Touch: nothing was done")
         if did(console):
             raise Failed(f"{did(console)}")
-    with tap.check("y does it, on that object only"):
+    with proves("y does it, on that object only"):
         console.go("M-d", "┌ Touch", r"did-cache")
         console.go("y", "^ Command Touch +has ended")
         if did(console) != ["did-cache"]:
             raise Failed(f"{did(console)}")
         back(console)
-    with tap.check("on several it is always asked, and runs on one after the other"):
+    with proves("on several it is always asked, and runs on one after the other"):
         console.go("*", "marked 2")
         console.go("M-t", "┌ Tell", r"<ct/100\|cache\|node1>", r"<ct/101\|mail\|node1>", "run it 2 times")
         console.go("y", "^ Command Tell +has ended", r"^ <ct/100\|cache\|node1>", r"^ <ct/101\|mail\|node1>")
         back(console)
-    with tap.check("one for nodes has its key on nodes, and on nodes only"):
+    with proves("one for nodes has its key on nodes, and on nodes only"):
         console.type("U")
         console.lacks("marked")
         # A key that did something would open a page where the next one does nothing.
@@ -114,13 +114,13 @@ def edited(console):
         until(lambda: "Keys and commands" in console.line("▌"), console.screen)
         console.type("Enter")
 
-    with tap.check("they are edited from the settings, and in force at once"):
+    with proves("they are edited from the settings, and in force at once"):
         edit("s/name: Tell, key: Alt-t/name: Say, key: Alt-s/\n")
         console.shows("Your settings are in force", r"^ +Say +echo")
         console.go("2", "^ Guests")
         console.go("M-s", "^ Command Say +has ended")
         back(console)
-    with tap.check("a mistake is told with its line, and changes nothing"):
+    with proves("a mistake is told with its line, and changes nothing"):
         edit("s/key: Alt-s/key: Alt-nothing/\n")
         console.shows(r"config\.yaml:2:", r"^ +Say +echo")
         edit("s/key: Alt-nothing/key: Alt-s/\n")
@@ -129,7 +129,7 @@ def edited(console):
 
 def refused():
     with configured("--readonly", "node1") as console:
-        with tap.check("--readonly refuses them, on the key and in the menu"):
+        with proves("--readonly refuses them, on the key and in the menu"):
             to_guests(console)
             console.go("M-d", "Can.t run Touch: the console was started with --readonly")
             console.go("a", "Esc leave")
@@ -140,23 +140,21 @@ def refused():
                 raise Failed(f"{did(console)}")
     text = "commands:\n  - name: Wrong\n    command: [echo, \"{nodes}\"]\n"
     with Terminal("node1", size=(200, 24)).config("config.yaml", text) as console:
-        with tap.check("an unknown placeholder is refused with its line"):
+        with proves("an unknown placeholder is refused with its line"):
             if console.ends() == 0:
                 raise Failed(console.screen())
             console.shows(r"config\.yaml:3:", r"\{id\}, \{name\}, \{node\}")
 
 
-def main():
-    with Lab(1) as lab:
-        lab("guest", "node1", "ct", "cache")
-        lab("guest", "node1", "ct", "mail")
-        with configured("node1") as console:
-            to_guests(console)
-            runs(console)
-            asked(console)
-            edited(console)
-        refused()
-    return tap.end()
+def test(lab):
+    lab("guest", "node1", "ct", "cache")
+    lab("guest", "node1", "ct", "mail")
+    with configured("node1") as console:
+        to_guests(console)
+        runs(console)
+        asked(console)
+        edited(console)
+    refused()
 
 
-sys.exit(main())
+lib.run(test)

@@ -1,10 +1,9 @@
 #!/usr/bin/env python3
 """Consoles and shells in panes, with real guests and nodes."""
-import sys
+import lib
+from lib import Failed, proves, until
+from terminal import Terminal
 
-from terminal import Failed, Lab, Tap, Terminal, until
-
-tap = Tap()
 SILENT = "press Enter if nothing appears"
 
 
@@ -23,7 +22,7 @@ def leave(console):
 
 def streams_end(lab):
     """Waits until the agent of node1 knows of no open stream: it has heard of their processes' end before it answers."""
-    until(lambda: not lab.run("node1", "pgrep", "-x", "gantryd-stream", check=False), "a stream is left")
+    until(lambda: not lab.try_run("pgrep", "-x", "gantryd-stream").stdout, "a stream is left")
     lab("gantry", "-H", "node1", "guest", "ls")
 
 
@@ -46,13 +45,13 @@ def prompt(console):
 
 
 def serial(lab, console):
-    with tap.check("a VM's serial console"):
+    with proves("a VM's serial console"):
         to_row(console, "web1")
         console.go("c", "web1 on node1 › serial", f"{SILENT}|/ #")
         console.wake_shell()
         console.type("echo $((6*7))$((1+1)) here", "Enter")
         console.shows("422 here")
-    with tap.check("a second person is told who has it, takes it over, the first sees it"):
+    with proves("a second person is told who has it, takes it over, the first sees it"):
         with Terminal("node1") as other:
             other.shows("1/1 node", "web1")
             to_row(other, "web1")
@@ -77,7 +76,7 @@ def sized(console, rows, columns):
 
 
 def container(console):
-    with tap.check("a container's console"):
+    with proves("a container's console"):
         to_row(console, "cache")
         console.go("c", "cache on node1 › console", "2 ct/101 console", f"{SILENT}|/ #")
         console.type("Enter")
@@ -85,17 +84,17 @@ def container(console):
         console.type("echo $((6*7))ct", "Enter")
         console.shows("42ct")
     leave(console)
-    with tap.check("a shell in it, and its size"):
+    with proves("a shell in it, and its size"):
         to_row(console, "cache")
         console.go("S", "cache on node1 › shell", "3 ct/101 shell", "~ #|/ #")
         sized(console, 19, 78)
-    with tap.check("another size of the terminal is seen inside"):
+    with proves("another size of the terminal is seen inside"):
         console.resize(120, 40)
         console.shows(r"─{118}┘")
         sized(console, 35, 118)
         console.resize(80, 24)
         sized(console, 19, 78)
-    with tap.check("the full screen too, without frame"):
+    with proves("the full screen too, without frame"):
         console.type("C-]", "C-]", "f")
         console.lacks("┌")
         sized(console, 24, 80)
@@ -105,7 +104,7 @@ def container(console):
 
 
 def text(console):
-    with tap.check("scrolling back, and searching"):
+    with proves("scrolling back, and searching"):
         console.type("seq 1 300", "Enter")
         console.shows(r"^│300 ")
         console.type("C-]", "C-]", "s")
@@ -116,13 +115,13 @@ def text(console):
         console.lacks(r"^│300 ")
         console.type("Escape")
         console.shows(r"^│300 ")
-    with tap.check("copying to the terminal's clipboard, with OSC 52"):
+    with proves("copying to the terminal's clipboard, with OSC 52"):
         console.type("clear; echo copy$((1+1))me", "Enter")
         console.shows("copy2me")
         console.type("C-]", "C-]", "c")
         console.shows("copied .* characters")
         until(lambda: "copy2me" in console.tmux("show-buffer", check=False), "not in the buffer")
-    with tap.check("what is pasted arrives whole and runs no keys of the console's"):
+    with proves("what is pasted arrives whole and runs no keys of the console's"):
         ready(console, "cat > /tmp/pasted")
         console.paste("q: line one\nline\ttwo ünï\n")
         console.shows("line one", "two ünï")
@@ -130,7 +129,7 @@ def text(console):
         prompt(console)
         console.type("clear; wc -l < /tmp/pasted; cat /tmp/pasted", "Enter")
         console.shows(r"^│2 ", "q: line one", "two ünï")
-    with tap.check("Ctrl-] ] sends Ctrl-] to the program"):
+    with proves("Ctrl-] ] sends Ctrl-] to the program"):
         ready(console, "cat -v")
         console.type("C-]", "C-]", "]", "Enter")
         console.shows(r"^│\^\] ")
@@ -140,13 +139,13 @@ def text(console):
 
 
 def node_shell(console):
-    with tap.check("a shell on a node, over SSH"):
+    with proves("a shell on a node, over SSH"):
         console.type("3")
         console.go("g", "^ Nodes")
         console.go("S", "node1 › shell", r"root@node1:~#")
         console.type("clear; stty size; echo $SSH_CONNECTION | wc -w", "Enter")
         console.shows(r"^│19 78 ", r"^│4 ")
-    with tap.check("9 lists them; keys go to no program until Enter"):
+    with proves("9 lists them; keys go to no program until Enter"):
         console.type("C-]")
         console.shows("^ Nodes")
         console.go("9", "^ Consoles", "vm/100 serial", "ct/101 console", "ct/101 shell", "▌  node1 shell")
@@ -155,7 +154,7 @@ def node_shell(console):
         console.go("Enter", "web1 on node1 › serial")
         console.type("C-]", "C-]", "4")
         console.shows("node1 › shell")
-    with tap.check("a shell that ends says so, and can be opened again"):
+    with proves("a shell that ends says so, and can be opened again"):
         console.type("exit", "Enter")
         console.shows("node1 shell has ended", "r open again")
         console.type("r")
@@ -163,25 +162,25 @@ def node_shell(console):
 
 
 def ends(lab, console):
-    with tap.check("a shell's status is told"):
+    with proves("a shell's status is told"):
         console.type("C-]", "C-]", "3")
         console.shows("cache on node1 › shell")
         console.type("exit 3", "Enter")
         console.shows("ct/101 shell has ended", "ended with status 3")
-    with tap.check("the tab of a guest that stops says why"):
+    with proves("the tab of a guest that stops says why"):
         console.type("C-]", "C-]", "1")
         console.shows("web1 on node1 › serial")
-        lab.run("node1", "virsh", "destroy", "web1")
+        lab.run("virsh", "destroy", "web1")
         console.shows("vm/100 serial has ended", "web1 is stopped")
         console.type("C-]", "C-]", "2")
         console.shows("cache on node1 › console")
-        lab.run("node1", "lxc-stop", "-k", "-n", "cache")
+        lab.run("lxc-stop", "-k", "-n", "cache")
         console.shows("ct/101 console has ended", "cache is stopped")
-    with tap.check("opening the console of a stopped guest is refused with the reason"):
+    with proves("opening the console of a stopped guest is refused with the reason"):
         leave(console)
         to_row(console, "web1")
         console.go("c", "it is not running")
-    with tap.check("leaving with programs open asks first"):
+    with proves("leaving with programs open asks first"):
         console.go("q", "Leave", "shells? will be closed")
         console.type("n")
         console.lacks("┌ Leave")
@@ -189,22 +188,20 @@ def ends(lab, console):
         console.type("y")
         if console.ends() != 0:
             raise Failed(console.screen())
-    with tap.check("and nothing of them is left on the node"):
+    with proves("and nothing of them is left on the node"):
         streams_end(lab)
 
 
-def main():
-    with Lab(2) as lab:
-        lab("guest", "node1", "vm", "web1", "--wait")
-        lab("guest", "node1", "ct", "cache", "--wait")
-        with Terminal("node1", "node2") as console:
-            console.shows("2/2 nodes", "web1")
-            serial(lab, console)
-            container(console)
-            text(console)
-            node_shell(console)
-            ends(lab, console)
-    return tap.end()
+def test(lab):
+    lab("guest", "node1", "vm", "web1", "--wait")
+    lab("guest", "node1", "ct", "cache", "--wait")
+    with Terminal("node1", "node2") as console:
+        console.shows("2/2 nodes", "web1")
+        serial(lab, console)
+        container(console)
+        text(console)
+        node_shell(console)
+        ends(lab, console)
 
 
-sys.exit(main())
+lib.run(test, nodes=2)

@@ -5,9 +5,9 @@
 What moves is masked (terminal.py: MASKS). REGOLD=1 writes the screens anew: look at
 the difference before it is committed.
 """
-import sys
-
-from terminal import Failed, Lab, Tap, Terminal, golden, until
+import lib
+from lib import Failed, proves, until
+from terminal import Terminal, golden
 
 CLUSTERS = """clusters:
   - {name: lab, nodes: [node1, node2]}
@@ -16,7 +16,6 @@ CLUSTERS = """clusters:
 SIZES = {"80x24": (80, 24), "200x60": (200, 60)}
 LONG = ("guest-definition", "links")  # others' text, and addresses without end
 FIGURES = r"web1 .*MiB"  # a guest's figures have come
-tap = Tap()
 
 
 def set_up(lab):
@@ -64,11 +63,11 @@ def compare(size):
         try:
             until(lambda: "2/2 nodes" in console.screen(), console.screen)
         except Exception as error:  # nothing else can be seen then
-            with tap.check(f"{size}: the console comes up"):
+            with proves(f"{size}: the console comes up"):
                 raise error
             return
         for name, keys, patterns, rows in views(console):
-            with tap.check(f"{size}: {name}"):
+            with proves(f"{size}: {name}"):
                 for key in keys:
                     if key == "Escape":
                         console.escape()
@@ -84,12 +83,10 @@ def compare(size):
                     raise Failed(look())
 
 
-def main():
-    with Lab(2) as lab:
-        set_up(lab)
-        for size in SIZES:
-            compare(size)
-    return tap.end()
+def test(lab):
+    set_up(lab)
+    for size in SIZES:
+        compare(size)
 
 
-sys.exit(main())
+lib.run(test, nodes=2)

@@ -1,41 +1,39 @@
 #!/usr/bin/env python3
 """A storage is added in the console: the form offers what the node has, and the new storage is listed.
 Then a guest is backed up with one key."""
-import sys
-
-from terminal import Lab, Tap, Terminal
-
-tap = Tap()
+import lib
+from lib import proves
+from terminal import Terminal
 
 
 def backup(lab):
-    lab.run("node1", "gantry", "storage", "remove", "fast", "--confirm", "fast")
-    lab.run("node1", "gantry", "guest", "create", "vm", "web", "--disk", "8M")
+    lab.run("gantry", "storage", "remove", "fast", "--confirm", "fast")
+    lab.run("gantry", "guest", "create", "vm", "web", "--disk", "8M")
     with Terminal("node1") as console:
         console.shows("1/1 node")
         console.go("2", "^ Guests", r"web .*stopped")
-        with tap.check("B backs a guest up, and says as what"):
+        with proves("B backs a guest up, and says as what"):
             console.go("B", "web is saved as vm/100/", "any key leaves")
-        with tap.check("the guest's page lists the backup"):
+        with proves("the guest's page lists the backup"):
             console.go("Space", "^ Guests")
             console.go("Enter", "Definition +Backups")
             console.go("BTab", r"web +8.* good +local")
-        with tap.check("a guest that is deleted comes back"):
-            lab.run("node1", "gantry", "guest", "delete", "web", "--confirm", "web", "--all-disks")
+        with proves("a guest that is deleted comes back"):
+            lab.run("gantry", "guest", "delete", "web", "--confirm", "web", "--all-disks")
             console.go("2", "^ Guests", "there are none")
             console.go(":", "Command")
             console.go("restore a lost", "restore a lost guest")
             console.go("Enter", "Restore a lost guest", "vm/100/")
             console.go("PageDown", "backup restore vm/100/")
             console.go("Enter", r"web .*stopped")
-        with tap.check("the backups are verified"):
+        with proves("the backups are verified"):
             console.go(":", "Command")
             console.go("verify", "verify backups")
             console.go("Enter", "Verify backups")
             console.go("PageDown", "backup verify")
             console.go("Enter", "verify backups.*done")
-        with tap.check("a job's field that is emptied is taken back"):
-            lab.run("node1", "gantry", "backup", "job-add", "night", "03:00", "--guests", "web")
+        with proves("a job's field that is emptied is taken back"):
+            lab.run("gantry", "backup", "job-add", "night", "03:00", "--guests", "web")
             console.go(":", "Command")
             console.type("backups")
             console.go("Enter", "^ Backup jobs", "night")
@@ -44,30 +42,27 @@ def backup(lab):
             console.go("PageDown", "Only these guests: web -> nothing")
 
 
-def main():
-    with Lab(1) as lab:
-        lab.run("node1", "sh", "-c", "mkdir -p /srv/btrfs && truncate -s 256M /srv/local/b.img && "
-                "mkfs.btrfs -q /srv/local/b.img && mount -o loop /srv/local/b.img /srv/btrfs")
-        with Terminal("node1") as console:
-            console.shows("1/1 node")
-            console.go("4", "^ Storage")
-            with tap.check("the form shows the parameters of the kind that is chosen"):
-                console.go(":", "Command")
-                console.go("add a storage", "add a storage")
-                console.go("Enter", "Add a storage", "Name", "Directory")
-                console.type("fast", "Tab", "Right")
-                console.shows("Name +fast")
-                console.shows("< btrfs >")
-            with tap.check("and the directories that there are"):
-                console.go("Tab", "There: /srv/btrfs")
-                console.go("Right", "Directory +/srv/btrfs")
-            with tap.check("its last page is the command"):
-                console.go("PageDown", "storage add fast btrfs --path=/srv/btrfs")
-                console.type("Enter")
-                console.shows("fast +node1 +available +btrfs")
-        backup(lab)
-    return tap.end()
+def test(lab):
+    lab.run("sh", "-c", "mkdir -p /srv/btrfs && truncate -s 256M /srv/local/b.img && "
+            "mkfs.btrfs -q /srv/local/b.img && mount -o loop /srv/local/b.img /srv/btrfs")
+    with Terminal("node1") as console:
+        console.shows("1/1 node")
+        console.go("4", "^ Storage")
+        with proves("the form shows the parameters of the kind that is chosen"):
+            console.go(":", "Command")
+            console.go("add a storage", "add a storage")
+            console.go("Enter", "Add a storage", "Name", "Directory")
+            console.type("fast", "Tab", "Right")
+            console.shows("Name +fast")
+            console.shows("< btrfs >")
+        with proves("and the directories that there are"):
+            console.go("Tab", "There: /srv/btrfs")
+            console.go("Right", "Directory +/srv/btrfs")
+        with proves("its last page is the command"):
+            console.go("PageDown", "storage add fast btrfs --path=/srv/btrfs")
+            console.type("Enter")
+            console.shows("fast +node1 +available +btrfs")
+    backup(lab)
 
 
-if __name__ == "__main__":
-    sys.exit(main())
+lib.run(test)

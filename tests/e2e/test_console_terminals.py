@@ -8,13 +8,12 @@ import re
 import select
 import signal
 import struct
-import sys
 import termios
 import time
 
-from terminal import GANTRY, LAB, Failed, Lab, Tap, Terminal, find_program, until
-
-tap = Tap()
+import lib
+from lib import LAB_COMMAND, Failed, proves, until
+from terminal import GANTRY, Terminal, find_program
 
 
 class Line:
@@ -24,7 +23,7 @@ class Line:
         self.pid, self.master = pty.fork()
         if self.pid == 0:
             fcntl.ioctl(0, termios.TIOCSWINSZ, struct.pack("HHHH", size[1], size[0], 0, 0))
-            os.execv(LAB, [LAB, "ws", "env", "LC_ALL=C.UTF-8", "TERM=xterm-256color",
+            os.execv(LAB_COMMAND, [LAB_COMMAND, "ws", "env", "LC_ALL=C.UTF-8", "TERM=xterm-256color",
                            "XDG_STATE_HOME=/nonexistent", *env, GANTRY, *words])
         os.set_blocking(self.master, False)
         self.output = b""
@@ -62,7 +61,7 @@ class Line:
 
 def types():
     for term in ["xterm-256color", "screen", "tmux", "tmux-256color", "linux", "vt100"]:
-        with tap.check(f"TERM={term}"), Terminal("node1", term=term) as console:
+        with proves(f"TERM={term}"), Terminal("node1", term=term) as console:
             console.shows("^ node1", "1/1 node", "^ Dashboard")
             console.go("2", "^ Guests", "web1")
             console.go("a", "send an NMI")
@@ -71,25 +70,25 @@ def types():
             console.type("q")
             if console.ends() != 0 or "q quit" in console.screen():
                 raise Failed(console.screen())
-    with tap.check("an unknown TERM is refused with advice"):
+    with proves("an unknown TERM is refused with advice"):
         with Terminal("node1", term="no-such-terminal") as console:
             if console.ends() == 0 or "TERM=xterm" not in console.screen():
                 raise Failed(console.screen())
-    with tap.check("no terminal at all is refused with advice"):
-        with Terminal(command=["sh", "-c", f"TERM=xterm {LAB} ws {GANTRY} node1 </dev/null | cat"]) as console:
+    with proves("no terminal at all is refused with advice"):
+        with Terminal(command=["sh", "-c", f"TERM=xterm {LAB_COMMAND} ws {GANTRY} node1 </dev/null | cat"]) as console:
             console.shows("--plain")
 
 
 def sets():
     for what, words, env in [("--ascii", ["--ascii"], {}), ("LC_ALL=C", [], {"LC_ALL": "C"})]:
-        with tap.check(f"{what} draws with ASCII only"), Terminal(*words, "node1", env=env) as console:
+        with proves(f"{what} draws with ASCII only"), Terminal(*words, "node1", env=env) as console:
             console.shows("1/1 node", "web1")
             for key in ["1", "2", "3", "5", "?"]:
                 console.type(key)
                 console.shows(r"\S")
                 if strange := re.findall(r"[^\x00-\x7f]", console.screen()):
                     raise Failed(f"{strange}\n{console.screen()}")
-    with tap.check("NO_COLOR: no colour, but what is chosen stands out"):
+    with proves("NO_COLOR: no colour, but what is chosen stands out"):
         with Terminal("node1", env={"NO_COLOR": "1"}) as console:
             console.shows("1/1 node", "web1")
             console.go("2", "^ Guests")
@@ -103,14 +102,14 @@ def sets():
 
 def sizes():
     with Terminal("node1") as console:
-        with tap.check("too small a terminal says so, and back again"):
+        with proves("too small a terminal says so, and back again"):
             console.shows("1/1 node", "web1")
             console.resize(20, 5)
             console.lacks("Dashboard")
             console.shows(r"(?i)small|larger|at least|needs")
             console.resize(100, 30)
             console.shows("^ Dashboard", "web1")
-        with tap.check("every size draws to its edges"):
+        with proves("every size draws to its edges"):
             console.type("2")
             for columns, rows in [(80, 24), (133, 50), (60, 16), (300, 100), (80, 24)]:
                 console.resize(columns, rows)
@@ -121,14 +120,14 @@ def sizes():
 
 def losses():
     line = Line("node1")
-    with tap.check("a terminal that goes away ends it, and leaves nothing"):
+    with proves("a terminal that goes away ends it, and leaves nothing"):
         line.until(b"web1")
         program = until(lambda: find_program(line.pid, "gantry"), "no gantry")
         os.close(line.master)
         line.ended()
         until(lambda: not os.path.exists(f"/proc/{program}"), "gantry is there still")
     for name in ["TERM", "HUP", "INT"]:
-        with tap.check(f"SIG{name} ends it and gives the terminal back"):
+        with proves(f"SIG{name} ends it and gives the terminal back"):
             line = Line("node1")
             line.until(b"web1")
             os.kill(until(lambda: find_program(line.pid, "gantry"), "no gantry"),
@@ -140,7 +139,7 @@ def losses():
 
 def stalls(lab):
     line = Line("node1", size=(200, 60))
-    with tap.check("a terminal that does not read does not stop it"):
+    with proves("a terminal that does not read does not stop it"):
         line.until(b"web1")
         for step in range(60):  # more than any buffer holds
             line.type(b"\x0c" + b"2135"[step % 4:step % 4 + 1])
@@ -149,8 +148,8 @@ def stalls(lab):
         line.type(b"j")
         line.type(b"a")
         line.type(b"s")
-        until(lambda: lab.ct_state("node1", "cache") == "RUNNING", "the key did nothing")
-    with tap.check("and all is drawn anew when it reads again"):
+        until(lambda: lab.lxc_state("cache") == "RUNNING", "the key did nothing")
+    with proves("and all is drawn anew when it reads again"):
         line.until(b"cache")
         line.type(b"\x0c")
         line.until(b"Guests")
@@ -159,7 +158,7 @@ def stalls(lab):
         if line.ended() != 0:
             raise Failed("a bad status")
         os.close(line.master)
-    with tap.check("it ends at once though nobody reads"):
+    with proves("it ends at once though nobody reads"):
         line = Line("node1", size=(200, 60))
         line.until(b"web1")
         for step in range(60):
@@ -168,7 +167,7 @@ def stalls(lab):
         line.type(b"q")
         line.ended()
         os.close(line.master)
-    with tap.check("a slow serial line, vt100, 9600 baud"):
+    with proves("a slow serial line, vt100, 9600 baud"):
         line = Line("node1", env=["TERM=vt100", "LC_ALL=C"])
         begin = time.monotonic()
         while b"web1" not in line.output and time.monotonic() < begin + 40:
@@ -186,16 +185,14 @@ def stalls(lab):
         os.close(line.master)
 
 
-def main():
-    with Lab(1) as lab:
-        lab("guest", "node1", "vm", "web1", "--start")
-        lab("guest", "node1", "ct", "cache")
-        types()
-        sets()
-        sizes()
-        losses()
-        stalls(lab)
-    return tap.end()
+def test(lab):
+    lab("guest", "node1", "vm", "web1", "--start")
+    lab("guest", "node1", "ct", "cache")
+    types()
+    sets()
+    sizes()
+    losses()
+    stalls(lab)
 
 
-sys.exit(main())
+lib.run(test)

@@ -2,11 +2,10 @@
 # plain: it mostly waits for connections
 """Ways to the members of a cluster from a workstation that knows the name of one: straight to
 their addresses; and, where nothing but the first node lets it in, through that node."""
-import sys
+import lib
+from lib import Failed, proves, until
+from terminal import Terminal
 
-from terminal import Failed, Lab, Tap, Terminal, until
-
-tap = Tap()
 CLUSTER = 240.0
 
 
@@ -23,8 +22,8 @@ def ssh_config(lab):
 
 def sshd_peers(lab, node):
     """Where the sessions to a node's sshd come from."""
-    return set(lab.run(node, "sh", "-c", "ss -Htn state established sport = :22 | "
-                                         "awk '{print $4}' | sed 's/:[0-9]*$//'").split())
+    return set(lab.run("sh", "-c", "ss -Htn state established sport = :22 | "
+                                         "awk '{print $4}' | sed 's/:[0-9]*$//'", node=node).split())
 
 
 def works_on_node2(lab, console):
@@ -41,7 +40,7 @@ def works_on_node2(lab, console):
 
 def straight(lab, path):
     with Terminal("-F", path, "node1") as console:
-        with tap.check("a member whose name leads nowhere is reached by its address"):
+        with proves("a member whose name leads nowhere is reached by its address"):
             works_on_node2(lab, console)
             own = lab("ws", "hostname", "-I").split()
             if not sshd_peers(lab, "node2") & set(own):
@@ -52,21 +51,21 @@ def through(lab, path):
     own = lab("ws", "hostname", "-I").split()
     for address in own:
         family = "ip6" if ":" in address else "ip"
-        lab.run("node2", "sh", "-c", "nft add table inet w; nft add chain inet w i "
+        lab.run("sh", "-c", "nft add table inet w; nft add chain inet w i "
                                      "'{ type filter hook input priority 0; }'; "
                                      f"nft add rule inet w i {family} saddr {address} tcp dport 22 "
-                                     "reject with tcp reset")
+                                     "reject with tcp reset", node="node2")
     with Terminal("-F", path, "node1", size=(120, 30)) as console:
-        with tap.check("one that only the first node reaches is reached through it"):
+        with proves("one that only the first node reaches is reached through it"):
             works_on_node2(lab, console)
             if sshd_peers(lab, "node2") & set(own) or not sshd_peers(lab, "node2"):
                 raise Failed(sshd_peers(lab, "node2"))
-        with tap.check("an act on a guest there goes the same way"):
+        with proves("an act on a guest there goes the same way"):
             console.go("a", r"t  stop ")
             console.go("t", "far on node2")
             console.type("y")
-            until(lambda: lab.ct_state("node2", "far") == "STOPPED", console.screen)
-        with tap.check("a command that can't go there says so"):
+            until(lambda: lab.lxc_state("far", node="node2") == "STOPPED", console.screen)
+        with proves("a command that can't go there says so"):
             console.go("3", "^ Nodes", "node2 +● up")
             console.type("End")
             until(lambda: "node2" in console.line("▌"), console.screen)
@@ -78,15 +77,12 @@ def through(lab, path):
             console.go("Enter", "it is reached only through another node")
 
 
-def main():
-    with Lab(2) as lab:
-        lab("cluster", "lab")
-        lab("guest", "node2", "ct", "far", "--wait")
-        path = ssh_config(lab)
-        straight(lab, path)
-        through(lab, path)
-    return tap.end()
+def test(lab):
+    lab("cluster", "lab")
+    lab("guest", "node2", "ct", "far", "--wait")
+    path = ssh_config(lab)
+    straight(lab, path)
+    through(lab, path)
 
 
-if __name__ == "__main__":
-    sys.exit(main())
+lib.run(test, nodes=2)

@@ -49,7 +49,7 @@ def wrong(lab, rpc):
                 form = "raw" if path.endswith("raw") else "qcow2"
                 said = lab.run("qemu-io", "-U", "-r", "-f", form, "-c", "read -P 90 0 64k", path)
                 found += [f"{name}: {path} has lost what was on it"] if "fail" in said else []
-        except RuntimeError as error:
+        except lib.Failed as error:
             found.append(f"{name}: {error}")
     found += [f"{path} is nobody's" for path in sorted(there - used) if "memory" not in path]
     for method in ("guest.list", "cluster.guests"):

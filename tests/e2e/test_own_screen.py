@@ -2,11 +2,11 @@
 """The machine's own screen: the page before anybody has logged in, the system's log-in, the
 console after it, and the way back; also while the agent is down."""
 import re
-import sys
 
-from terminal import LAB, Failed, Lab, Tap, Terminal
+import lib
+from lib import LAB_COMMAND, Failed, proves
+from terminal import Terminal
 
-tap = Tap()
 SCRIPT = "/opt/gantry/src/conf/own-screen"
 # Keys at a web address whose certificate the node trusts.
 WEB = """cd /tmp; ssh-keygen -qt ed25519 -N '' -C bert -f bert; mv bert.pub bert.keys
@@ -30,16 +30,16 @@ def log_in(screen, user):
 
 
 def before_login(lab, screen):
-    with tap.check("it says how the machine is reached"):
+    with proves("it says how the machine is reached"):
         address = lab("addr", "node1")
-        key = lab.run("node1", "ssh-keygen", "-lf", "/etc/ssh/ssh_host_ed25519_key.pub").split()[1]
+        key = lab.run("ssh-keygen", "-lf", "/etc/ssh/ssh_host_ed25519_key.pub").split()[1]
         first_page(screen)
         screen.shows(r" gantry root@10\.77\.", rf" {address} on vmbr0", "ED25519 +" + re.escape(key))
-    with tap.check("and how it is, without the names of guests"):
+    with proves("and how it is, without the names of guests"):
         screen.shows("Cluster +none", "Guests +1: 0 running, 1 stopped", "Storages +1", "Alarms +none")
         if "hidden" in screen.screen():
             raise Failed(screen.screen())
-    with tap.check("no key but Enter leads anywhere, and nobody gets in without a password"):
+    with proves("no key but Enter leads anywhere, and nobody gets in without a password"):
         screen.type("q", ":", "?", "a", "/", "C-c", "C-z", "C-]", "Down", "Escape")
         first_page(screen)
         screen.go("Enter", "node1 login:")
@@ -48,40 +48,40 @@ def before_login(lab, screen):
 
 
 def set_up(lab, screen):
-    with tap.check("a key lets its owner in as root, and no more when it is taken away"):
-        lab.run("node1", "ssh-keygen", "-qt", "ed25519", "-N", "", "-C", "anna", "-f", "/tmp/anna")
+    with proves("a key lets its owner in as root, and no more when it is taken away"):
+        lab.run("ssh-keygen", "-qt", "ed25519", "-N", "", "-C", "anna", "-f", "/tmp/anna")
         into = ["run", "node1", "ssh", "-oBatchMode=yes", "-oIdentitiesOnly=yes", "-i/tmp/anna", "root@node1", "echo in"]
-        if "in" in lab(*into, check=False):
+        if "in" in lab.command(*into).stdout:
             raise Failed("it is in before the key is known")
         screen.go(["Down", "Down", "Down", "Down", "Enter"], "┌ Add an SSH key")
-        screen.type(lab.run("node1", "cat", "/tmp/anna.pub"), "Enter")
+        screen.type(lab.run("cat", "/tmp/anna.pub"), "Enter")
         screen.go("Enter", "SSH keys +lab.*, anna")
         if lab(*into) != "in":
             raise Failed("the key opens nothing")
         screen.go(["Down", "Enter"], "┌ Remove an SSH key", "^ │ SHA256:.* anna")
-        screen.type(lab.run("node1", "ssh-keygen", "-lf", "/tmp/anna").split()[1], "Enter")
+        screen.type(lab.run("ssh-keygen", "-lf", "/tmp/anna").split()[1], "Enter")
         screen.type("Enter")
         screen.lacks("SSH keys .*anna", "┌")
-        if "in" in lab(*into, check=False):
+        if "in" in lab.command(*into).stdout:
             raise Failed("the key still opens it")
-    with tap.check("so do the keys at a web address"):
-        lab.run("node1", "sh", "-c", WEB + "\nuntil ss -Htln sport = :8443 | grep -q .; do sleep 0.1; done")
-        lab.run("node1", "gantry", "node", "key-add", "https://localhost:8443/bert.keys")
+    with proves("so do the keys at a web address"):
+        lab.run("sh", "-c", WEB + "\nuntil ss -Htln sport = :8443 | grep -q .; do sleep 0.1; done")
+        lab.run("gantry", "node", "key-add", "https://localhost:8443/bert.keys")
         screen.shows("SSH keys +lab.*, bert")
-    with tap.check("the time zone and the host name are changed by their forms"):
+    with proves("the time zone and the host name are changed by their forms"):
         screen.go(["Up", "Up", "Enter"], "┌ Set the time", "There: Africa/Abidjan")
         screen.go(["Europe/Berlin", "Tab", "Tab", "Enter"], "Time zone +Europe/Berlin")
         screen.go(["Up", "Up", "Enter"], "┌ Change the network: vmbr0 of node1", "Ports +eth0")
         screen.go("PageDown", "Configured +< static >", r"Addresses +10\.77\.")
         screen.escape()
-    with tap.check("a bridge is made by a form, and stays when it is confirmed"):
+    with proves("a bridge is made by a form, and stays when it is confirmed"):
         screen.go([":", "add a network", "Enter"], "┌ Add a network: node1", "Type +bridge")
         screen.go(["vmbr1", "PageDown", "Tab", "10.9.9.1/24", "PageDown"],
                   "network add vmbr1 bridge-ports=none method=static", r"address=10\.9\.9\.1/24")
         screen.go("Enter", r"\+iface vmbr1 inet static", "Go on")
         screen.go(["y", "Enter"], "Keep it")
         screen.go(["y", "Enter"], "vmbr1 is changed, and stays so")
-        if "10.9.9.1/24" not in lab.run("node1", "ip", "address", "show", "dev", "vmbr1"):
+        if "10.9.9.1/24" not in lab.run("ip", "address", "show", "dev", "vmbr1"):
             raise Failed("it has no address")
         screen.go(["C-]"], "^ Set up node1")
         screen.go(["Up", "Enter"], "┌ Change the host name")
@@ -90,44 +90,42 @@ def set_up(lab, screen):
 
 
 def agent_down(lab, screen):
-    with tap.check("while the agent is down the page says so, and what to do"):
+    with proves("while the agent is down the page says so, and what to do"):
         first_page(screen)
-        lab.run("node1", "chmod", "-x", "/etc/rc.gantryd")
+        lab.run("chmod", "-x", "/etc/rc.gantryd")
         lab("fault", "term", "node1", "gantryd")
         screen.shows("gantryd does not answer", "systemctl", "gantry root@")
-    with tap.check("root finds a shell then, and the reason"):
+    with proves("root finds a shell then, and the reason"):
         log_in(screen, "root")
         screen.shows("gantry: local: (there is no socket|nobody listens)", "This is a shell", "root@node1:~#")
-    with tap.check("from which the agent is mended, and leaving it leads back to the page, which knows"):
+    with proves("from which the agent is mended, and leaving it leads back to the page, which knows"):
         screen.type("chmod +x /etc/rc.gantryd; exit", "Enter")
         first_page(screen)
         screen.shows("Guests +1: 0 running")
 
 
-def main():
-    with Lab(1) as lab:
-        lab("guest", "node1", "ct", "hidden")
-        lab.run("node1", "sh", "-c", "printf 'root:secret\\noutsider:secret\\n' | chpasswd && "
-                "cp /opt/gantry/src/conf/profile_gantry.sh /etc/profile.d/gantry.sh")
-        with Terminal(command=[LAB, "run", "node1", "env", "TERM=linux", "sh", "-c", RESPAWN]) as screen:
-            before_login(lab, screen)
-            with tap.check("root finds the console after the log-in, and in it what sets the machine up"):
-                screen.go(["root", "Enter"], "Password:")
-                screen.type("secret", "Enter")
-                screen.shows("^ Set up node1", "Host name +node1", "Network .*vmbr0 10.77.", "Cluster +none")
-            set_up(lab, screen)
-            with tap.check("leaving the console leads back to the first page, which knows the new name"):
-                screen.escape()
-                screen.shows("^ Dashboard", "alpha ", "1 guest")
-                screen.type("q")
-                screen.shows("^ alpha .* Gantry ", "^ Enter log in")
-                lab.run("node1", "gantry", "node", "rename", "node1")
-            with tap.check("somebody without a role finds no console"):
-                log_in(screen, "outsider")
-                screen.shows("outsider@node1", "This is a shell")
-                screen.type("C-d")
-            agent_down(lab, screen)
-    return tap.end()
+def test(lab):
+    lab("guest", "node1", "ct", "hidden")
+    lab.run("sh", "-c", "printf 'root:secret\\noutsider:secret\\n' | chpasswd && "
+            "cp /opt/gantry/src/conf/profile_gantry.sh /etc/profile.d/gantry.sh")
+    with Terminal(command=[LAB_COMMAND, "run", "node1", "env", "TERM=linux", "sh", "-c", RESPAWN]) as screen:
+        before_login(lab, screen)
+        with proves("root finds the console after the log-in, and in it what sets the machine up"):
+            screen.go(["root", "Enter"], "Password:")
+            screen.type("secret", "Enter")
+            screen.shows("^ Set up node1", "Host name +node1", "Network .*vmbr0 10.77.", "Cluster +none")
+        set_up(lab, screen)
+        with proves("leaving the console leads back to the first page, which knows the new name"):
+            screen.escape()
+            screen.shows("^ Dashboard", "alpha ", "1 guest")
+            screen.type("q")
+            screen.shows("^ alpha .* Gantry ", "^ Enter log in")
+            lab.run("gantry", "node", "rename", "node1")
+        with proves("somebody without a role finds no console"):
+            log_in(screen, "outsider")
+            screen.shows("outsider@node1", "This is a shell")
+            screen.type("C-d")
+        agent_down(lab, screen)
 
 
-sys.exit(main())
+lib.run(test)
