@@ -27,6 +27,7 @@ LAB_COMMAND = os.path.realpath(os.path.join(HERE, "../lab/lab"))
 BUILD = os.path.realpath(os.environ.get("BUILD", os.path.join(HERE, "../../build")))
 os.environ["BUILD"] = BUILD
 os.environ.setdefault("LAB", f"e{os.getpid()}")
+LAB_DIRECTORY = os.path.join(os.environ.get("LAB_BASE", "/var/tmp/gantry-lab"), os.environ["LAB"])
 
 SLOW = 240.0  # what must happen does so within this on the busiest machine
 TASK = 600.0  # and a task, which may copy disks, within this
@@ -166,7 +167,7 @@ class Rpc:
         command = ["gantryd", "bridge", "--socket", socket]
         if user != "root":
             command = ["runuser", "-u", user, "--"] + command
-        self.process = subprocess.Popen([LAB_COMMAND, "run", node] + command, stdin=subprocess.PIPE,
+        self.process = subprocess.Popen(command_line("run", node, *command), stdin=subprocess.PIPE,
                                         stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         lab.closing.callback(self.close)
         self.numbers = itertools.count(1)
@@ -273,13 +274,21 @@ def refused(what, code, words, rpc, method, **params):
 
 # ---- the lab ----
 
+def command_line(*words):
+    """Of `lab WORDS`. For `run` it is the script that the lab would end in."""
+    words = list(map(str, words))
+    if words[0] == "run" and len(words) > 2 and os.path.exists(enter := f"{LAB_DIRECTORY}/{words[1]}/enter"):
+        return ["/bin/sh", enter, *words[2:]]
+    return [LAB_COMMAND, *words]
+
+
 class Lab:
     def __init__(self):
         self.closing = contextlib.ExitStack()
 
     def command(self, *words, **options):
         options.setdefault("text", True)
-        return subprocess.run([LAB_COMMAND, *map(str, words)], stdin=options.pop("stdin", subprocess.DEVNULL)
+        return subprocess.run(command_line(*words), stdin=options.pop("stdin", subprocess.DEVNULL)
                               if "input" not in options else None, capture_output=True, check=False, **options)
 
     def __call__(self, *words, **options):

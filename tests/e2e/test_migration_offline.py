@@ -43,7 +43,7 @@ class OffVm(Mover):
         return self.name in self.site.lab.try_run("virsh", "-q", "list", "--all", "--name", node=node).stdout.split()
 
     def sum(self, node):
-        return self.site.lab.sh("sha256sum <$1/$2.qcow2", self.path, self.name, node=node)
+        return self.site.lab.sh("md5sum <$1/$2.qcow2", self.path, self.name, node=node)
 
     def left(self, node):
         return self.site.lab.sh("ls -A $1 | grep -e $2 -e gantry || true", self.path, self.name, node=node)
@@ -62,8 +62,8 @@ class Container(Mover):
         # without what a container that runs writes anew at each start
         return self.site.lab.sh(
             "cd $1/$2 && { find config rootfs -xdev ! -path 'rootfs/run*' ! -path 'rootfs/dev*' ! -path 'rootfs/tmp*' "
-            "-type f -exec sha256sum {} + | sort; find rootfs -xdev ! -path 'rootfs/run*' ! -path 'rootfs/dev*' "
-            "! -path 'rootfs/tmp*' -printf '%P %y %m %U %G %n %l\\n' | sort; } | sha256sum", self.path, self.name, node=node)
+            "-type f -exec md5sum {} + | sort; find rootfs -xdev ! -path 'rootfs/run*' ! -path 'rootfs/dev*' "
+            "! -path 'rootfs/tmp*' -printf '%P %y %m %U %G %n %l\\n' | sort; } | md5sum", self.path, self.name, node=node)
 
     def left(self, node):
         return self.site.lab.sh("ls -A $1/$2 2>/dev/null || true", self.path, self.name, node=node)

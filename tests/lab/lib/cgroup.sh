@@ -46,7 +46,7 @@ cgroup_make_dir() {
     local dir=$1 part file
     for part in ${2//\// }; do
         cgroup_enable "$dir"
-        mkdir -p "$dir/$part"
+        [ -d "$dir/$part" ] || mkdir -p "$dir/$part"
         for file in cpuset.cpus cpuset.mems; do
             [ -e "$dir/cgroup.controllers" ] || [ ! -e "$dir/$part/$file" ] ||
                 cat "$dir/$file" >"$dir/$part/$file"
@@ -66,15 +66,22 @@ cgroup_make() {
     done < <(cgroup_roots)
 }
 
-# cgroup_join MEMBER [root]: move the calling (sub)shell. `root` means the member's
-# own cgroup, where a cgroup namespace is about to be rooted, and not its init.scope.
-cgroup_join() {
+# cgroup_doors MEMBER [root]: the files through which a shell joins. `root` means the member's
+# own cgroup, where a cgroup namespace is about to be rooted, and not its init.scope. A shell has
+# one thread, and v1's `tasks` moves that without stopping every fork on the machine.
+cgroup_doors() {
     local root dir
-    while read -r root; do
+    for root in $(cgroup_roots); do
         dir=$root/gantry-lab-$LAB/$1
         [ -n "${2:-}" ] || [ ! -d "$dir/init.scope" ] || dir=$dir/init.scope
-        echo 0 >"$dir/cgroup.procs"
-    done < <(cgroup_roots)
+        if [ -e "$dir/tasks" ]; then echo "$dir/tasks"; else echo "$dir/cgroup.procs"; fi
+    done
+}
+
+# cgroup_join MEMBER [root]: move the calling (sub)shell
+cgroup_join() {
+    local file
+    for file in $(cgroup_doors "$@"); do echo 0 >"$file"; done
 }
 
 # cgroup_open MEMBER: once no process is left in the member's own cgroup
@@ -87,10 +94,9 @@ cgroup_open() {
 
 # cgroup_dirs: the lab's cgroups, children first
 cgroup_dirs() {
-    local root
-    cgroup_roots | while read -r root; do
-        [ ! -d "$root/gantry-lab-$LAB" ] || find "$root/gantry-lab-$LAB" -depth -type d 2>/dev/null
-    done
+    local root tops=()
+    for root in $(cgroup_roots); do tops+=("$root/gantry-lab-$LAB"); done
+    find "${tops[@]:?}" -depth -type d 2>/dev/null || true
 }
 
 # cgroup_kill: thaw, then kill every process of the lab, until none is left
@@ -112,9 +118,9 @@ cgroup_kill() {
 }
 
 cgroup_remove() {
-    local dir round
+    local round
     for ((round = 0; round < 60; round++)); do
-        for dir in $(cgroup_dirs); do rmdir "$dir" 2>/dev/null || true; done
+        cgroup_dirs | xargs -rd '\n' rmdir 2>/dev/null || true
         [ -n "$(cgroup_dirs)" ] || return 0
         sleep 0.05
     done

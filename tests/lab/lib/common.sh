@@ -61,7 +61,7 @@ lab_settings() {
 
 # lab_net LEG: the first three bytes of leg 0 (people, guests) or 1 (cluster)
 lab_net() {
-    echo "10.77.$(($(cat "$DIR/id") * 2 + $1))"
+    echo "10.77.$(($(<"$DIR/id") * 2 + $1))"
 }
 
 # node_number NODE: sets `node` to the number of node3 or 3, which must exist

@@ -14,12 +14,21 @@ in_member() (
         export HOME=$DIR/ws/home USER=root LOGNAME=root
         exec nsenter -t "$pid" --mount --net --uts --pid --wd="$PWD" -- "$@"
     fi
-    pid=$(pid_of "$DIR/$member/init.pid")
-    cgroup_join "$member"
-    exec nsenter -t "$pid" --all -- /usr/bin/env -i HOME=/root USER=root LOGNAME=root SHELL=/bin/bash \
-        PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
-        TERM="${TERM:-dumb}" LC_ALL=C.UTF-8 "$@"
+    exec sh "$DIR/$member/enter" "$@"
 )
+
+# enter_write MEMBER: the script that runs a command in a node. Tests call it directly, thousands of
+# times, at a fraction of the cost of `lab run`.
+enter_write() {
+    local file
+    {
+        echo 'set -e; umask 022'
+        for file in $(cgroup_doors "$1"); do echo "echo 0 >$file"; done
+        echo "exec nsenter -t $(pid_of "$DIR/$1/init.pid") --all -- /usr/bin/env -i" \
+            HOME=/root USER=root LOGNAME=root SHELL=/bin/bash LC_ALL=C.UTF-8 \
+            PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin 'TERM="${TERM:-dumb}" "$@"'
+    } >"$DIR/$1/enter"
+}
 
 enter_node() {
     node_number "${1:?run needs a node}"

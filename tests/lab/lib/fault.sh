@@ -8,10 +8,10 @@ declare -A daemons=([gantryd]=gantryd [launcher]=gantryd-launche [keeper]=gantry
 # daemon_pid NUMBER DAEMON: the host's pid of what init of that node started, never
 # that of a child of it (a session of sshd, say)
 daemon_pid() {
-    local init pid
+    local init pid name
     init=$(pid_of "$DIR/node$1/init.pid")
     for pid in $(<"/proc/$init/task/$init/children"); do
-        [ "$(cat "/proc/$pid/comm" 2>/dev/null)" != "${daemons[$2]}" ] || {
+        ! read -r name 2>/dev/null <"/proc/$pid/comm" || [ "$name" != "${daemons[$2]}" ] || {
             echo "$pid"
             return 0
         }

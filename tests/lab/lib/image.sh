@@ -15,7 +15,7 @@ KERNEL_WORDS+=' init_on_alloc=0 rodata=off audit=0 lsm=capability'
 GRUB=/usr/lib/grub/i386-pc
 
 image_key() {
-    cat "$here/lib/image.sh" "$here"/guest/* "$(command -v busybox)" | sha256sum | cut -c1-16
+    cat "$here/lib/image.sh" "$here"/guest/* "$(command -v busybox)" | b2sum | cut -c1-16
 }
 
 # image_ensure: sets `images` to the directory's name in $CACHE

@@ -95,6 +95,7 @@ instance_up() {
     say "switch and workstation"
     for ((n = 1; n <= count; n++)); do
         wait_for 180 test -e "$DIR/node$n/ready" || die "node$n did not start: $(cat "$DIR/node$n/start.log")"
+        enter_write "node$n"
         say "node$n: namespaces"
     done
     for ((n = 1; n <= count; n++)); do
@@ -157,12 +158,23 @@ instance_remove() {
     cgroup_kill || status=1
     say "processes ended"
     logs_keep || status=1
+    capabilities_keep
     loops_detach || status=1
     cgroup_remove || status=1
     rm -rf --one-file-system "$DIR" || status=1
     [ -e "$DIR" ] || rmdir "$BASE" 2>/dev/null || true
     say "cgroups and $DIR removed"
     return $status
+}
+
+# capabilities_keep: what libvirt has found out about QEMU, for the nodes of later labs. Finding out
+# takes seconds of a processor; libvirt itself notices when a file is out of date.
+capabilities_keep() {
+    local file kept=$CACHE/capabilities
+    for file in "$DIR"/node1/capabilities/*.xml; do
+        [ ! -e "$file" ] || cmp -s "$file" "$kept/${file##*/}" ||
+            { mkdir -p "$kept" && cp "$file" "$kept/.$LAB" && mv "$kept/.$LAB" "$kept/${file##*/}"; } || true
+    done
 }
 
 # logs_keep: the nodes' logs into $LAB_LOGS, when a test asked for them
