@@ -32,16 +32,26 @@ done
 wanted() { [[ " $parts " = *" $1 "* ]]; }
 
 passed=0 failed=0
-log=$(mktemp) failures=$(mktemp)
+scratch=$(mktemp -d) computing=
+log=$scratch/log failures=$scratch/failures
+: >"$failures"
 finish() {
+    [ -z "$computing" ] || kill -- -"$computing" 2>/dev/null
     # What failed in any part, at the end of a long output.
     cat "$failures"
-    rm -f "$log" "$failures"
+    rm -rf "$scratch"
     echo "$passed passed, $failed failed"
     if [ "$failed" -eq 0 ] && [ "$passed" -gt 0 ]; then exit 0; else exit 1; fi
 }
 trap finish EXIT
 trap 'failed=$((failed + 1)); exit' INT TERM HUP
+
+add_counts() { # FILE
+    local good bad
+    read -r good bad <"$1" || bad=1 good=0
+    passed=$((passed + good))
+    failed=$((failed + bad))
+}
 
 # need TITLE COMMAND...: a step without which what follows is not tried
 need() {
@@ -80,20 +90,18 @@ count_meson() {
 
 suite() { # TITLE DIRECTORY SUITE
     rm -f "$2/meson-logs/testlog.txt"
-    step "$1" meson test -C "$2" --suite "$3" --no-rebuild --timeout-multiplier 3 --print-errorlogs
+    step "$1" meson test -C "$2" --suite "$3" --no-rebuild --timeout-multiplier 10 --print-errorlogs
     count_meson "$2"
 }
 
 # Most of these tests wait for something most of the time, so more run at once than there are
-# cores. Each has a cluster of its own, so four are enough.
+# cores. Each has a cluster of its own, so six are enough.
 e2e() { # TEST...
     local result=$PWD/build-test-sanitize/e2e.result
     [ $# -gt 0 ] || return
     rm -f "$result"
-    tests/e2e/run --build "$PWD/build-test-sanitize" --plain "$PWD/build-test" --result "$result" --jobs 4 --limit "$limit" "$@" </dev/null | tee >(grep '^FAILED ' >>"$failures")
-    read -r good bad <"$result" || bad=1 good=0
-    passed=$((passed + good))
-    failed=$((failed + bad))
+    tests/e2e/run --build "$PWD/build-test-sanitize" --plain "$PWD/build-test" --result "$result" --jobs 6 --limit "$limit" "$@" </dev/null | tee >(grep '^FAILED ' >>"$failures")
+    add_counts "$result"
 }
 
 # The end-to-end tests of a part, as their heads say. Those that take longest come first, so that none
@@ -122,6 +130,18 @@ lint() {
     check "clang-tidy" tests/lib/tidy.py build-test
 }
 
+# The parts that only compute. No clock matters to them, so they run beside the others and fill the
+# time that those wait. They leave their counts in a file.
+compute() {
+    passed=0 failed=0 log=$scratch/compute-log
+    if wanted lint; then lint; fi
+    if wanted sim; then suite "Simulated cluster" build-test sim; fi
+    if wanted fuzz && need "Building fuzz targets" build_fuzz build-test-fuzz; then
+        suite "Fuzz targets" build-test-fuzz fuzz
+    fi
+    echo "$passed $failed" >"$scratch/counts"
+}
+
 export CCACHE_NOHASHDIR=1 # test_install.py builds the same objects once more
 export ASAN_OPTIONS=${ASAN_OPTIONS:-detect_stack_use_after_return=1:strict_string_checks=1}
 export UBSAN_OPTIONS=${UBSAN_OPTIONS:-print_stacktrace=1:halt_on_error=1}
@@ -130,13 +150,15 @@ need "Installing what is missing" packages_install packages.txt console agent ho
 if wanted lint || wanted unit || wanted sim || wanted e2e || wanted long; then
     need "Building" build build-test || exit
 fi
-if wanted lint; then lint; fi
 if wanted unit; then suite "Unit tests" build-test unit; fi
-if wanted sim; then suite "Simulated cluster" build-test sim; fi
 if wanted sanitize || wanted e2e || wanted long; then
     need "Building with sanitizers" build build-test-sanitize "${sanitized[@]}" || exit
 fi
 if wanted sanitize; then suite "Unit tests with sanitizers" build-test-sanitize unit; fi
+set -m # a process group of its own, which finish() can end
+compute </dev/null >"$scratch/computed" 2>&1 &
+computing=$!
+set +m
 for part in e2e long; do
     wanted $part || continue
     mapfile -t tests < <(tests_of $part)
@@ -144,8 +166,7 @@ for part in e2e long; do
     e2e "${tests[@]}"
 done
 if wanted long; then check "Whole machines" whole_machines; fi
-if wanted fuzz; then
-    if need "Building fuzz targets" build_fuzz build-test-fuzz; then
-        suite "Fuzz targets" build-test-fuzz fuzz
-    fi
-fi
+wait "$computing"
+computing=
+cat "$scratch/computed"
+add_counts "$scratch/counts"
