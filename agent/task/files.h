@@ -5,7 +5,8 @@
  *   lock          held by the task's process with a POSIX record lock for its
  *                 whole life; its text is "PID run" or "PID recover", and that it
  *                 has text shows that the task has begun
- *   status.json   {"progress": P, "doing": S}, replaced at most ten times a second
+ *   status.json   {"progress": P, "doing": S}, replaced at most ten times a second; a recovery
+ *                 says "recovery" for "doing"
  *   log           lines with their times, at most TASK_LOG_MAX bytes
  *   note.json     what the task left to be finished or undone; synced to disk
  *   result.json   {"result": {...}} or {"error": {...}}; synced to disk if there is

@@ -130,8 +130,8 @@ def killed(lab, rpc, count):
     """Tasks die at moments of chance: a volume is there, or nothing of it is."""
     chance = random.Random(15)
     lab.sh("mkdir -p /srv/local/plain/import && dd if=/dev/urandom of=/srv/local/plain/import/source.raw bs=1M count=64 status=none")
-    wrong = []
-    for number in range(count):
+    wrong, number, took = [], 0, {}
+    while number < count and not wrong:
         storage = list(KINDS)[number % len(KINDS)]
         act = ("create", "copy", "resize", "delete")[number % 4]
         volume = None
@@ -141,9 +141,11 @@ def killed(lab, rpc, count):
                   "copy": {"storage": storage, "name": "killed", "volume": "dir:import/source.raw"},
                   "resize": {"volume": volume, "size": 16 * MIB}, "delete": {"volume": volume, "confirm": volume}}[act]
         task = rpc.call(f"volume.{act}", **params)["task"]
-        time.sleep(chance.random() ** 3 * 0.8)
-        lib.kill_task(task)
+        time.sleep(chance.random() * took.get((storage, act), 0.1))
+        hit = lib.kill_task(task)
         ended = rpc.call("task.wait", task=task)
+        number += hit  # a kill that comes too early or too late does not count
+        took[storage, act] = ended["ended"] - ended["started"]
         made = ended["state"] == "done" or "finished" in (ended["error"] or "")
         expected = {"resize": 1, "delete": 0 if made else 1}.get(act, int(made))
         eventually(lambda wanted=expected: len(left_over(lab)) == wanted)
