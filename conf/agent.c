@@ -45,13 +45,14 @@ static const ConfEntry word_item = {"word", CONF_STRING, .max = 1024,
                                     .help = "a program, and its arguments"};
 static const ConfEntry cluster_entries[] = {
     {"start", CONF_LIST, .max = 64, .item = &word_item,
-     .help = "the command that starts corosync anew, where systemd does not run"},
+     .help = "the command that restarts corosync on a node without systemd"},
     {"stop", CONF_LIST, .max = 64, .item = &word_item,
-     .help = "the command that ends it for good"},
+     .help = "the command that stops corosync permanently"},
     {"device_start", CONF_LIST, .max = 64, .item = &word_item,
-     .help = "the command that starts corosync-qdevice, also where it runs"},
+     .help =
+         "the command that starts corosync-qdevice; may be called while it is already running"},
     {"device_stop", CONF_LIST, .max = 64, .item = &word_item,
-     .help = "the command that ends that for good"},
+     .help = "the command that stops corosync-qdevice permanently"},
     {"port", CONF_INTEGER, .min = 1, .max = 65535, .fallback = "5440",
      .help =
          "the TCP and UDP port on which agents of a cluster reach each other; the same on all "
@@ -63,7 +64,7 @@ static const ConfEntry storage_entries[] = {
      .expected = "a name of letters, digits, dot, dash and underscore",
      .help = "what the storage is called, as in name:volume"},
     {"path", CONF_STRING, .required = true, .max = 1024, .check = conf_check_path,
-     .expected = "an absolute path", .help = "its directory"},
+     .expected = "an absolute path", .help = "the storage's directory"},
     {NULL},
 };
 static const ConfEntry storage_item = {"storage", CONF_MAPPING, .members = storage_entries,
@@ -71,48 +72,48 @@ static const ConfEntry storage_item = {"storage", CONF_MAPPING, .members = stora
 static const ConfEntry ha_entries[] = {
     {"lease", CONF_INTEGER, .min = 5, .max = 60, .fallback = "10",
      .help =
-         "seconds, the same on all nodes; when a node can't reach the majority for so long, "
-         "its guests under high availability lose their power and start elsewhere"},
+         "seconds that a node may be cut off from the majority before its high-availability "
+         "guests are powered off and started elsewhere; the same on all nodes"},
     {"watchdog", CONF_STRING, .max = 1024, .check = conf_check_path,
      .expected = "an absolute path", .fallback = "/dev/watchdog",
-     .help = "the device that resets this machine when its guests can't be ended in time; a "
-             "FIFO or a file gets a line with the seconds instead, 0 when there is nothing to "
-             "guard"},
+     .help = "the device that resets this machine if its guests can't be stopped in time; a "
+             "FIFO or file instead receives a line with the timeout in seconds, or 0 when "
+             "there is nothing to guard"},
     {NULL},
 };
 static const ConfEntry task_entries[] = {
     {"parallel", CONF_INTEGER, .min = 1, .max = 64, .fallback = "8",
-     .help = "short tasks that run at once, as starting guests; more wait their turn"},
+     .help = "how many short tasks, such as guest starts, run at once; the rest are queued"},
     {"bulk", CONF_INTEGER, .min = 1, .max = 64, .fallback = "4",
-     .help = "tasks that run at once and move much data: moves, copies, backups; they never "
-             "hold back the short ones"},
+     .help =
+         "how many migrations, copies and backups run at once; they never delay short tasks"},
     {"patient", CONF_INTEGER, .min = 1, .max = 1000, .fallback = "64",
-     .help = "tasks that wait at once for a guest to do as it was asked, as shutdowns"},
+     .help = "how many tasks that wait for a guest, such as shutdowns, run at once"},
     {"keep_days", CONF_INTEGER, .min = 1, .max = 3650, .fallback = "30",
-     .help = "days that ended tasks and their logs are kept"},
+     .help = "days to keep finished tasks and their logs"},
     {NULL},
 };
 static const ConfEntry session_entries[] = {
     {"max", CONF_INTEGER, .min = 1, .max = 4096, .fallback = "64",
-     .help = "sessions open at once, and as many of root; a console's session and each of its "
-             "streams count"},
+     .help = "how many sessions may be open, plus as many again for root; a console's session "
+             "and each of its streams count"},
     {"max_per_user", CONF_INTEGER, .min = 1, .max = 4096, .fallback = "32",
-     .help = "of these for one Unix user; root is only held to max"},
+     .help = "how many sessions one Unix user may have open; root is limited only by max"},
     {"changes", CONF_INTEGER, .min = 1, .max = 100000, .fallback = "200",
-     .help = "changes of what the cluster's store holds that a Unix user may make a second"},
+     .help = "how many changes per second a Unix user may make to the cluster's store"},
     {"changes_at_once", CONF_INTEGER, .min = 1, .max = 1000000, .fallback = "1000",
-     .help = "changes that a user who made few before may make at once"},
+     .help = "how many changes a user may make in a burst after a quiet period"},
     {NULL},
 };
 static const ConfEntry log_entries[] = {
     {"level", CONF_CHOICE, .choices = "error|warning|notice|info|debug", .fallback = "info",
-     .help = "the least important message that is logged"},
+     .help = "the lowest severity that is logged"},
     {NULL},
 };
 static const ConfEntry entries[] = {
     {"node", CONF_STRING, .min = 1, .max = 63, .check = conf_check_name,
      .expected = "a name of letters, digits, dot, dash and underscore",
-     .help = "this node's name; the host name up to its first dot when absent"},
+     .help = "this node's name; default: the host name up to its first dot"},
     /* sun_path of unix(7) takes 107 bytes and a NUL. */
     {"socket", CONF_STRING, .max = 107, .check = conf_check_path,
      .expected = "an absolute path", .fallback = "/run/gantry.sock",

@@ -9,11 +9,11 @@
 
 static bool check_command_word(const char *text);
 
-static const ConfEntry key_item = {"key", CONF_STRING, .max = 32, .help = "a key, as Ctrl-P"};
+static const ConfEntry key_item = {"key", CONF_STRING, .max = 32, .help = "a key, e.g. Ctrl-P"};
 static const ConfEntry keys_item = {"keys", CONF_LIST, .max = 16, .item = &key_item,
                                     .help = "the keys of an action"};
 static const ConfEntry style_item = {"style", CONF_STRING, .max = 64,
-                                     .help = "as bold white on #303030"};
+                                     .help = "a style, e.g. bold white on #303030"};
 static const ConfEntry column_item = {"column", CONF_STRING, .max = 64, .help = "a column"};
 static const ConfEntry columns_item = {"columns", CONF_LIST, .max = 64, .item = &column_item,
                                        .help = "the columns of a view, in order"};
@@ -24,13 +24,13 @@ static const ConfEntry word_item = {"word",
                                     .expected = "a word, in it at most {id}, {name}, {node}",
                                     .help = "a program or an argument"};
 static const ConfEntry command_entries[] = {
-    {"name", CONF_STRING, .required = true, .max = 64, .help = "what menus call it"},
-    {"key", CONF_STRING, .max = 32, .help = "a key for it"},
+    {"name", CONF_STRING, .required = true, .max = 64, .help = "the command's name in menus"},
+    {"key", CONF_STRING, .max = 32, .help = "the key that runs the command"},
     {"command", CONF_LIST, .required = true, .min = 1, .max = 64, .item = &word_item,
      .help = "program and arguments; no shell is involved"},
     {"dangerous", CONF_BOOLEAN, .fallback = "false", .help = "ask before running it"},
     {"applies", CONF_CHOICE, .choices = "guest|node", .fallback = "guest",
-     .help = "what it is for"},
+     .help = "the kind of object that the command applies to"},
     {NULL},
 };
 static const ConfEntry command_item = {"command", CONF_MAPPING, .members = command_entries,
@@ -42,20 +42,21 @@ static const ConfEntry command_item = {"command", CONF_MAPPING, .members = comma
      .help = "what charts are drawn with"},                                                    \
         {"skin", CONF_STRING, .max = 64, .fallback = "terminal", .help = "a built-in skin"},   \
         {"styles", CONF_TABLE, .item = &style_item,                                            \
-         .help = "role: style, over the skin's own"},                                          \
+         .help = "styles by role, overriding the skin's"},                                     \
         {"keys", CONF_TABLE, .item = &keys_item,                                               \
-         .help = "action: its keys, instead of the usual"},                                    \
+         .help = "keys by action, replacing the defaults"},                                    \
     {                                                                                          \
-        "columns", CONF_TABLE, .item = &columns_item, .help = "view: its columns at first"     \
+        "columns", CONF_TABLE, .item = &columns_item,                                          \
+                               .help = "the initial columns of each view"                      \
     }
 
 static const ConfEntry entries[] = {
     {"colours", CONF_CHOICE, .choices = "auto|8|16|256|true", .fallback = "auto",
      .help = "colours to use; auto is what the terminal has"},
     {"ascii", CONF_BOOLEAN, .fallback = "false", .help = "draw with ASCII only"},
-    {"mouse", CONF_BOOLEAN, .fallback = "false", .help = "take the mouse"},
+    {"mouse", CONF_BOOLEAN, .fallback = "false", .help = "enable the mouse"},
     {"readonly", CONF_BOOLEAN, .fallback = "false",
-     .help = "offer no act that changes anything"},
+     .help = "disable all actions that change anything"},
     LOOK_ENTRIES,
     {"commands", CONF_LIST, .max = 64, .item = &command_item, .help = "commands of your own"},
     {NULL},
@@ -68,17 +69,17 @@ static const ConfEntry via_item = {"node", CONF_STRING, .max = 255,
                                    .help = "another node, listed before it"};
 static const ConfEntry cluster_entries[] = {
     {"name", CONF_STRING, .required = true, .max = 64, .check = conf_check_name,
-     .expected = NAME_RULE, .help = "what the console calls it"},
+     .expected = NAME_RULE, .help = "the cluster's name in the console"},
     {"nodes", CONF_LIST, .required = true, .min = 1, .max = 32, .item = &target_item,
-     .help = "its machines"},
-    {"via", CONF_TABLE, .item = &via_item, .help = "node: the one it is reached through"},
+     .help = "the cluster's nodes"},
+    {"via", CONF_TABLE, .item = &via_item, .help = "the jump host for each node"},
     {NULL},
 };
 static const ConfEntry cluster_item = {"cluster", CONF_MAPPING, .members = cluster_entries,
                                        .help = "a cluster"};
 static const ConfEntry clusters_entries[] = {
     {"clusters", CONF_LIST, .max = 64, .item = &cluster_item,
-     .help = "the clusters; the first is shown at first"},
+     .help = "the clusters; the first is shown at startup"},
     {NULL},
 };
 

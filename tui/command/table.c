@@ -174,12 +174,13 @@ static const CommandColumn audit_columns[] = {
     {"result", "RESULT", AS_TEXT}, END};
 
 static const WireParameter join_parameters[] = {
-    {"node", WIRE_TYPE_STRINGS, true, 1, 31, .help = "the nodes that join, as targets of SSH"},
+    {"node", WIRE_TYPE_STRINGS, true, 1, 31, .help = "the joining nodes, as SSH targets"},
     {"link0", WIRE_TYPE_STRING, false, 1, 253,
-     .help = "the joining node's address on the first link; found in the member's network when "
-             "absent"},
-    {"link1", WIRE_TYPE_STRING, false, 1, 253, .help = "the same on the second link"},
-    {"yes", WIRE_TYPE_BOOLEAN, false, .help = "go on without asking"},
+     .help = "the joining node's address on the first link; default: its address in the "
+             "member's network"},
+    {"link1", WIRE_TYPE_STRING, false, 1, 253,
+     .help = "the joining node's address on the second link"},
+    {"yes", WIRE_TYPE_BOOLEAN, false, .help = "do not ask for confirmation"},
     {.name = NULL}};
 
 static const WireMethod join_method = {"cluster.add",
@@ -192,29 +193,29 @@ static const WireMethod join_method = {"cluster.add",
 
 #define YES                                                                                    \
     {                                                                                          \
-        "yes", WIRE_TYPE_BOOLEAN, false, .help = "go on without asking"                        \
+        "yes", WIRE_TYPE_BOOLEAN, false, .help = "do not ask for confirmation"                 \
     }
 
 static const WireParameter device_parameters[] = {
     {"act", WIRE_TYPE_STRING, true, .choices = "add|remove", .help = "add or remove"},
     {"host", WIRE_TYPE_STRING, true, 1, 253,
-     .help = "the machine with corosync-qnetd, as a target of SSH"},
+     .help = "the machine with corosync-qnetd, as an SSH target"},
     {"address", WIRE_TYPE_STRING, false, 1, 253,
-     .help = "where the nodes reach it; found in their networks when absent"},
+     .help = "the device's address; default: its address in the nodes' networks"},
     {"algorithm", WIRE_TYPE_STRING, false, .choices = "ffsplit|lms",
-     .help = "ffsplit (when absent): when the nodes lose each other one half goes on; lms: the "
-             "last one standing goes on, but none may be lost without the device"},
+     .help = "ffsplit (default): after a split, one half keeps quorum; lms: even the last node "
+             "keeps quorum, but none may fail while the device is down"},
     YES,
     {.name = NULL}};
 
-static const WireMethod device_method = {
-    "cluster.device_add",
-    WIRE_ROLE_ADMIN,
-    false,
-    true,
-    device_parameters,
-    "lets a machine outside of the cluster vote in it, for an even number of nodes, or no more",
-    "cluster and device"};
+static const WireMethod device_method = {"cluster.device_add",
+                                         WIRE_ROLE_ADMIN,
+                                         false,
+                                         true,
+                                         device_parameters,
+                                         "adds or removes a quorum device: an outside vote for "
+                                         "a cluster with an even number of nodes",
+                                         "cluster and device"};
 
 static const WireParameter address_parameters[] = {
     {"node", WIRE_TYPE_STRING, true, 1, 63, .help = "the node's name"},
@@ -222,18 +223,17 @@ static const WireParameter address_parameters[] = {
     {"address", WIRE_TYPE_STRING, true, 1, 253,
      .help = "the new address, which the machine must have already"},
     {"also", WIRE_TYPE_STRINGS, false, 1, 31,
-     .help = "further nodes that have got another address on it, as NODE=ADDRESS,..."},
+     .help = "other nodes whose address on that link has changed, as NODE=ADDRESS,..."},
     YES,
     {.name = NULL}};
 
-static const WireMethod address_method = {
-    "cluster.address",
-    WIRE_ROLE_ADMIN,
-    false,
-    true,
-    address_parameters,
-    "gives a node another address on a link of the cluster",
-    "node, link and address"};
+static const WireMethod address_method = {"cluster.address",
+                                          WIRE_ROLE_ADMIN,
+                                          false,
+                                          true,
+                                          address_parameters,
+                                          "changes a node's address on a cluster link",
+                                          "node, link and address"};
 
 static const WireParameter cluster_link_parameters[] = {
     {"act", WIRE_TYPE_STRING, true, .choices = "add|remove", .help = "add or remove"},
@@ -262,14 +262,14 @@ static const WireMethod rename_method = {
     false,
     true,
     rename_parameters,
-    "gives the cluster another name, and starts corosync anew on one node after the other",
+    "renames the cluster and restarts corosync on one node at a time",
     "cluster"};
 
 static const WireParameter image_put_parameters[] = {
     {"file", WIRE_TYPE_STRING, true, 1, 4096,
-     .help = "a file of this machine, named as what it is: .qcow2, .img, .raw, .iso, .tar.xz, "
-             ".tar.gz or .tar.zst"},
-    {"storage", WIRE_TYPE_STRING, true, 1, 64, .help = "where it is kept"},
+     .help = "a local file whose extension matches its format: .qcow2, .img, .raw, .iso, "
+             ".tar.xz, .tar.gz or .tar.zst"},
+    {"storage", WIRE_TYPE_STRING, true, 1, 64, .help = "the storage for the image"},
     {.name = NULL}};
 
 static const WireMethod image_put_method = {
@@ -278,7 +278,7 @@ static const WireMethod image_put_method = {
     false,
     true,
     image_put_parameters,
-    "sends an image to a storage of the node, and goes on where it was cut",
+    "uploads an image to a storage of the node; resumes if interrupted",
     "nothing"};
 
 static const WireParameter rekey_parameters[] = {YES, {.name = NULL}};
@@ -289,7 +289,7 @@ static const WireMethod rekey_method = {
     false,
     true,
     rekey_parameters,
-    "gives the cluster a new key, so that nobody who has a copy of the old one gets in",
+    "replaces the cluster's key, so that copies of the old one no longer give access",
     "cluster"};
 
 static const WireParameter console_settings_parameters[] = {
@@ -302,25 +302,26 @@ static const WireMethod console_settings_method = {
     false,
     true,
     console_settings_parameters,
-    "shows or sets how the consoles of all people of the cluster look, and their keys",
+    "shows or sets the console's default appearance and keys for all users",
     "nothing"};
 
 static const WireParameter migrate_parameters[] = {
     {"guests", WIRE_TYPE_STRINGS, true, 2, 256,
-     .help = "the guests that move, and last the node that they go to"},
-    {"live", WIRE_TYPE_BOOLEAN, false, .help = "as they run (VMs)"},
-    {"offline", WIRE_TYPE_BOOLEAN, false, .help = "stopped, as they are"},
-    {"restart", WIRE_TYPE_BOOLEAN, false, .help = "stopped here and started there"},
+     .help = "the guests to migrate, followed by the target node"},
+    {"live", WIRE_TYPE_BOOLEAN, false, .help = "migrate running VMs without stopping them"},
+    {"offline", WIRE_TYPE_BOOLEAN, false, .help = "migrate stopped guests"},
+    {"restart", WIRE_TYPE_BOOLEAN, false,
+     .help = "stop the guests and start them on the target"},
     {"with_disks", WIRE_TYPE_BOOLEAN, false, .help = "copy disks that only this node has"},
     {"bandwidth", WIRE_TYPE_INTEGER, false, 1, 1048576,
-     .help = "MiB a second at the most; when absent as cluster settings say"},
+     .help = "bandwidth limit in MiB/s; default: the cluster setting"},
     {"link", WIRE_TYPE_INTEGER, false, 0, 7,
-     .help = "over which link of the cluster, if it is up; else as cluster settings say"},
+     .help = "the cluster link to use, if it is up; default: the cluster setting"},
     {"storage", WIRE_TYPE_STRING, false, 1, 64,
-     .help = "the storage there for copied disks; the same paths when absent"},
+     .help = "the target storage for copied disks; default: the same paths"},
     {"plan", WIRE_TYPE_BOOLEAN, false,
-     .help = "only show where each would go, by what, what is copied, and all obstacles"},
-    {"yes", WIRE_TYPE_BOOLEAN, false, .help = "go on without asking"},
+     .help = "only show the plan: targets, modes, data to copy and obstacles"},
+    {"yes", WIRE_TYPE_BOOLEAN, false, .help = "do not ask for confirmation"},
     {.name = NULL}};
 
 static const WireMethod migrate_method = {
@@ -329,12 +330,12 @@ static const WireMethod migrate_method = {
     false,
     true,
     migrate_parameters,
-    "moves guests to another node of the cluster; the last word is the node",
-    "the task of each"};
+    "migrates guests to another node of the cluster, given as the last argument",
+    "each guest's task"};
 
 static const WireParameter screenshot_parameters[] = {
     {"guest", WIRE_TYPE_GUEST, true, .help = "vm/100, 100 or the VM's name"},
-    {"file", WIRE_TYPE_STRING, true, 1, 4096, .help = "the file of this machine that gets it"},
+    {"file", WIRE_TYPE_STRING, true, 1, 4096, .help = "the local file to write"},
     {.name = NULL}};
 
 static const WireMethod screenshot_method = {"guest.screenshot",
@@ -347,7 +348,8 @@ static const WireMethod screenshot_method = {"guest.screenshot",
 
 static const WireParameter edit_parameters[] = {
     {"guest", WIRE_TYPE_GUEST, true, .help = "vm/100, 100 or the guest's name"},
-    {"yes", WIRE_TYPE_BOOLEAN, false, .help = "do not ask when the difference is shown"},
+    {"yes", WIRE_TYPE_BOOLEAN, false,
+     .help = "apply the changes without asking for confirmation"},
     {.name = NULL}};
 
 static const WireMethod edit_method = {
@@ -369,84 +371,82 @@ static const WireMethod notes_method = {
     false,
     true,
     notes_parameters,
-    "changes a guest's notes in your editor, unless somebody else does meanwhile",
+    "opens a guest's notes in your editor; never overwrites a concurrent change",
     "nothing"};
 
 #define DRAIN_NODE                                                                             \
     {                                                                                          \
         "node", WIRE_TYPE_STRING, true, 1, 63,                                                 \
-            .help = "the node, in the cluster of the one that -H names"                        \
+            .help = "a node in the cluster that you connect to with -H"                        \
     }
-#define DRAIN_OPTIONS                                                                          \
-    {"parallel", WIRE_TYPE_INTEGER,                                                            \
-     false,      1,                                                                            \
-     8,          .help = "how many guests move at once; when absent as cluster settings say"}, \
-        {"order", WIRE_TYPE_STRING, false, .choices = "as-listed|small-first|large-first",     \
-         .help = "which go first, by memory and disks to copy; else as cluster settings say"}, \
-        {"with_disks", WIRE_TYPE_BOOLEAN, false, .help = "copy disks that only one node has"}, \
-        {"storage", WIRE_TYPE_STRING,                                                          \
-         false,     1,                                                                         \
-         64,        .help = "the storage there for copied disks; the same paths when absent"}, \
-        {"bandwidth",                                                                          \
-         WIRE_TYPE_INTEGER,                                                                    \
-         false,                                                                                \
-         1,                                                                                    \
-         1048576,                                                                              \
-         .help = "MiB a second of one move at the most; else as cluster settings say"},        \
-        {"link",                                                                               \
-         WIRE_TYPE_INTEGER,                                                                    \
-         false,                                                                                \
-         0,                                                                                    \
-         7,                                                                                    \
-         .help = "over which link of the cluster, if it is up; else as cluster settings say"}, \
-        {"skip", WIRE_TYPE_BOOLEAN, false,                                                     \
-         .help = "guests with something in the way stay, and the others go; else none goes"},  \
-        {"plan", WIRE_TYPE_BOOLEAN, false,                                                     \
-         .help = "only show where each guest would go, how long it takes, and all obstacles"}, \
-        YES,                                                                                   \
-    {                                                                                          \
-        .name = NULL                                                                           \
+#define DRAIN_OPTIONS                                                                           \
+    {"parallel", WIRE_TYPE_INTEGER,                                                             \
+     false,      1,                                                                             \
+     8,          .help = "how many guests migrate at once; default: the cluster setting"},      \
+        {"order", WIRE_TYPE_STRING, false, .choices = "as-listed|small-first|large-first",      \
+         .help = "which guests go first, by memory and disks to copy; default: the cluster "    \
+                 "setting"},                                                                    \
+        {"with_disks", WIRE_TYPE_BOOLEAN, false, .help = "copy disks that only one node has"},  \
+        {"storage", WIRE_TYPE_STRING,                                                           \
+         false,     1,                                                                          \
+         64,        .help = "the target storage for copied disks; default: the same paths"},    \
+        {"bandwidth",                                                                           \
+         WIRE_TYPE_INTEGER,                                                                     \
+         false,                                                                                 \
+         1,                                                                                     \
+         1048576,                                                                               \
+         .help = "bandwidth limit per migration in MiB/s; default: the cluster setting"},       \
+        {"link", WIRE_TYPE_INTEGER,                                                             \
+         false,  0,                                                                             \
+         7,      .help = "the cluster link to use, if it is up; default: the cluster setting"}, \
+        {"skip", WIRE_TYPE_BOOLEAN, false,                                                      \
+         .help = "skip guests that cannot migrate; otherwise they block all the others"},       \
+        {"plan", WIRE_TYPE_BOOLEAN, false,                                                      \
+         .help = "only show where each guest would go, how long it takes, and all obstacles"},  \
+        YES,                                                                                    \
+    {                                                                                           \
+        .name = NULL                                                                            \
     }
 
 static const WireParameter drain_parameters[] = {
     DRAIN_NODE,
     {"targets", WIRE_TYPE_STRINGS, false, 1, 31,
-     .help = "the nodes that may take guests; all others of the cluster when absent"},
+     .help = "the nodes that may receive guests; default: all other members"},
     DRAIN_OPTIONS};
 
 static const WireMethod drain_method = {
     "node.drain", WIRE_ROLE_OPERATOR, true,
-    true,         drain_parameters,   "moves all guests of a node to the others of its cluster",
+    true,         drain_parameters,   "migrates all guests of a node to other cluster members",
     "the task"};
 
 static const WireParameter undrain_parameters[] = {DRAIN_NODE, DRAIN_OPTIONS};
 
 static const WireMethod undrain_method = {
     "node.undrain", WIRE_ROLE_OPERATOR, true,
-    true,           undrain_parameters, "brings the guests back that node drain has moved away",
+    true,           undrain_parameters, "brings back the guests that node drain migrated away",
     "the task"};
 
 static const WireParameter network_parameters[] = {
-    {"network", WIRE_TYPE_STRING, true, 1, 64, .help = "its name: vmbr0"},
+    {"network", WIRE_TYPE_STRING, true, 1, 64, .help = "the network's name, e.g. vmbr0"},
     {"options", WIRE_TYPE_STRINGS, true, 1, 64,
-     .help = "OPTION=VALUE as interfaces(5) has them; OPTION= takes it away, one that is given "
-             "twice stands on two lines"},
+     .help = "OPTION=VALUE as in interfaces(5); OPTION= removes an option; a repeated option "
+             "gets one line per value"},
     {"family", WIRE_TYPE_STRING, false, .choices = "inet|inet6",
-     .help = "which of its paragraphs, where it has two"},
+     .help = "which iface stanza, if the network has two"},
     {"yes", WIRE_TYPE_BOOLEAN, false,
-     .help = "go on without asking, and keep it when the node is reached over it"},
+     .help = "do not ask; keep the change if the node is still reachable"},
     {.name = NULL}};
 
 static const WireParameter network_add_parameters[] = {
-    {"network", WIRE_TYPE_STRING, true, 1, 64, .help = "its name: vmbr1, vmbr0.20, bond0"},
+    {"network", WIRE_TYPE_STRING, true, 1, 64,
+     .help = "the network's name, e.g. vmbr1, vmbr0.20, bond0"},
     {"options", WIRE_TYPE_STRINGS, true, 1, 64,
-     .help = "OPTION=VALUE as interfaces(5) has them: bridge-ports=none, bond-slaves=\"eno2 "
-             "eno3\", "
+     .help = "OPTION=VALUE as in interfaces(5): bridge-ports=none, bond-slaves=\"eno2 eno3\", "
              "vlan-raw-device=vmbr0, address=192.0.2.1/24; also method=dhcp"},
     {"family", WIRE_TYPE_STRING, false, .choices = "inet|inet6",
-     .help = "inet6 when the address is one, when absent"},
+     .help = "the address family; default: inet6 for an IPv6 address"},
     {"yes", WIRE_TYPE_BOOLEAN, false,
-     .help = "go on without asking, and keep it when the node is reached with it"},
+     .help = "do not ask; keep the change if the node is still reachable"},
     {.name = NULL}};
 
 static const WireMethod network_add_method = {
@@ -455,13 +455,13 @@ static const WireMethod network_add_method = {
     true,
     true,
     network_add_parameters,
-    "makes a bridge, a bond, a VLAN or another network, and undoes it unless it is confirmed",
+    "creates a bridge, bond, VLAN or other network; reverted unless confirmed",
     "node and network"};
 
 static const WireParameter network_remove_parameters[] = {
-    {"network", WIRE_TYPE_STRING, true, 1, 64, .help = "its name"},
+    {"network", WIRE_TYPE_STRING, true, 1, 64, .help = "the network's name"},
     {"yes", WIRE_TYPE_BOOLEAN, false,
-     .help = "go on without asking, and keep it so when the node is reached"},
+     .help = "do not ask; keep the change if the node is still reachable"},
     {.name = NULL}};
 
 static const WireMethod network_remove_method = {
@@ -470,7 +470,7 @@ static const WireMethod network_remove_method = {
     true,
     true,
     network_remove_parameters,
-    "removes a network that nothing is plugged into, and undoes it unless it is confirmed",
+    "removes a network that nothing is attached to; reverted unless confirmed",
     "node and network"};
 
 static const WireMethod network_method = {
@@ -479,7 +479,7 @@ static const WireMethod network_method = {
     true,
     true,
     network_parameters,
-    "changes a network of a node, and undoes it unless it is confirmed over the new one",
+    "changes a node's network; reverted unless confirmed over the new network",
     "node and network"};
 
 static const Command commands[] = {
@@ -543,7 +543,7 @@ static const Command commands[] = {
      NULL},
     {"backup", "jobs", COMMAND_SAME, "backup.jobs", "jobs", job_columns, OBJECT_EVENT, NULL},
     {"backup", "uncovered", COMMAND_SAME, "backup.jobs", "uncovered", uncovered_columns,
-     OBJECT_GUEST, "lists the guests that no backup job saves"},
+     OBJECT_GUEST, "lists the guests that no backup job covers"},
     {"backup", "prune", COMMAND_LIST, "backup.prune", "backups", prune_columns, OBJECT_EVENT,
      NULL},
     {"notify", "ls", COMMAND_SAME, "notify.list", "targets", notify_columns, OBJECT_EVENT,
@@ -560,7 +560,7 @@ static const Command commands[] = {
     {"network", "set", COMMAND_NETWORK_SET, "network.set", NULL, NULL, OBJECT_NODE, NULL,
      &network_method},
     {"cluster", "status", COMMAND_CLUSTER_STATUS, "cluster.status", NULL, NULL, OBJECT_NODE,
-     "shows the cluster: nodes, votes, links, and what to do about what is not well"},
+     "shows the cluster: nodes, votes, links, and any problems with their remedies"},
     {"cluster", "guests", COMMAND_SAME, "cluster.guests", "guests", cluster_guest_columns,
      OBJECT_GUEST, NULL},
     {"cluster", "nodes", COMMAND_SAME, "cluster.nodes", "nodes", cluster_node_columns,
@@ -568,7 +568,7 @@ static const Command commands[] = {
     {"cluster", "needs", COMMAND_SAME, "cluster.needs", "needs", need_columns, OBJECT_GUEST,
      NULL},
     {"cluster", "settings", COMMAND_CLUSTER_SETTINGS, "cluster.settings_set", NULL, NULL,
-     OBJECT_NODE, "shows what is set for the whole cluster, or sets SETTING=VALUE"},
+     OBJECT_NODE, "shows the cluster-wide settings, or sets SETTING=VALUE"},
     {"cluster", "console-settings", COMMAND_CONSOLE_SETTINGS, NULL, NULL, NULL, OBJECT_NODE,
      NULL, &console_settings_method},
     {"cluster", "join", COMMAND_CLUSTER_JOIN, NULL, NULL, NULL, OBJECT_NODE, NULL,
@@ -588,7 +588,7 @@ static const Command commands[] = {
     {"ha", "ls", COMMAND_SAME, "ha.list", "guests", ha_columns, OBJECT_GUEST, NULL},
     {"event", "ls", COMMAND_LIST, "event.list", "events", event_columns, OBJECT_EVENT, NULL},
     {"event", "watch", COMMAND_EVENTS, "watch.open", NULL, event_columns, OBJECT_EVENT,
-     "prints what happens, until interrupted"},
+     "prints events as they happen, until interrupted"},
     {"alarm", "ls", COMMAND_LIST, "alarm.list", "alarms", alarm_columns, OBJECT_ALARM, NULL},
     {"token", "ls", COMMAND_SAME, "token.list", "tokens", token_columns, OBJECT_EVENT, NULL},
     {"role", "ls", COMMAND_SAME, "role.list", "roles", role_columns, OBJECT_EVENT, NULL},

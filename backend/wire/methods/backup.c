@@ -5,21 +5,20 @@
     {                                                                                          \
         "storage", WIRE_TYPE_STRING, false, 1, 256,                                            \
             .label = "Backup storage",                                                         \
-            .help = "the storage with the backups; when absent the one for backups, or the "   \
-                    "only one"                                                                 \
+            .help =                                                                            \
+                "the storage with the backups; default: the backup storage, or the only one"   \
     }
 #define BACKUP                                                                                 \
     {                                                                                          \
         "backup", WIRE_TYPE_STRING, true, 1, 512,                                              \
-            .label = "Backup", .help = "the backup, as vm/100/2026-12-17T20:00:00Z"            \
+            .label = "Backup", .help = "the backup, e.g. vm/100/2026-12-17T20:00:00Z"          \
     }
 
 #define NAMESPACE                                                                              \
     {                                                                                          \
         "namespace", WIRE_TYPE_STRING, false, 0, 256,                                          \
             .label = "Namespace",                                                              \
-            .help =                                                                            \
-                "keeps the backups apart from those of other clusters in the storage: berlin"  \
+            .help = "separates this cluster's backups from others in the storage, e.g. berlin" \
     }
 
 #define CHUNKS                                                                                 \
@@ -27,14 +26,14 @@
         "chunk_size", WIRE_TYPE_STRING, false,                                                 \
             .choices = "4M|1M", .label = "Chunk size",                                         \
             .help = "1M makes a VM's later backups smaller, in four times as many files; "     \
-                    "when absent the size stays, at first 4M"                                  \
+                    "default: as before, initially 4M"                                         \
     }
 
 #define PROTECTED                                                                              \
     {                                                                                          \
         "protected", WIRE_TYPE_BOOLEAN, false,                                                 \
             .admin = true, .label = "Protected",                                               \
-            .help = "may not be deleted, also not by pruning"                                  \
+            .help = "protect the backup from deletion and pruning"                             \
     }
 
 static const WireParameter run_parameters[] = {
@@ -55,7 +54,7 @@ static const WireParameter run_parameters[] = {
      0,                                                                                        \
      1000,                                                                                     \
      .label = "Only these guests",                                                             \
-     .help = "vm/100, 100 or names; all guests when absent, also those that are made later"},  \
+     .help = "vm/100, 100 or names; default: all guests, including future ones"},              \
         {"except",                                                                             \
          WIRE_TYPE_STRINGS,                                                                    \
          false,                                                                                \
@@ -83,8 +82,7 @@ static const WireParameter run_parameters[] = {
          0,                                                                                    \
          256,                                                                                  \
          .label = "Storage",                                                                   \
-         .help =                                                                               \
-             "where the backups go; when absent the storage for backups, or the only one"},    \
+         .help = "where the backups go; default: the backup storage, or the only one"},        \
         NAMESPACE,                                                                             \
         {"parallel",                                                                           \
          WIRE_TYPE_INTEGER,                                                                    \
@@ -92,7 +90,7 @@ static const WireParameter run_parameters[] = {
          0,                                                                                    \
          16,                                                                                   \
          .label = "At once",                                                                   \
-         .help = "how many guests a node saves at once; 1 when absent"},                       \
+         .help = "how many guests a node backs up at once; default: 1"},                       \
         CHUNKS,                                                                                \
     {                                                                                          \
         "notes", WIRE_TYPE_STRING, false, 0, 4096, .label = "Notes", .help = "free text"       \
@@ -113,14 +111,16 @@ static const WireParameter run_parameters[] = {
      .admin = true,                                                                            \
      .label = "Keep last",                                                                     \
      .page = "Keep",                                                                           \
-     .help = "keep so many of a guest's newest backups; with all rules 0 all are kept"},       \
-        KEEP("hourly", "and the newest of so many hours"), KEEP("daily", "of so many days"),   \
-        KEEP("weekly", "of so many weeks"), KEEP("monthly", "of so many months"),              \
-        KEEP("yearly", "and of so many years")
+     .help = "keep each guest's newest N backups; if all rules are 0, keep all"},              \
+        KEEP("hourly", "also keep the newest backup of each of N hours"),                      \
+        KEEP("daily", "also keep the newest backup of each of N days"),                        \
+        KEEP("weekly", "also keep the newest backup of each of N weeks"),                      \
+        KEEP("monthly", "also keep the newest backup of each of N months"),                    \
+        KEEP("yearly", "also keep the newest backup of each of N years")
 
 static const WireParameter all_parameters[] = {CHOICE, PROTECTED, RETENTION, END_OF_PARAMETERS};
 
-#define JOB_NODE SCHEDULE_NODE("only this node does it; all of them when absent")
+#define JOB_NODE SCHEDULE_NODE("run the job on this node only; default: all nodes")
 static const WireParameter job_add_parameters[] = {
     SCHEDULE_NAME, SCHEDULE_WHEN(true), CHOICE, JOB_NODE, SCHEDULE_ENABLED("true"),
     RETENTION,     END_OF_PARAMETERS};
@@ -130,27 +130,26 @@ static const WireParameter job_set_parameters[] = {
 
 static const WireParameter list_parameters[] = {
     {"of", WIRE_TYPE_STRING, false, 1, 256,
-     .help = "only those of this guest: vm/100, 100 or its name"},
+     .help = "only this guest's backups: vm/100, 100 or its name"},
     STORAGE,
     END_OF_PARAMETERS};
 
 static const WireParameter restore_parameters[] = {
     BACKUP,
     {"name", WIRE_TYPE_STRING, false, 1, 128, .label = "Name",
-     .help =
-         "the new guest's name; when absent the old one's, with -restored if that is taken"},
+     .help = "the new guest's name; default: the original's, plus -restored if taken"},
     {"number", WIRE_TYPE_INTEGER, false, GUEST_NUMBER_MIN, GUEST_NUMBER_MAX, .label = "Number",
-     .help = "the new guest's number; the lowest free one when absent"},
+     .help = "the new guest's number; default: the lowest free one"},
     {"over", WIRE_TYPE_GUEST, false, .label = "In the place of",
-     .help = "a guest that is off: it gets this state, and its old disks stay, unused"},
+     .help = "a stopped guest to restore into; its old disks are kept, unused"},
     {"to", WIRE_TYPE_STRING, false, 1, 256, .label = "Disks go to",
-     .help = "the storage for its disks, of any kind; where they were when absent"},
+     .help = "any storage for the restored disks; default: their original storage"},
     {"disks", WIRE_TYPE_STRINGS, false, 1, 64, .label = "Only the disks",
-     .help = "only these disks of a VM, as vda,vdb: the new one has no others"},
+     .help = "restore only these disks of a VM, e.g. vda,vdb"},
     {"same_macs", WIRE_TYPE_BOOLEAN, false, .label = "Same MACs",
-     .help = "with the old one's MAC addresses, for when that is gone"},
+     .help = "keep the MAC addresses; use when the original guest is gone"},
     {"trust", WIRE_TYPE_BOOLEAN, false, .label = "Trust it",
-     .help = "its definition may name programs, files and devices of the node"},
+     .help = "allow the definition to use the node's programs, files and devices"},
     STORAGE,
     END_OF_PARAMETERS};
 
@@ -164,21 +163,26 @@ static const WireParameter set_parameters[] = {
     END_OF_PARAMETERS};
 
 static const WireParameter prune_parameters[] = {
-    {"last", WIRE_TYPE_INTEGER, false, 0, 1000, .help = "keep so many of the newest"},
-    {"hourly", WIRE_TYPE_INTEGER, false, 0, 1000, .help = "and the newest of so many hours"},
-    {"daily", WIRE_TYPE_INTEGER, false, 0, 1000, .help = "of so many days"},
-    {"weekly", WIRE_TYPE_INTEGER, false, 0, 1000, .help = "of so many weeks"},
-    {"monthly", WIRE_TYPE_INTEGER, false, 0, 1000, .help = "of so many months"},
-    {"yearly", WIRE_TYPE_INTEGER, false, 0, 1000, .help = "and of so many years"},
+    {"last", WIRE_TYPE_INTEGER, false, 0, 1000, .help = "keep each guest's newest N backups"},
+    {"hourly", WIRE_TYPE_INTEGER, false, 0, 1000,
+     .help = "also keep the newest backup of each of N hours"},
+    {"daily", WIRE_TYPE_INTEGER, false, 0, 1000,
+     .help = "also keep the newest backup of each of N days"},
+    {"weekly", WIRE_TYPE_INTEGER, false, 0, 1000,
+     .help = "also keep the newest backup of each of N weeks"},
+    {"monthly", WIRE_TYPE_INTEGER, false, 0, 1000,
+     .help = "also keep the newest backup of each of N months"},
+    {"yearly", WIRE_TYPE_INTEGER, false, 0, 1000,
+     .help = "also keep the newest backup of each of N years"},
     {"of", WIRE_TYPE_STRING, false, 1, 256,
-     .help = "only those of this guest: vm/100, 100 or its name"},
-    {"preview", WIRE_TYPE_BOOLEAN, false, .help = "delete nothing, only say what would go"},
+     .help = "only this guest's backups: vm/100, 100 or its name"},
+    {"preview", WIRE_TYPE_BOOLEAN, false, .help = "only show what would be deleted"},
     STORAGE,
     END_OF_PARAMETERS};
 
 static const WireParameter clean_parameters[] = {
     {"complete", WIRE_TYPE_BOOLEAN, false,
-     .help = "also make all folders that Proxmox Backup Server wants to see"},
+     .help = "also create all directories that Proxmox Backup Server expects"},
     STORAGE,
     END_OF_PARAMETERS};
 
@@ -186,31 +190,30 @@ static const WireParameter verify_parameters[] = {STORAGE, END_OF_PARAMETERS};
 
 const WireMethod wire_methods_backup[] = {
     TASK_COMMAND("backup.run", OPERATOR, run_parameters,
-                 "saves a guest, also while it runs; only what changed is read and stored"),
-    TASK_COMMAND(
-        "backup.all", OPERATOR, all_parameters,
-        "saves the guests of a node, one after the other, and deletes what is too old"),
-    READ_STORE("backup.jobs", NULL, "the jobs that save guests at certain times",
-               "jobs, and uncovered, the guests that none of them saves"),
+                 "backs up a guest, even while it runs; only changes are read and stored"),
+    TASK_COMMAND("backup.all", OPERATOR, all_parameters,
+                 "backs up a node's guests in turn and prunes their old backups"),
+    READ_STORE("backup.jobs", NULL, "the scheduled backup jobs",
+               "jobs, and uncovered: the guests that no job covers"),
     STORED_COMMAND("backup.job_add", ADMIN, job_add_parameters,
-                   "has guests saved at certain times, each by its own node",
+                   "adds a scheduled backup job; each node backs up its own guests",
                    "an empty object"),
     STORED_COMMAND("backup.job_set", ADMIN, job_set_parameters,
-                   "changes a backup job; an empty text or 0 takes a setting back",
+                   "changes a backup job; an empty value or 0 resets a setting",
                    "an empty object"),
     READ("backup.list", list_parameters, "the backups of a storage", "backups"),
     TASK_COMMAND("backup.restore", ADMIN, restore_parameters,
-                 "makes a new guest from a backup, beside the old one"),
+                 "restores a backup, by default as a new guest"),
     CHANGE_COMMAND("backup.delete", ADMIN, delete_parameters,
-                   "deletes a backup; its space comes back with the next clean-up", "nothing"),
+                   "deletes a backup; the next clean-up reclaims its space", "nothing"),
     CHANGE_COMMAND("backup.set", OPERATOR, set_parameters,
-                   "protects a backup, or notes something on it", "nothing"),
+                   "sets a backup's protection or notes", "nothing"),
     CHANGE("backup.prune", ADMIN, prune_parameters,
-           "deletes old backups of every guest but those to keep",
+           "deletes the backups that the retention rules do not keep",
            "backups, each with kept and why"),
     TASK_COMMAND("backup.clean", ADMIN, clean_parameters,
-                 "gives back the space that no backup needs any more"),
+                 "reclaims the space that no backup uses any more"),
     TASK_COMMAND("backup.verify", OPERATOR, verify_parameters,
-                 "reads all that is stored and names what is damaged"),
+                 "reads all backup data and lists the damaged backups"),
     {.name = NULL},
 };

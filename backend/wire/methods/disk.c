@@ -7,37 +7,37 @@
     {                                                                                          \
         "disk", WIRE_TYPE_STRING, true, 1, 1024,                                               \
             .label = "Disk",                                                                   \
-            .help = "as 'gantry guest disks' lists it: sda, or / in a container"               \
+            .help = "the disk, as 'gantry guest disks' lists it: sda, or / in a container"     \
     }
 #define BUS                                                                                    \
     {                                                                                          \
-        "bus", WIRE_TYPE_STRING, false, .choices = "scsi|virtio|sata", .label = "Bus",         \
-                                        .help = "how a VM sees it, as its first disk when "    \
-                                                "absent; on sata from its next start on"       \
+        "bus", WIRE_TYPE_STRING, false,                                                        \
+            .choices = "scsi|virtio|sata", .label = "Bus",                                     \
+            .help = "a VM's disk bus; default: the first disk's; sata applies at next start"   \
     }
 #define PATH                                                                                   \
     {                                                                                          \
         "path", WIRE_TYPE_STRING, false, 2, 1024,                                              \
             .label = "Mount point",                                                            \
-            .help = "of a container: the directory inside of it where the disk is, as /srv"    \
+            .help = "where the disk is mounted in a container, e.g. /srv"                      \
     }
 #define FORMAT                                                                                 \
     {                                                                                          \
-        "format", WIRE_TYPE_STRING, false, .choices = "qcow2|raw", .label = "Format",          \
-                                           .help = "only qcow2 files have snapshots; what "    \
-                                                   "suits the storage when absent"             \
+        "format", WIRE_TYPE_STRING, false,                                                     \
+            .choices = "qcow2|raw", .label = "Format",                                         \
+            .help = "only qcow2 files have snapshots; default: what suits the storage"         \
     }
 #define LABEL                                                                                  \
     {                                                                                          \
         "label", WIRE_TYPE_STRING, false, 1, 32,                                               \
             .label = "Label",                                                                  \
-            .help = "a name of your own, by which a boot order knows the device"               \
+            .help = "your own name for the device, for use in the boot order"                  \
     }
 #define DRIVE                                                                                  \
     {                                                                                          \
         "drive", WIRE_TYPE_STRING, false, 1, 64,                                               \
             .label = "Drive",                                                                  \
-            .help = "which one, as 'gantry guest disks' lists it; the first when absent"       \
+            .help = "the drive, as 'gantry guest disks' lists it; default: the first"          \
     }
 
 static const WireParameter guest_parameters[] = {GUEST, END_OF_PARAMETERS};
@@ -45,9 +45,9 @@ static const WireParameter guest_parameters[] = {GUEST, END_OF_PARAMETERS};
 static const WireParameter add_parameters[] = {
     GUEST,
     {"size", WIRE_TYPE_BYTES, true, MIB, 64 * TIB, .label = "Size",
-     .help = "as 20G; not every storage can hold a container to it"},
+     .help = "e.g. 20G; not every storage enforces the size for a container"},
     {"storage", WIRE_TYPE_STRING, false, 1, 64, .label = "Storage",
-     .help = "where it is made; the first that may hold it when absent"},
+     .help = "the storage for the disk; default: the first that may hold it"},
     FORMAT,
     BUS,
     PATH,
@@ -57,20 +57,20 @@ static const WireParameter add_parameters[] = {
 static const WireParameter import_parameters[] = {
     GUEST,
     {"image", WIRE_TYPE_STRING, true, 1, 1024, .label = "Disk image",
-     .help = "what the disk is a copy of, as STORAGE:VOLUME"},
+     .help = "the image to copy, as STORAGE:VOLUME"},
     {"storage", WIRE_TYPE_STRING, false, 1, 64, .label = "Storage",
-     .help = "where it is made; the first that may hold it when absent"},
+     .help = "the storage for the disk; default: the first that may hold it"},
     FORMAT,
     BUS,
     LABEL,
     END_OF_PARAMETERS};
 
-static const WireParameter drive_parameters[] = {
-    GUEST,
-    {"iso", WIRE_TYPE_STRING, false, 1, 1024, .label = "ISO image",
-     .help = "what is in the drive; nothing when absent"},
-    LABEL,
-    END_OF_PARAMETERS};
+static const WireParameter drive_parameters[] = {GUEST,
+                                                 {"iso", WIRE_TYPE_STRING, false, 1, 1024,
+                                                  .label = "ISO image",
+                                                  .help = "the ISO to insert; default: none"},
+                                                 LABEL,
+                                                 END_OF_PARAMETERS};
 
 static const WireParameter attach_parameters[] = {
     GUEST,
@@ -87,13 +87,14 @@ static const WireParameter resize_parameters[] = {
     GUEST,
     DISK,
     {"size", WIRE_TYPE_BYTES, true, MIB, 64 * TIB, .label = "New size",
-     .help = "all that it shall have, as 40G: not less than it has"},
+     .help = "the new total size, e.g. 40G; a disk cannot shrink"},
     END_OF_PARAMETERS};
 
 static const WireParameter move_parameters[] = {
     GUEST,
     DISK,
-    {"storage", WIRE_TYPE_STRING, true, 1, 64, .label = "Storage", .help = "where it goes"},
+    {"storage", WIRE_TYPE_STRING, true, 1, 64, .label = "Storage",
+     .help = "the target storage"},
     FORMAT,
     {"keep", WIRE_TYPE_BOOLEAN, false, .label = "Keep the old one",
      .help = "leave the old volume where it is, as it was"},
@@ -102,7 +103,7 @@ static const WireParameter move_parameters[] = {
 static const WireParameter insert_parameters[] = {
     GUEST,
     {"iso", WIRE_TYPE_STRING, true, 1, 1024, .label = "ISO image",
-     .help = "as STORAGE:VOLUME, or its name alone"},
+     .help = "the ISO, as STORAGE:VOLUME or just its name"},
     DRIVE,
     END_OF_PARAMETERS};
 
@@ -110,23 +111,23 @@ static const WireParameter eject_parameters[] = {GUEST, DRIVE, END_OF_PARAMETERS
 
 const WireMethod wire_methods_disk[] = {
     READ("guest.disks", guest_parameters, "a guest's disks and drives",
-         "disks, and offers: words by parameter of the methods that change them"),
+         "disks, and offers: suggested values for the disk methods' parameters"),
     TASK_COMMAND("guest.disk_add", ADMIN, add_parameters,
-                 "makes a disk and gives it to a guest, also while that runs"),
+                 "adds a new disk to a guest, even while it runs"),
     TASK_COMMAND("guest.disk_import", ADMIN, import_parameters,
-                 "gives a VM a disk that is a copy of an image"),
+                 "adds a copy of an image to a VM as a new disk"),
     TASK_COMMAND("guest.drive_add", ADMIN, drive_parameters,
-                 "gives a VM one more CD drive, as for the drivers of Windows"),
+                 "adds a CD drive to a VM, e.g. for Windows drivers"),
     TASK_COMMAND("guest.disk_attach", ADMIN, attach_parameters,
-                 "gives a guest a disk that is there already, as one that was detached"),
+                 "attaches an existing volume to a guest, e.g. a detached disk"),
     TASK_COMMAND("guest.disk_detach", ADMIN, detach_parameters,
-                 "takes a disk from its guest; the volume stays"),
+                 "detaches a disk from its guest and keeps the volume"),
     TASK_COMMAND("guest.disk_resize", ADMIN, resize_parameters,
-                 "makes a disk larger, also while its guest runs"),
+                 "grows a disk, even while its guest runs"),
     TASK_COMMAND("guest.disk_move", ADMIN, move_parameters,
-                 "moves a disk to another storage or format, also while a VM runs"),
+                 "moves a disk to another storage or format, even while a VM runs"),
     TASK_COMMAND("guest.insert", OPERATOR, insert_parameters, "puts an ISO into a VM's drive"),
     TASK_COMMAND("guest.eject", OPERATOR, eject_parameters,
-                 "takes out what is in a VM's drive"),
+                 "ejects the medium from a VM's drive"),
     {.name = NULL},
 };

@@ -4,6 +4,6 @@
      .label = "Cache", .when = "type=vm", .initial = "none",
      .help = "how the node caches what the guest writes"},
     {"discard", WIRE_TYPE_BOOLEAN, false, .label = "Discard", .when = "type=vm",
-     .initial = "true", .help = "give room back that the guest frees"},
+     .initial = "true", .help = "return space that the guest frees to the storage"},
     {"ssd", WIRE_TYPE_BOOLEAN, false, .label = "SSD emulation", .when = "type=vm",
-     .help = "tell the guest that nothing rotates; on scsi and sata"},
+     .help = "present the disk to the guest as an SSD; scsi and sata only"},

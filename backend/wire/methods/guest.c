@@ -3,7 +3,7 @@
 
 static const WireParameter guest_list_parameters[] = {
     {"fields", WIRE_TYPE_STRINGS, false, 1, 64,
-     .help = "the fields of each guest that are wanted; all when absent"},
+     .help = "the fields of each guest that are wanted; default: all"},
     {"rows", WIRE_TYPE_BOOLEAN, false,
      .help = "with fields: each guest is a list of their values, which is quicker to read"},
     END_OF_PARAMETERS};
@@ -13,7 +13,7 @@ static const WireParameter guest_parameters[] = {GUEST, END_OF_PARAMETERS};
 static const WireParameter show_parameters[] = {
     GUEST,
     {"brief", WIRE_TYPE_BOOLEAN, false,
-     .help = "leave out the hardware's detail, for which the agent must ask libvirt or LXC"},
+     .help = "omit the hardware details, which need a query to libvirt or LXC"},
     END_OF_PARAMETERS};
 
 static const WireParameter definition_parameters[] = {
@@ -27,7 +27,7 @@ static const WireParameter define_parameters[] = {
     {"text", WIRE_TYPE_STRING, true, 1, 1 << 20, .secret = true,
      .help = "libvirt's XML or the container's configuration, as a whole"},
     {"digest", WIRE_TYPE_STRING, false, 1, 32,
-     .help = "only if it is as it was when guest.definition told this digest"},
+     .help = "apply only if the definition still has this digest from guest.definition"},
     END_OF_PARAMETERS};
 
 static const WireParameter start_parameters[] = {
@@ -38,25 +38,25 @@ static const WireParameter start_parameters[] = {
 static const WireParameter shutdown_parameters[] = {
     GUEST,
     {"timeout", WIRE_TYPE_INTEGER, false, 1, SECONDS_MAX,
-     .help = "seconds to wait for it, 180 when absent"},
+     .help = "seconds to wait for the guest; default: 180"},
     {"then", WIRE_TYPE_STRING, false, .choices = "fail|stop",
-     .help = "when the time is over: report failure, or stop it hard"},
+     .help = "after the timeout: report failure, or force the guest off"},
     END_OF_PARAMETERS};
 
 static const WireParameter reboot_parameters[] = {
     GUEST,
     {"timeout", WIRE_TYPE_INTEGER, false, 1, SECONDS_MAX,
-     .help = "seconds to wait for it, 180 when absent"},
+     .help = "seconds to wait for the guest; default: 180"},
     END_OF_PARAMETERS};
 
 static const WireParameter autostart_parameters[] = {
     GUEST,
     {"enable", WIRE_TYPE_BOOLEAN, true, .label = "Start at boot", .initial = "true",
-     .help = "start with the node or not"},
+     .help = "whether the guest starts when the node boots"},
     {"order", WIRE_TYPE_INTEGER, false, 0, 100000, .label = "Order",
-     .help = "its turn among VMs and containers: the lowest first"},
+     .help = "place in the start order of all guests; lowest first"},
     {"delay", WIRE_TYPE_INTEGER, false, 0, SECONDS_MAX, .label = "Delay",
-     .help = "seconds until the next one is started"},
+     .help = "seconds to wait before starting the next guest"},
     END_OF_PARAMETERS};
 
 static const WireParameter rename_parameters[] = {
@@ -80,7 +80,7 @@ static const WireParameter take_parameters[] = {
 static const WireParameter sendkey_parameters[] = {
     GUEST,
     {"keys", WIRE_TYPE_STRINGS, true, 1, 16,
-     .help = "names of keys pressed together, as KEY_LEFTCTRL, KEY_LEFTALT, KEY_DELETE"},
+     .help = "names of keys pressed together, e.g. KEY_LEFTCTRL, KEY_LEFTALT, KEY_DELETE"},
     {"hold", WIRE_TYPE_INTEGER, false, 0, 10000, .help = "milliseconds to hold them"},
     END_OF_PARAMETERS};
 
@@ -89,9 +89,9 @@ static const WireParameter snapshot_parameters[] = {
     {"name", WIRE_TYPE_STRING, true, 1, 40, .label = "Name",
      .help = "the snapshot's name: letters, digits, '-', '_' and '.'"},
     {"memory", WIRE_TYPE_BOOLEAN, false, .label = "Include memory",
-     .help = "with the memory of a VM that runs, so that it goes on from there"},
+     .help = "include a running VM's memory, so that a rollback resumes it"},
     {"description", WIRE_TYPE_STRING, false, 0, 1024, .label = "Description",
-     .help = "what it is for"},
+     .help = "a note about the snapshot"},
     END_OF_PARAMETERS};
 
 #define SNAPSHOT                                                                               \
@@ -101,23 +101,22 @@ static const WireParameter snapshot_parameters[] = {
     }
 static const WireParameter one_snapshot_parameters[] = {GUEST, SNAPSHOT, END_OF_PARAMETERS};
 
-static const WireParameter rollback_parameters[] = {GUEST,
-                                                    SNAPSHOT,
-                                                    {"start", WIRE_TYPE_BOOLEAN, false,
-                                                     .label = "Start afterwards",
-                                                     .help = "start it also if it is off now"},
-                                                    END_OF_PARAMETERS};
+static const WireParameter rollback_parameters[] = {
+    GUEST,
+    SNAPSHOT,
+    {"start", WIRE_TYPE_BOOLEAN, false, .label = "Start afterwards",
+     .help = "start the guest afterwards, even if it is stopped now"},
+    END_OF_PARAMETERS};
 
 static const WireParameter set_parameters[] = {
     GUEST,
-    {"tags", WIRE_TYPE_STRINGS, false, 0, 64, .help = "all its tags"},
-    {"add_tags", WIRE_TYPE_STRINGS, false, 0, 64, .help = "tags that it gets; or tags+=A,B"},
-    {"remove_tags", WIRE_TYPE_STRINGS, false, 0, 64,
-     .help = "tags that it loses; or tags-=A,B"},
+    {"tags", WIRE_TYPE_STRINGS, false, 0, 64, .help = "replace all of the guest's tags"},
+    {"add_tags", WIRE_TYPE_STRINGS, false, 0, 64, .help = "tags to add; or tags+=A,B"},
+    {"remove_tags", WIRE_TYPE_STRINGS, false, 0, 64, .help = "tags to remove; or tags-=A,B"},
     {"notes", WIRE_TYPE_STRING, false, 0, WIRE_STRING_MAX, .help = "free text; or notes=TEXT"},
     {"description", WIRE_TYPE_STRING, false, 0, 256,
-     .help = "what it is, in a line; or description=TEXT"},
-    {"pool", WIRE_TYPE_STRING, false, 0, 64, .help = "the pool that it is in; empty for none"},
+     .help = "a one-line description; or description=TEXT"},
+    {"pool", WIRE_TYPE_STRING, false, 0, 64, .help = "the guest's pool; empty for none"},
     REVISION,
     END_OF_PARAMETERS};
 
@@ -125,7 +124,7 @@ static const WireParameter console_parameters[] = {
     GUEST,
     {"rows", WIRE_TYPE_INTEGER, false, 1, 1000, .help = "size of the terminal"},
     {"columns", WIRE_TYPE_INTEGER, false, 1, 1000, .help = "size of the terminal"},
-    {"take", WIRE_TYPE_BOOLEAN, false, .help = "take it over from who has it now"},
+    {"take", WIRE_TYPE_BOOLEAN, false, .help = "take the console over from its current user"},
     END_OF_PARAMETERS};
 
 static const WireParameter shell_parameters[] = {
@@ -139,23 +138,23 @@ static const WireParameter exec_parameters[] = {
     {"command", WIRE_TYPE_STRINGS, true, 1, 256, .help = "program and arguments",
      .verbatim = true},
     {"timeout", WIRE_TYPE_INTEGER, false, 1, SECONDS_MAX,
-     .help = "seconds it may take, 60 when absent"},
+     .help = "seconds the program may run; default: 60"},
     END_OF_PARAMETERS};
 
 static const WireParameter agent_info_parameters[] = {
     GUEST,
     {"command", WIRE_TYPE_STRING, true,
      .choices = "ping|info|get-osinfo|get-host-name|get-fsinfo|get-time|network-get-interfaces",
-     .help = "what QEMU's guest agent is asked"},
+     .help = "the query for QEMU's guest agent"},
     END_OF_PARAMETERS};
 
 static const WireParameter agent_parameters[] = {
     GUEST,
     {"command", WIRE_TYPE_STRING, true,
      .choices = "exec|exec-status|file-open|file-read|file-write|file-close|set-user-password",
-     .help = "what QEMU's guest agent shall do"},
+     .help = "the command for QEMU's guest agent"},
     {"arguments", WIRE_TYPE_STRING, false, 2, 1 << 20, .secret = true,
-     .help = "a JSON object, as qemu-ga-ref(7) has it"},
+     .help = "a JSON object; see qemu-ga-ref(7)"},
     END_OF_PARAMETERS};
 
 static const WireParameter stream_resize_parameters[] = {
@@ -175,39 +174,38 @@ const WireMethod wire_methods_guest[] = {
         "the guest's fields, its hardware in detail, notes, description, and revision, that of "
         "tags, notes and description for guest.set"),
     {"guest.definition", VIEWER, false, false, definition_parameters,
-     "libvirt's XML or the container's configuration; who is no administrator does not get "
-     "what "
-     "people keep passwords in: environments, hooks, metadata",
-     "format, text, whether that is the whole, and digest for guest.define"},
+     "libvirt's XML or the container's configuration; only admins see the parts that may hold "
+     "passwords: environments, hooks, metadata",
+     "format, text, whole (whether the text is complete), and digest for guest.define"},
     TASK_ROW("guest.define", ADMIN, define_parameters,
-             "gives a guest another definition, from its next start on"),
+             "replaces a guest's definition, effective at its next start"),
     TASK_COMMAND("guest.start", OPERATOR, start_parameters, "starts a guest"),
     TASK_COMMAND("guest.shutdown", OPERATOR, shutdown_parameters,
                  "asks a guest to shut down, by its agent and then by ACPI"),
     TASK_COMMAND("guest.stop", OPERATOR, guest_parameters,
-                 "stops a guest at once, as a power cut"),
+                 "stops a guest at once, like a power cut"),
     TASK_COMMAND("guest.reboot", OPERATOR, reboot_parameters, "asks a guest to reboot"),
     TASK_COMMAND("guest.reset", OPERATOR, guest_parameters, "presses a VM's reset button"),
     TASK_COMMAND("guest.pause", OPERATOR, guest_parameters, "pauses or freezes a guest"),
-    TASK_COMMAND("guest.resume", OPERATOR, guest_parameters, "lets a paused guest go on"),
+    TASK_COMMAND("guest.resume", OPERATOR, guest_parameters, "resumes a paused guest"),
     TASK_COMMAND("guest.save", OPERATOR, guest_parameters,
                  "writes a VM's memory to disk and stops it"),
     TASK_COMMAND("guest.discard", OPERATOR, guest_parameters, "removes a VM's saved memory"),
     TASK_COMMAND("guest.delete", ADMIN, delete_parameters, "deletes a guest",
                  .removal = "guest.removal"),
-    TASK_COMMAND(
-        "guest.take", ADMIN, take_parameters,
-        "takes a guest of a node that is off, or has left the cluster, to this one, which "
-        "has to reach its disks"),
-    TASK_COMMAND("guest.rename", ADMIN, rename_parameters, "renames a guest that does not run"),
+    TASK_COMMAND("guest.take", ADMIN, take_parameters,
+                 "takes over a guest whose node is down or has left the cluster; this node "
+                 "needs access to its disks"),
+    TASK_COMMAND("guest.rename", ADMIN, rename_parameters, "renames a stopped guest"),
     TASK_COMMAND("guest.autostart", OPERATOR, autostart_parameters,
                  "sets whether a guest starts with the node"),
     TASK_COMMAND("guest.sendkey", OPERATOR, sendkey_parameters,
                  "presses keys on a VM's keyboard"),
-    TASK_COMMAND("guest.snapshot", OPERATOR, snapshot_parameters,
-                 "keeps a guest's disks and definition as they are now, and a VM's memory"),
+    TASK_COMMAND(
+        "guest.snapshot", OPERATOR, snapshot_parameters,
+        "takes a snapshot of a guest's disks and definition, and optionally a VM's memory"),
     TASK_COMMAND("guest.rollback", OPERATOR, rollback_parameters,
-                 "puts a guest back to a snapshot: what was written since is lost"),
+                 "rolls a guest back to a snapshot; data written since is lost"),
     TASK_COMMAND("guest.snapshot_delete", OPERATOR, one_snapshot_parameters,
                  "deletes a snapshot; the guest and its other snapshots stay as they are"),
     READ("guest.snapshots", guest_parameters, "a guest's snapshots", "snapshots"),
@@ -215,20 +213,20 @@ const WireMethod wire_methods_guest[] = {
     STORED_COMMAND("guest.set", OPERATOR, set_parameters,
                    "sets tags, notes, description and pool", "an empty object"),
     CHANGE("guest.console", OPERATOR, console_parameters,
-           "opens a guest's console, which may ask who is there", "stream"),
-    CHANGE("guest.display", OPERATOR, guest_parameters,
-           "opens a VM's screen, in the protocol of VNC", "stream"),
-    CHANGE("guest.screenshot", OPERATOR, guest_parameters,
-           "tells what a VM's screen shows now, as a picture", "stream"),
+           "opens a guest's console, which may ask for a login", "stream"),
+    CHANGE("guest.display", OPERATOR, guest_parameters, "opens a VM's screen as a VNC stream",
+           "stream"),
+    CHANGE("guest.screenshot", OPERATOR, guest_parameters, "takes a screenshot of a VM",
+           "stream"),
     /* These are root in the guest without being asked: one privilege. */
-    CHANGE("guest.shell", ADMIN, shell_parameters, "opens a shell of root in a container",
+    CHANGE("guest.shell", ADMIN, shell_parameters, "opens a root shell in a container",
            "stream"),
     CHANGE("guest.exec", ADMIN, exec_parameters, "runs a program in a guest", "stream",
            .switches = "n"),
     CHANGE("guest.agent", ADMIN, agent_parameters,
-           "has the agent in a VM do something, as root", "result, what it returns"),
-    READ("guest.agent_info", agent_info_parameters, "what the agent in a VM says of its system",
-         "result, what it returns"),
+           "runs a guest agent command in a VM, as root", "result, the guest agent's reply"),
+    READ("guest.agent_info", agent_info_parameters,
+         "system information from a VM's guest agent", "result, the guest agent's reply"),
     READ("stream.resize", stream_resize_parameters, "tells a stream its terminal's size",
          "an empty object"),
     READ("stream.wait", stream_parameters, "waits for the end of a stream",

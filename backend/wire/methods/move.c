@@ -4,73 +4,75 @@
 #define LINK                                                                                   \
     {                                                                                          \
         "link", WIRE_TYPE_INTEGER, false, 0, 7,                                                \
-            .help = "over which link of the cluster, if it is up; when absent as set for it"   \
+            .help = "the cluster link to use, if it is up; default: the cluster setting"       \
     }
 
 #define MIGRATE_PARAMETERS                                                                     \
-    GUEST, {"node", WIRE_TYPE_STRING, true, 1, 63, .help = "the node it shall go to"},         \
+    GUEST, {"node", WIRE_TYPE_STRING, true, 1, 63, .help = "the target node"},                 \
         {"mode", WIRE_TYPE_STRING, false, .choices = "live|offline|restart",                   \
-         .help = "by what: as it runs, stopped, or stopped here and started there; what fits " \
-                 "its state when absent"},                                                     \
+         .help = "migrate running, stopped, or with a restart on the target; default: by the " \
+                 "guest's state"},                                                             \
         {"with_disks", WIRE_TYPE_BOOLEAN, false,                                               \
          .help = "copy the disks that only this node has"},                                    \
         {"storage", WIRE_TYPE_STRING,                                                          \
          false,     1,                                                                         \
-         64,        .help = "the storage there for copied disks; the same paths when absent"}, \
+         64,        .help = "the target storage for copied disks; default: the same paths"},   \
         {"bandwidth", WIRE_TYPE_INTEGER,                                                       \
          false,       1,                                                                       \
-         1048576,     .help = "MiB a second at the most; when absent as set for the cluster"}, \
+         1048576,     .help = "bandwidth limit in MiB/s; default: the cluster setting"},       \
         LINK
 
 static const WireParameter migrate_parameters[] = {MIGRATE_PARAMETERS, END_OF_PARAMETERS};
 
 static const WireParameter offer_parameters[] = {
     {"offer", WIRE_TYPE_STRING, true, 2, 1 << 20,
-     .help = "what the other node says of it, JSON; a VM's definition with its passwords",
+     .help = "the source node's description of the guest, in JSON; includes a VM's passwords",
      .secret = true},
     END_OF_PARAMETERS};
 
 static const WireParameter send_parameters[] = {
     MIGRATE_PARAMETERS,
-    {"plan", WIRE_TYPE_BOOLEAN, false, .help = "only find out, as guest.plan"},
+    {"plan", WIRE_TYPE_BOOLEAN, false, .help = "only check, like guest.plan"},
     END_OF_PARAMETERS};
 
 #define DRAIN_PARAMETERS                                                                       \
     {"parallel", WIRE_TYPE_INTEGER,                                                            \
      false,      1,                                                                            \
-     8,          .help = "how many guests move at once; when absent as set for the cluster"},  \
+     8,          .help = "how many guests migrate at once; default: the cluster setting"},     \
         {"with_disks", WIRE_TYPE_BOOLEAN, false,                                               \
          .help = "copy the disks that only one node has"},                                     \
         {"storage", WIRE_TYPE_STRING,                                                          \
          false,     1,                                                                         \
-         64,        .help = "the storage there for copied disks; the same paths when absent"}, \
+         64,        .help = "the target storage for copied disks; default: the same paths"},   \
         {"bandwidth",                                                                          \
          WIRE_TYPE_INTEGER,                                                                    \
          false,                                                                                \
          1,                                                                                    \
          1048576,                                                                              \
-         .help = "MiB a second of one move at the most; when absent as set for the cluster"},  \
+         .help = "bandwidth limit per migration in MiB/s; default: the cluster setting"},      \
         LINK,                                                                                  \
         {"skip", WIRE_TYPE_BOOLEAN, false,                                                     \
-         .help = "guests with something in the way stay, and the others go; else none goes"},  \
+         .help = "skip guests that cannot migrate; otherwise they block all the others"},      \
     {                                                                                          \
         "plan", WIRE_TYPE_BOOLEAN, false,                                                      \
-            .help = "only find out where each would go, and all obstacles"                     \
+            .help = "only report each guest's target and all obstacles"                        \
     }
 
 static const WireParameter drain_parameters[] = {
     {"targets", WIRE_TYPE_STRINGS, false, 1, 31,
-     .help = "the nodes that may take guests; all others of the cluster when absent"},
+     .help = "the nodes that may receive guests; default: all other members"},
     {"places", WIRE_TYPE_STRINGS, false, 1, 4096,
-     .help = "where single guests go, as vm/100=node2; others go where there is least load"},
+     .help =
+         "targets for specific guests, e.g. vm/100=node2; others go to the least loaded node"},
     DRAIN_PARAMETERS,
     END_OF_PARAMETERS};
 
 static const WireParameter undrain_parameters[] = {DRAIN_PARAMETERS, END_OF_PARAMETERS};
 
 static const WireParameter outcome_parameters[] = {
-    {"kind", WIRE_TYPE_STRING, true, .choices = "vm|ct", .help = "its kind"},
-    {"native", WIRE_TYPE_STRING, true, 1, 4096, .help = "its identifier at libvirt or LXC"},
+    {"kind", WIRE_TYPE_STRING, true, .choices = "vm|ct", .help = "the guest's type"},
+    {"native", WIRE_TYPE_STRING, true, 1, 4096,
+     .help = "the guest's identifier in libvirt or LXC"},
     END_OF_PARAMETERS};
 
 static const WireParameter task_parameters[] = {TASK, END_OF_PARAMETERS};
@@ -78,15 +80,16 @@ static const WireParameter task_parameters[] = {TASK, END_OF_PARAMETERS};
 static const WireParameter recover_parameters[] = {
     {"node", WIRE_TYPE_STRING, true, 1, 63, .help = "the node that was lost"},
     {"confirm", WIRE_TYPE_STRING, true, 1, 63,
-     .help = "its name once more, to be sure that the machine is off"},
+     .help = "the node's name again, to confirm that the machine is off"},
     END_OF_PARAMETERS};
 
 static const WireParameter look_parameters[] = {
     {"node", WIRE_TYPE_STRING, true, 1, 63,
-     .help = "the node that was lost, or may be one day"},
+     .help = "the node that was lost, or whose loss is being planned for"},
     {"managed", WIRE_TYPE_BOOLEAN, false,
-     .help = "those under high availability, in place of the others"},
-    {"guest", WIRE_TYPE_STRING, false, 1, 63, .help = "this one alone, whatever it is under"},
+     .help = "list only the guests under high availability"},
+    {"guest", WIRE_TYPE_STRING, false, 1, 63,
+     .help = "only this guest, whether under high availability or not"},
     END_OF_PARAMETERS};
 
 static const WireParameter lost_guest_parameters[] = {
@@ -98,37 +101,36 @@ static const WireParameter taken_guest_parameters[] = {GUEST, END_OF_PARAMETERS}
 
 const WireMethod wire_methods_move[] = {
     TASK_ROW("node.drain", OPERATOR, drain_parameters,
-             "moves all guests of the node to others of its cluster"),
+             "migrates all guests of the node to other cluster members"),
     TASK_ROW("node.undrain", OPERATOR, undrain_parameters,
-             "brings the guests back that node.drain has moved away"),
+             "brings back the guests that node.drain migrated away"),
     TASK_ROW("guest.plan", OPERATOR, migrate_parameters,
-             "finds out whether a guest could move, and what stands in the way"),
+             "checks whether a guest can migrate, and lists the obstacles"),
     TASK_ROW("guest.migrate", OPERATOR, migrate_parameters,
-             "moves a guest to another node of the cluster"),
-    TASK_ROW(
-        "guest.recover", ADMIN, recover_parameters,
-        "brings the guests of a lost node back on others that reach their disks, and starts "
-        "those that ran"),
+             "migrates a guest to another node of the cluster"),
+    TASK_ROW("guest.recover", ADMIN, recover_parameters,
+             "recovers a lost node's guests on nodes with access to their disks, and starts "
+             "those that were running"),
     {"recovery.look", PEER, false, false, look_parameters,
      "the guests of another node, as the cluster knows them, and whose disks this node reaches",
      "guests, by id: each with obstacle or unreached, where it can't be taken"},
     {"recovery.take", PEER, true, true, lost_guest_parameters,
-     "takes a guest of a lost node, as guest.take", "task"},
+     "takes over a guest of a lost node, like guest.take", "task"},
     {"recovery.start", PEER, true, true, taken_guest_parameters,
-     "starts a guest that was taken, once the cluster knows it as this node's", "task"},
+     "starts a recovered guest once the cluster has assigned it to this node", "task"},
     {"migration.check", PEER, false, false, offer_parameters,
-     "whether a guest of another node could live here", "obstacles and disks"},
+     "whether another node's guest can migrate to this node", "obstacles and disks"},
     {"migration.receive", PEER, true, true, offer_parameters,
-     "lets a guest of another node come", "task, and number, which it has here"},
+     "receives a guest that migrates from another node",
+     "task, and number: the guest's number on this node"},
     {"migration.send", PEER, true, true, send_parameters,
-     "moves a guest of this node, or finds out whether it could: asked by this node's own "
-     "task, "
-     "or by the node that it shall go to",
+     "migrates a guest of this node, or only checks; called by this node's task or by the "
+     "target node",
      "task"},
-    {"migration.cancel", PEER, false, true, task_parameters, "cancels such a move",
+    {"migration.cancel", PEER, false, true, task_parameters, "cancels a migration",
      "an empty object"},
     {"migration.outcome", PEER, false, false, outcome_parameters,
-     "whether a guest is here, when a move was cut off",
+     "whether a guest is on this node after an interrupted migration",
      "defined, active, paused, working, and busy: a task is at work on it"},
     {.name = NULL},
 };

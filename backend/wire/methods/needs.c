@@ -3,22 +3,25 @@
 
 #define EXCEPT                                                                                 \
     {"kind", WIRE_TYPE_STRING, false, .choices = "vm|ct",                                      \
-     .help = "with native: a guest that does not count"},                                      \
+     .help = "with native: the type of a guest to ignore"},                                    \
     {                                                                                          \
-        "native", WIRE_TYPE_STRING, false, 1, 4096, .help = "its identifier at libvirt or LXC" \
+        "native", WIRE_TYPE_STRING, false, 1, 4096,                                            \
+            .help = "the guest's identifier in libvirt or LXC"                                 \
     }
 
 static const WireParameter needs_parameters[] = {
     {"paths", WIRE_TYPE_STRINGS, true, 1, 1024, .help = "absolute paths on this node"},
     EXCEPT,
-    {"beside", WIRE_TYPE_STRING, false, 1, 63, .help = "a node where that guest is, too"},
+    {"beside", WIRE_TYPE_STRING, false, 1, 63,
+     .help = "another node on which to ignore that guest"},
     END_OF_PARAMETERS};
 
 static const WireParameter needs_here_parameters[] = {
     {"paths", WIRE_TYPE_STRINGS, true, 1, 1024, .help = "absolute paths on the node that asks"},
-    {"directories", WIRE_TYPE_STRINGS, true, 1, 1024, .help = "where each has a probe"},
+    {"directories", WIRE_TYPE_STRINGS, true, 1, 1024,
+     .help = "for each path, the directory of its probe file"},
     {"probes", WIRE_TYPE_STRINGS, true, 1, 1024,
-     .help = "names of files that were made there; empty: none could be"},
+     .help = "the probe files' names; empty where none could be created"},
     EXCEPT,
     END_OF_PARAMETERS};
 
@@ -30,10 +33,10 @@ static const WireParameter removal_parameters[] = {
 
 const WireMethod wire_methods_needs[] = {
     {"cluster.needs", ADMIN, false, false, needs_parameters,
-     "which guests of all nodes need a path: have it, have something in it, or stand on it",
-     "needs: path and users, in words or null; an error while it is not known of all nodes"},
+     "the guests, on any node, that use a path, have files in it, or are based on it",
+     "needs: path and users (text or null); an error unless this is known for all nodes"},
     {"migration.needs", PEER, false, false, needs_here_parameters,
-     "which guests of this node need paths of another", "users, in words or null, of each"},
+     "which guests of this node need paths of another", "users of each path, as text or null"},
     {"guest.removal", ADMIN, false, false, removal_parameters,
      "what guest.delete would remove, and what would stay",
      "files (path, bytes) and kept (path, why); an error when it would be refused"},

@@ -3,18 +3,19 @@
 
 #define NETWORK                                                                                \
     {                                                                                          \
-        "network", WIRE_TYPE_STRING, true, 1, 64, .help = "its name: vmbr0"                    \
+        "network", WIRE_TYPE_STRING, true, 1, 64, .help = "the network's name, e.g. vmbr0"     \
     }
 #define FAMILY                                                                                 \
     {                                                                                          \
-        "family", WIRE_TYPE_STRING, false, .choices = "inet|inet6",                            \
-                                           .help = "which of its paragraphs, where it has two" \
+        "family", WIRE_TYPE_STRING, false,                                                     \
+            .choices = "inet|inet6", .help = "which iface stanza, if the network has two"      \
     }
 
 static const WireParameter plan_parameters[] = {
     NETWORK,
-    {"act", WIRE_TYPE_STRING, false, .choices = "set|add|remove", .help = "set when absent"},
-    {"options", WIRE_TYPE_STRINGS, false, 0, 64, .help = "as the act has them"},
+    {"act", WIRE_TYPE_STRING, false, .choices = "set|add|remove",
+     .help = "the action to plan; default: set"},
+    {"options", WIRE_TYPE_STRINGS, false, 0, 64, .help = "the options for that action"},
     FAMILY,
     END_OF_PARAMETERS};
 
@@ -23,42 +24,42 @@ static const WireParameter remove_parameters[] = {NETWORK, END_OF_PARAMETERS};
 static const WireParameter add_parameters[] = {
     NETWORK,
     {"options", WIRE_TYPE_STRINGS, true, 1, 64,
-     .help = "OPTION=VALUE as interfaces(5) has them: bridge-ports=none, bond-slaves=\"eno2 "
-             "eno3\", "
+     .help = "OPTION=VALUE as in interfaces(5): bridge-ports=none, bond-slaves=\"eno2 eno3\", "
              "vlan-raw-device=vmbr0, address=192.0.2.1/24; also method=dhcp"},
     FAMILY,
     END_OF_PARAMETERS};
 
 static const WireParameter change_parameters[] = {
-    {"network", WIRE_TYPE_STRING, true, 1, 64, .help = "its name: vmbr0"},
+    {"network", WIRE_TYPE_STRING, true, 1, 64, .help = "the network's name, e.g. vmbr0"},
     {"options", WIRE_TYPE_STRINGS, true, 1, 64,
-     .help = "OPTION=VALUE as interfaces(5) has them; OPTION= takes it away, one that is given "
-             "twice stands on two lines"},
+     .help = "OPTION=VALUE as in interfaces(5); OPTION= removes an option; a repeated option "
+             "gets one line per value"},
     {"family", WIRE_TYPE_STRING, false, .choices = "inet|inet6",
-     .help = "which of its paragraphs, where it has two"},
+     .help = "which iface stanza, if the network has two"},
     END_OF_PARAMETERS};
 
 static const WireParameter confirm_parameters[] = {
-    {"task", WIRE_TYPE_TASK, false, .help = "the change's task; the one on trial when absent"},
+    {"task", WIRE_TYPE_TASK, false,
+     .help = "the change's task; default: the one awaiting confirmation"},
     END_OF_PARAMETERS};
 
 const WireMethod wire_methods_net[] = {
-    READ("link.list", NULL, "all links", "links"),
+    READ("link.list", NULL, "all network interfaces", "links"),
     READ("network.list", NULL,
-         "the networks that /etc/network/interfaces describes, and a change that is on trial",
-         "networks, with their options as network.set takes them; manager, what puts them in "
-         "force; trial, null or its "
-         "task, whether it is in_force, and the seconds left to confirm it"),
+         "the networks in /etc/network/interfaces, and any change awaiting confirmation",
+         "networks, with their options as network.set takes them; manager, the program that "
+         "applies them; trial, null or the unconfirmed change: task, in_force, and the seconds "
+         "left to confirm it"),
     {"network.plan", ADMIN, false, false, plan_parameters,
      "what network.set, add or remove would change, and what looks wrong about it",
      "difference, lines with - and +; warnings; seconds to confirm it"},
     TASK_ROW("network.add", ADMIN, add_parameters,
-             "makes a bridge, a bond, a VLAN or another network, on trial as network.set"),
+             "creates a bridge, bond, VLAN or other network; reverted unless confirmed"),
     TASK_ROW("network.remove", ADMIN, remove_parameters,
-             "removes a network that nothing is plugged into, on trial as network.set"),
+             "removes a network that nothing is attached to; reverted unless confirmed"),
     TASK_ROW("network.set", ADMIN, change_parameters,
-             "changes a network, and undoes it unless network.confirm comes over the new one"),
+             "changes a network; reverted unless network.confirm arrives over the new network"),
     CHANGE_COMMAND("network.confirm", ADMIN, confirm_parameters,
-                   "keeps the change of a network that is on trial", "nothing"),
+                   "confirms a network change, so that it is not reverted", "nothing"),
     {.name = NULL},
 };

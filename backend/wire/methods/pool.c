@@ -18,7 +18,7 @@ const WireMethod wire_methods_pool[] = {
     READ_STORE("pool.list", NULL, "the pools of guests",
                "pools, each with its comment and its guests"),
     STORED_COMMAND("pool.add", ADMIN, add_parameters,
-                   "makes a pool of guests, or changes its comment", "an empty object"),
+                   "creates a pool of guests, or changes its comment", "an empty object"),
     STORED_COMMAND("pool.remove", ADMIN, remove_parameters, "removes a pool that has no guests",
                    "an empty object"),
     {.name = NULL},

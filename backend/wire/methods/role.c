@@ -17,9 +17,9 @@ const WireMethod wire_methods_role[] = {
      "roles: who (a group as @NAME), role and revision; gantryd.yaml of a node adds to them "
      "there",
      .documents = true},
-    STORED_COMMAND("role.set", ADMIN, role_set_parameters, "gives a role in the whole cluster",
-                   "an empty object"),
-    STORED_COMMAND("role.remove", ADMIN, role_remove_parameters, "takes such a role back",
-                   "an empty object"),
+    STORED_COMMAND("role.set", ADMIN, role_set_parameters,
+                   "grants a cluster-wide role to a user or group", "an empty object"),
+    STORED_COMMAND("role.remove", ADMIN, role_remove_parameters,
+                   "revokes a user's or group's cluster-wide role", "an empty object"),
     {.name = NULL},
 };

@@ -10,34 +10,32 @@ static const WireParameter add_parameters[] = {
     SCHEDULE_NAME,
     SCHEDULE_WHEN(true),
     {"method", WIRE_TYPE_STRING, true, 3, 64, .label = "Method",
-     .help = "what is done, a method that starts a task: guest.snapshot, backup.verify"},
-    WITH("the method's parameters, as guest=web,name=nightly"),
-    SCHEDULE_NODE("the node that does it, or all; when absent the one that has the guest, or "
-                  "the one that is asked"),
+     .help = "a method that starts a task, e.g. guest.snapshot or backup.verify"},
+    WITH("the method's parameters, e.g. guest=web,name=nightly"),
+    SCHEDULE_NODE("the node that runs the task, or all; default: the guest's node, or the one "
+                  "you connect to"),
     SCHEDULE_ENABLED("true"),
     END_OF_PARAMETERS};
 
 static const WireParameter set_parameters[] = {
     SCHEDULE_KNOWN,
     SCHEDULE_WHEN(false),
-    WITH("parameters to change, as memory=yes; an empty value takes one back"),
-    SCHEDULE_NODE("the node that does it; all: each, or the one that has the guest"),
+    WITH("parameters to change, e.g. memory=yes; an empty value removes one"),
+    SCHEDULE_NODE("the node that runs the task; all: every node, or the guest's node"),
     SCHEDULE_ENABLED(NULL),
     END_OF_PARAMETERS};
 
 static const WireParameter name_parameters[] = {SCHEDULE_KNOWN, END_OF_PARAMETERS};
 
 const WireMethod wire_methods_schedule[] = {
-    READ_STORE("schedule.list", NULL, "what the clock starts, and how it went last",
-               "schedules"),
+    READ_STORE("schedule.list", NULL, "the schedules and their last results", "schedules"),
     STORED_COMMAND("schedule.add", ADMIN, add_parameters,
-                   "has a task started at certain times, in this cluster's name",
-                   "an empty object"),
+                   "schedules a task, which runs on behalf of the cluster", "an empty object"),
     STORED_COMMAND("schedule.set", ADMIN, set_parameters,
                    "changes a schedule, or switches it off and on", "an empty object"),
     STORED_COMMAND("schedule.remove", ADMIN, name_parameters,
-                   "removes a schedule, also that of a backup job", "an empty object"),
+                   "removes a schedule or a backup job", "an empty object"),
     STORED_COMMAND("schedule.run", ADMIN, name_parameters,
-                   "has the nodes concerned begin a schedule's task now", "an empty object"),
+                   "runs a schedule's task now, on the nodes it applies to", "an empty object"),
     {.name = NULL},
 };

@@ -2,7 +2,8 @@
 #include "backend/wire/methods/table.h"
 
 static const WireParameter list_parameters[] = {
-    {"limit", WIRE_TYPE_INTEGER, false, 1, 10000, .help = "newest so many, 200 when absent"},
+    {"limit", WIRE_TYPE_INTEGER, false, 1, 10000,
+     .help = "how many of the newest entries to list; default: 200"},
     END_OF_PARAMETERS};
 
 static const WireParameter task_parameters[] = {TASK, END_OF_PARAMETERS};
@@ -15,12 +16,11 @@ static const WireParameter task_log_parameters[] = {
 static const WireParameter task_wait_parameters[] = {
     TASK,
     {"timeout", WIRE_TYPE_INTEGER, false, 1, SECONDS_MAX,
-     .help = "seconds to wait, without limit when absent"},
+     .help = "seconds to wait; default: no limit"},
     END_OF_PARAMETERS};
 
 static const WireParameter sequence_parameters[] = {
-    {"title", WIRE_TYPE_STRING, true, 1, 128,
-     .help = "what the steps are for, as lists of tasks show it"},
+    {"title", WIRE_TYPE_STRING, true, 1, 128, .help = "the title shown in task lists"},
     {"steps", WIRE_TYPE_STRING, true, 2, 1 << 20, .secret = true,
      .help = "JSON: an array of objects with method, params and perhaps undo"},
     END_OF_PARAMETERS};
@@ -32,11 +32,11 @@ const WireMethod wire_methods_task[] = {
     READ("task.log", task_log_parameters, "a piece of a task's log",
          "text, offset of the next piece, end when there will be no more", .switches = "f"),
     {"task.cancel", OPERATOR, false, true, task_parameters,
-     "cancels a task; who may not start such a one may not cancel it", "an empty object",
+     "cancels a task; requires the role needed to start it", "an empty object",
      .command = true},
     READ("task.wait", task_wait_parameters, "waits for the end of a task", "the task's fields",
          .waits = true),
     TASK_ROW("task.sequence", OPERATOR, sequence_parameters,
-             "calls methods one after the other, each as you may, until one fails"),
+             "calls methods in order, with your permissions, until one fails"),
     {.name = NULL},
 };

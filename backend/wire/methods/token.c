@@ -4,15 +4,15 @@
 #define TOKEN_NAME                                                                             \
     {"name", WIRE_TYPE_STRING, true, 1, 64, .help = "the token's name"},                       \
     {                                                                                          \
-        "user", WIRE_TYPE_STRING, false, 1, 64, .help = "whose it is; your own when absent"    \
+        "user", WIRE_TYPE_STRING, false, 1, 64, .help = "the token's owner; default: you"      \
     }
 
 static const WireParameter add_parameters[] = {
     TOKEN_NAME,
     {"role", WIRE_TYPE_STRING, false, .choices = "viewer|operator|admin",
-     .help = "the most that it may do, viewer when absent; never more than its user may"},
+     .help = "the token's role, never above its user's; default: viewer"},
     {"days", WIRE_TYPE_INTEGER, false, 1, 36500,
-     .help = "how long it is good; without end when absent"},
+     .help = "days until the token expires; default: never"},
     END_OF_PARAMETERS};
 
 static const WireParameter remove_parameters[] = {TOKEN_NAME, END_OF_PARAMETERS};
@@ -20,9 +20,9 @@ static const WireParameter remove_parameters[] = {TOKEN_NAME, END_OF_PARAMETERS}
 const WireMethod wire_methods_token[] = {
     READ_STORE("token.list", NULL, "your tokens, and those of others if you are an admin",
                "tokens: user, name, role, created and expires"),
-    STORED_COMMAND("token.add", VIEWER, add_parameters, "makes a token for a program",
+    STORED_COMMAND("token.add", VIEWER, add_parameters, "creates an API token for a program",
                    "token, USER@pam!NAME=SECRET, which is not shown again"),
-    STORED_COMMAND("token.remove", VIEWER, remove_parameters, "takes a token back, at once",
+    STORED_COMMAND("token.remove", VIEWER, remove_parameters, "revokes a token immediately",
                    "an empty object"),
     {.name = NULL},
 };

@@ -11,7 +11,8 @@
     }
 #define NAME                                                                                   \
     {                                                                                          \
-        "name", WIRE_TYPE_STRING, true, 1, 128, .help = "its name: vm-101-disk-1"              \
+        "name", WIRE_TYPE_STRING, true, 1, 128,                                                \
+            .help = "the new volume's name, e.g. vm-101-disk-1"                                \
     }
 #define SNAPSHOT                                                                               \
     {                                                                                          \
@@ -19,28 +20,30 @@
     }
 #define FORMAT                                                                                 \
     {                                                                                          \
-        "format", WIRE_TYPE_STRING, false, .choices = "raw|qcow2|tree",                        \
-                                           .help = "tree: a container's root file system; "    \
-                                                   "that which suits the storage when absent"  \
+        "format", WIRE_TYPE_STRING, false,                                                     \
+            .choices = "raw|qcow2|tree",                                                       \
+            .help = "tree: a container's root file system; default: what suits the storage"    \
     }
 
 static const WireParameter create_parameters[] = {
-    {"storage", WIRE_TYPE_STRING, true, 1, 64, .help = "where it is made"},
+    {"storage", WIRE_TYPE_STRING, true, 1, 64, .help = "the storage for the volume"},
     NAME,
-    {"size", WIRE_TYPE_BYTES, true, MIB, 1024 * TIB, .help = "what a guest sees of it"},
+    {"size", WIRE_TYPE_BYTES, true, MIB, 1024 * TIB,
+     .help = "the volume's size, as a guest sees it"},
     FORMAT,
     END_OF_PARAMETERS};
 
 static const WireParameter copy_parameters[] = {
     VOLUME,
-    {"storage", WIRE_TYPE_STRING, true, 1, 64, .help = "where the copy is made"},
+    {"storage", WIRE_TYPE_STRING, true, 1, 64, .help = "the storage for the copy"},
     NAME,
     FORMAT,
     END_OF_PARAMETERS};
 
 static const WireParameter resize_parameters[] = {
     VOLUME,
-    {"size", WIRE_TYPE_BYTES, true, MIB, 1024 * TIB, .help = "the new size, not a smaller one"},
+    {"size", WIRE_TYPE_BYTES, true, MIB, 1024 * TIB,
+     .help = "the new size; a volume cannot shrink"},
     END_OF_PARAMETERS};
 
 static const WireParameter snapshot_parameters[] = {VOLUME, SNAPSHOT, END_OF_PARAMETERS};
@@ -51,23 +54,24 @@ static const WireParameter delete_parameters[] = {
     END_OF_PARAMETERS};
 
 static const WireParameter list_parameters[] = {
-    {"storage", WIRE_TYPE_STRING, false, 1, 64, .help = "of this storage only"},
+    {"storage", WIRE_TYPE_STRING, false, 1, 64, .help = "only this storage's volumes"},
     {"unused", WIRE_TYPE_BOOLEAN, false,
-     .help = "only those of guests that no guest of the cluster needs: what can be deleted"},
+     .help = "only guest volumes that no guest in the cluster needs; these can be deleted"},
     END_OF_PARAMETERS};
 
 const WireMethod wire_methods_volume[] = {
-    READ("volume.list", list_parameters, "volumes, whose they are, and who needs them",
-         "volumes; silent, storages that can't be asked, with the reason"),
-    TASK_COMMAND("volume.create", ADMIN, create_parameters, "makes an empty volume"),
+    READ("volume.list", list_parameters,
+         "the volumes, their owners, and the guests that need them",
+         "volumes; silent: storages that could not be queried, with the reason"),
+    TASK_COMMAND("volume.create", ADMIN, create_parameters, "creates an empty volume"),
     TASK_COMMAND("volume.copy", ADMIN, copy_parameters,
                  "copies a volume that no guest uses to any storage of the node"),
     TASK_COMMAND("volume.resize", ADMIN, resize_parameters,
-                 "makes a volume larger that no guest uses"),
+                 "grows a volume that no guest uses"),
     TASK_COMMAND("volume.snapshot", ADMIN, snapshot_parameters,
                  "takes a snapshot of a volume that no guest uses"),
     TASK_COMMAND("volume.rollback", ADMIN, snapshot_parameters,
-                 "makes a volume what it was at a snapshot; what was written since is lost"),
+                 "rolls a volume back to a snapshot; data written since is lost"),
     TASK_COMMAND("volume.snapshot_delete", ADMIN, snapshot_parameters, "removes a snapshot"),
     TASK_COMMAND("volume.delete", ADMIN, delete_parameters,
                  "deletes a volume that nobody needs, with its snapshots"),
