@@ -12,6 +12,8 @@
 # fails on a busy host.
 KERNEL_WORDS='console=ttyS0 quiet panic=1 no_timer_check cryptomgr.notests mitigations=off noreplace-smp nokaslr'
 KERNEL_WORDS+=' init_on_alloc=0 rodata=off audit=0 lsm=capability'
+KERNEL_WORDS+=' lpj=4000000 initcall_blacklist=tracer_init_tracefs,trace_eval_init,ftrace_check_for_weak_functions'
+KERNEL_WORDS+=,init_kprobe_trace,load_system_certificate_list,init_ima,slab_sysfs_init
 GRUB=/usr/lib/grub/i386-pc
 
 image_key() {
@@ -145,14 +147,14 @@ image_bootable() {
     qemu-img convert -O qcow2 "$raw" "$3"
 }
 
+# One image is both CD and disk. With ISOLINUX an emulated boot takes half as long as with GRUB.
 image_cloud() {
-    local work=$1/tmp/cloud
-    mkdir -p "$work/root/boot/grub"
-    cp "$1/vmlinuz" "$1/initrd" "$work/root"
-    printf '%s\n' "linux /vmlinuz $KERNEL_WORDS tsc=unstable" 'initrd /initrd' boot >"$work/root/boot/grub/grub.cfg"
-    grub-mkrescue -d $GRUB -o "$1/lab.iso" "$work/root" 2>"$work/log" || {
-        cat "$work/log" >&2
-        return 1
-    }
-    image_bootable "$work/root" 40 "$1/cloud.qcow2"
+    local root=$1/tmp/cloud
+    mkdir "$root"
+    cp "$1/vmlinuz" "$1/initrd" /usr/lib/ISOLINUX/isolinux.bin /usr/lib/syslinux/modules/bios/ldlinux.c32 "$root"
+    echo "default vmlinuz initrd=initrd $KERNEL_WORDS tsc=unstable" >"$root/isolinux.cfg"
+    xorriso -report_about sorry -as mkisofs -o "$1/lab.iso" -isohybrid-mbr /usr/lib/ISOLINUX/isohdpfx.bin \
+        -b isolinux.bin -no-emul-boot -boot-load-size 4 -boot-info-table "$root" 2>"$root.log" || die "$(<"$root.log")"
+    qemu-img convert -f raw -O qcow2 "$1/lab.iso" "$1/cloud.qcow2"
+    qemu-img resize -q "$1/cloud.qcow2" 41M
 }
