@@ -38,7 +38,7 @@ static const struct {
     [WIRE_ERROR_NOT_FOUND] = {"not-found", 5, "the object does not exist, or not any more"},
     [WIRE_ERROR_AMBIGUOUS] = {"ambiguous", 5, "a name fits more than one object"},
     [WIRE_ERROR_STATE] = {"state", 1, "the object's present state does not permit this"},
-    [WIRE_ERROR_BUSY] = {"busy", 1, "somebody else is at it"},
+    [WIRE_ERROR_BUSY] = {"busy", 1, "another task or person holds the object"},
     [WIRE_ERROR_CONFLICT] = {"conflict", 1, "the object changed since it was looked at"},
     [WIRE_ERROR_LIMIT] = {"limit", 1, "a stated limit of size, count or rate"},
     [WIRE_ERROR_TIMEOUT] = {"timeout", 1, "no answer within the deadline"},

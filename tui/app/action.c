@@ -108,7 +108,7 @@ static const Action table[] = {
      RUN_ON_NODE | RUN_AT_NODE, NULL},
 
     {"storage.add", "add a storage", NULL, "A", ON_STORAGE | IN_ANY, DO_FORM, -1, DANGER_NONE,
-     "storage.add", NULL, NULL, NULL, "a directory, btrfs, or a pool of Ceph, for the cluster",
+     "storage.add", NULL, NULL, NULL, "a place for disks, images and backups",
      RUN_ON_NODE | RUN_AT_NODE, NULL},
 
     {"pool.add", "add a pool", NULL, NULL, IN_ANY, DO_FORM, -1, DANGER_NONE, "pool.add", NULL,
@@ -121,7 +121,7 @@ static const Action table[] = {
      "backup.restore", NULL, NULL, NULL, "from any backup that the node sees",
      RUN_ON_NODE | RUN_AT_NODE, NULL},
     {"backup.verify", "verify backups", NULL, NULL, IN_ANY, DO_FORM, -1, DANGER_NONE,
-     "backup.verify", NULL, NULL, NULL, "reads all of a storage's, and names what is damaged",
+     "backup.verify", NULL, NULL, NULL, "reads every backup, and names the damaged ones",
      RUN_ON_NODE | RUN_AT_NODE, NULL},
     /* These three are for the list of jobs, which knows the job's name. */
     {"backup.job.set", "change a backup job", NULL, NULL, 0, DO_FORM, -1, DANGER_NONE,

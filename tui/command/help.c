@@ -128,9 +128,9 @@ char *help_command(const Command *command)
         g_string_append(text,
                         "  --no-wait             print the task's identifier, don't wait\n");
     if (command->kind == COMMAND_LOG)
-        g_string_append(text, "  -f                    follow it to its end\n");
+        g_string_append(text, "  -f                    follow the log until the task ends\n");
     if (command->kind == COMMAND_EXEC)
-        g_string_append(text, "  -n                    leave standard input alone\n");
+        g_string_append(text, "  -n                    do not read standard input\n");
     if (method)
         g_string_append_printf(text, "\nMethod %s, role %s. Result: %s.\n", method->name,
                                wire_role_name(method->role), method->result);

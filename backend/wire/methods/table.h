@@ -46,7 +46,7 @@ enum { SECONDS_MAX = 86400 };
 #define SCHEDULE_ENABLED(value)                                                                \
     {                                                                                          \
         "enabled", WIRE_TYPE_BOOLEAN, false, .label = "Switched on", .initial = (value),       \
-                                             .help = "no: it stays, and nothing is started"    \
+                                             .help = "no: the schedule starts nothing"         \
     }
 
 /* See agent/cluster/document.h. */
