@@ -7,12 +7,11 @@ MIB = 1 << 20
 
 def media(lab):
     """As an administrator has them: an image and an ISO, both tiny, and the template busybox."""
-    lab("image")
-    newest = lab.sh("ls -t /srv/lab | head -n 1")
+    built = lab("image").split()[-1]
     lab.sh(f"cd {IMAGES} && mkdir -p import template/iso template/cache && "
-           f"cp /srv/lab/{newest}/cloud.qcow2 import/tiny.qcow2 && "
-           f"cp /srv/lab/{newest}/lab.iso template/iso/tiny.iso && "
-           f"gzip -1 </srv/lab/{newest}/rootfs.tar >template/cache/busybox.tar.gz")
+           f"cp {built}/cloud.qcow2 import/tiny.qcow2 && "
+           f"cp {built}/lab.iso template/iso/tiny.iso && "
+           f"gzip -1 <{built}/rootfs.tar >template/cache/busybox.tar.gz")
 
 
 def inside(lab, guest, script, *words):

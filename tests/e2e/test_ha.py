@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# first: it takes several minutes
 """test_ha.py - high availability on a real cluster: the power of a guest's node goes, and the guest
 runs elsewhere, once; the node comes back, and the guest is one row as before."""
 import time

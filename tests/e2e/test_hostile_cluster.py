@@ -56,7 +56,7 @@ def callers(lab):
     done("a guest moves while a user there calls and calls", rpc, "guest.migrate", guest="v1", node="node1",
          with_disks=True)
     check("who still does", caller.poll() is None)
-    caller.kill()
+    caller.stdout.close()  # its next line ends it; a signal would reach only the program that entered the node
 
 
 def alone_with_its_files(lab):

@@ -66,9 +66,8 @@ def templates(lab, rpc):
 
 def files_of_containers(lab, rpc):
     """Root in a container can make a program that runs as root; users of the node can't get at it."""
-    lab("image")
-    newest = lab.sh("ls -t /srv/lab | head -n 1")
-    lab.sh(f"cp /srv/lab/{newest}/rootfs.tar /srv/good.tar")
+    built = lab("image").split()[-1]
+    lab.sh(f"cp {built}/rootfs.tar /srv/good.tar")
     for name, unprivileged in (("mapped", True), ("same", False)):
         done(f"a container is made ({name})", rpc, "guest.create", type="ct", name=name, template="/srv/good.tar",
              unprivileged=unprivileged, bridge="none")

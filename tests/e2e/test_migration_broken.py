@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# first: it takes six minutes
+# first: it takes several minutes
 """test_migration_broken.py - something breaks while a guest moves: it runs on one node, goes on where it was, and
 nothing is left of the move."""
 from functools import partial

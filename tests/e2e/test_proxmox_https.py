@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# first: it takes several minutes
 """test_proxmox_https.py - Proxmox's API on port 8006, for clients that know nothing of Gantry:
 proxmoxer, Ansible's modules and inventory, and curl for what they don't show."""
 import json

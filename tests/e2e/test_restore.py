@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# first: it takes several minutes
 """test_restore.py - a guest that is lost comes back whole, on another node and on storages of each kind
 that the lab has: all its volumes, cloud-init's seed, its tags, notes and pool."""
 import lib

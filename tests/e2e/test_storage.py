@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# first: it takes several minutes
 """test_storage.py - storages of each kind that the lab has, with the same life of a volume in all of
 them: made, grown, written to, snapshotted, rolled back, copied, deleted. What was written is read back
 by qemu-io, and by a VM that is made there."""
