@@ -3,7 +3,6 @@
 #include <string.h>
 
 struct PromptBox {
-    gint references; /* atomic */
     GMutex mutex;
     GCond answered;
     Prompt *prompt; /* the open question */
@@ -51,21 +50,14 @@ void prompt_answers_free(char **answers)
 PromptBox *prompt_box_new(void)
 {
     PromptBox *box = g_new0(PromptBox, 1);
-    box->references = 1;
     g_mutex_init(&box->mutex);
     g_cond_init(&box->answered);
     return box;
 }
 
-PromptBox *prompt_box_ref(PromptBox *box)
+void prompt_box_free(PromptBox *box)
 {
-    g_atomic_int_inc(&box->references);
-    return box;
-}
-
-void prompt_box_unref(PromptBox *box)
-{
-    if (!box || !g_atomic_int_dec_and_test(&box->references))
+    if (!box)
         return;
     prompt_free(box->prompt);
     prompt_answers_free(box->answers);

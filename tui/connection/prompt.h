@@ -48,9 +48,8 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(Prompt, prompt_free)
 typedef struct PromptBox PromptBox;
 
 PromptBox *prompt_box_new(void);
-PromptBox *prompt_box_ref(PromptBox *box);
-void prompt_box_unref(PromptBox *box);
-G_DEFINE_AUTOPTR_CLEANUP_FUNC(PromptBox, prompt_box_unref)
+void prompt_box_free(PromptBox *box);
+G_DEFINE_AUTOPTR_CLEANUP_FUNC(PromptBox, prompt_box_free)
 
 /* In the asking thread: puts the question (taken over), calls posted(user),
  * which tells the owner's main loop, and waits. Returns the answers, one for

@@ -51,7 +51,7 @@ void tunnel_unref(Tunnel *tunnel)
     g_queue_clear_full(&tunnel->requests, request_free);
     g_mutex_clear(&tunnel->mutex);
     g_main_context_unref(tunnel->context);
-    prompt_box_unref(tunnel->box);
+    prompt_box_free(tunnel->box);
     target_free(tunnel->target);
     ssh_config_free(tunnel->config);
     g_free(tunnel->config_file);

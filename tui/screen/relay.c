@@ -22,7 +22,6 @@ struct Relay {
     bool lost;
     int exact[256]; /* -1: as the terminal has it */
     bool any_exact;
-    guint64 bytes, frames;
 };
 
 Relay *relay_new(int descriptor, bool synchronised, const RelayEvents *events, gpointer user)
@@ -64,16 +63,6 @@ void relay_exact_colour(Relay *relay, int index, int value)
 bool relay_busy(const Relay *relay)
 {
     return relay->sent < relay->pending->len;
-}
-
-guint64 relay_bytes(const Relay *relay)
-{
-    return relay->bytes;
-}
-
-guint64 relay_frames(const Relay *relay)
-{
-    return relay->frames;
 }
 
 /* Writes what goes; FALSE when the terminal is gone. */
@@ -154,7 +143,6 @@ void relay_frame(Relay *relay, const char *bytes, size_t length)
     if (relay->lost || length == 0)
         return;
     bool synchronised = relay->synchronised && length >= SYNC_WORTH;
-    size_t before = relay->pending->len;
     if (synchronised)
         g_string_append(relay->pending, SYNC_BEGIN);
     if (relay->any_exact)
@@ -163,8 +151,6 @@ void relay_frame(Relay *relay, const char *bytes, size_t length)
         g_string_append_len(relay->pending, bytes, (gssize)length);
     if (synchronised)
         g_string_append(relay->pending, SYNC_END);
-    relay->bytes += relay->pending->len - before;
-    relay->frames++;
     if (relay->writer)
         return;
     if (!push(relay)) {

@@ -30,5 +30,3 @@ void relay_frame(Relay *relay, const char *bytes, size_t length);
 bool relay_busy(const Relay *relay);
 /* For the last bytes before leaving: waits so many milliseconds at most. */
 void relay_drain(Relay *relay, int milliseconds);
-guint64 relay_bytes(const Relay *relay);
-guint64 relay_frames(const Relay *relay);

@@ -538,13 +538,3 @@ void screen_send(Screen *screen, const char *bytes, size_t length)
         length -= (size_t)n;
     }
 }
-
-guint64 screen_bytes(const Screen *screen)
-{
-    return relay_bytes(screen->relay);
-}
-
-guint64 screen_frames(const Screen *screen)
-{
-    return relay_frames(screen->relay);
-}

@@ -89,7 +89,3 @@ bool screen_mouse(const Screen *screen, ScreenMouse *out);
 
 /* Bytes for the terminal itself (OSC 52, bell), with the next frame. */
 void screen_send(Screen *screen, const char *bytes, size_t length);
-
-/* Totals since screen_open, for measuring. */
-guint64 screen_bytes(const Screen *screen);
-guint64 screen_frames(const Screen *screen);
