@@ -1,4 +1,5 @@
 #include "agent/local/file.h"
+#include "backend/wire/method.h"
 
 #define COLUMNS                                                                                \
     "id, method, object, name, native, owner, uid, params, boot, state, created, started, "    \
@@ -65,6 +66,10 @@ static void save_done(const GError *error, gpointer data)
 void local_task_save(Local *local, const TaskInfo *info, DatabaseDone done, gpointer user)
 {
     Save save = {task_info_copy(info), done, user};
+    if (wire_method_find(info->method)) { /* see agent/task/secrets.h */
+        g_autoptr(json_t) whole = save.info->params;
+        save.info->params = wire_method_redact(info->method, whole);
+    }
     database_write(local->database, write_task, save_done, g_memdup2(&save, sizeof save),
                    save_free);
 }

@@ -13,6 +13,7 @@ task_lib = static_library('task',
   'needs.c',
   'queue.c',
   'record.c',
+  'secrets.c',
   'submit.c',
   include_directories: root_inc, dependencies: task_deps)
 task = declare_dependency(link_with: task_lib, dependencies: task_deps)

@@ -26,6 +26,8 @@ def passwords(lab):
         logs = [viewer.call("task.log", task=task["id"]) for task in tasks]
         guests = [lab.rpc(node).call("guest.definition", guest="v1")] if node == "node2" else []
         check(f"nobody reads it on {node}", tasks and "mysecret" not in json.dumps([tasks, logs, guests]), tasks)
+        becomes(f"nor is it in a record or a task's files on {node}", "", lambda node=node: lab.sh(
+            "cd /var/lib/gantry && { grep -rl mysecret --exclude='store*' . || [ $? = 1 ]; }", node=node))
 
 
 # Any user of a node may call another node's agent. This one does as often as it can.

@@ -61,6 +61,12 @@ def breaks(site, lab):
     def kill(source, _target, task):
         lib.kill_task(task)
     broken(site, "the task itself killed", "local", kill, with_disks=True)
+
+    def kill_both(_source, target, task):
+        """The recovery needs the offer, a secret that the new agent finds on no record."""
+        lab.fault("kill", "gantryd", target)
+        lib.kill_task(task)
+    broken(site, "the task and the target's agent killed", "local", kill_both, with_disks=True)
     broken(site, "the network cut", "local", partial(cut, site), with_disks=True)
 
 

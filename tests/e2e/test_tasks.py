@@ -113,11 +113,15 @@ def queue(lab, rpc):
 
     # a queued one outlives the agent
     last = shutdown(rpc, "c1", timeout=1, then="stop")
+    rpc.call("notify.add", name="hook", to="http://127.0.0.1:9/mysecret")
+    secret = rpc.call("notify.test")["task"]
     rpc = lab.agent_restart("kill")
     becomes("a killed agent leaves the running task running and the queued one queued", ["running", "queued"],
             lambda: states(rpc, [theirs, last]))
     rpc.call("task.cancel", task=theirs)
     same("which has its turn with the next agent", "done", ended(rpc, last)["state"])
+    lib.holds("a queued task has lost its secret, and says so", "start the task again", ended(rpc, secret)["error"])
+    rpc.call("notify.remove", name="hook")
     lab.sh("sed -i '/^tasks:/,$d' /etc/gantry/gantryd.yaml")
     lab.fault("hup", "gantryd")
     same("and its effect", "STOPPED", lab.lxc_state("c1"))
