@@ -7,8 +7,7 @@ from lib import becomes, check, done, eventually, note, same
 
 NODES = ("node1", "node2")
 MOVE = 480.0  # until a move has ended, whatever broke
-# QEMU's emulator before 9.0 can lose a write during a live migration when the page stayed in its TLB ("physmem: Fix
-# migration dirty bitmap coherency with TCG memory access"). A loop that starts a program empties the TLB in each turn.
+EMULATOR = "/opt/gantry/src/tests/lab/node/qemu"  # which says why
 COUNTER = "(i=0; while /bin/sleep 1; do i=$((i+1)); echo $i >/run/counter; done) >/dev/null 2>&1 &"
 
 
@@ -102,6 +101,7 @@ def counting(lab):
     together(lab)
     for name in ("shared", "local"):
         lab("guest", "node1", "vm", name)
+        lab.sh('virsh dumpxml $1 | sed "s,<emulator>[^<]*,<emulator>$2," | virsh define /dev/stdin', name, EMULATOR)
     share(lab, "shared")
     site = Site(lab)
     for name in ("shared", "local"):
