@@ -158,6 +158,7 @@ static void serve(Run *run)
     if (run->listener)
         return;
     g_clear_handle_id(&run->late, g_source_remove);
+    guest_table_observe(run->agent.guests);
     g_autoptr(GError) error = NULL;
     run->listener = listener_new(run->agent.config->socket, run->agent.config->group,
                                  on_accepted, run, &error);

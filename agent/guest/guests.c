@@ -47,7 +47,8 @@ static void guest_free(gpointer data)
 static void driver_free(gpointer data)
 {
     GuestTableDriver *driver = data;
-    driver->driver->observe_stop(driver->observer);
+    if (driver->observer)
+        driver->driver->observe_stop(driver->observer);
     g_ptr_array_unref(driver->measured);
     g_free(driver->reason);
     g_free(driver);
@@ -112,8 +113,6 @@ GuestTable *guest_table_new(Agent *agent)
     table->lost = guests_lost_new(agent->inventory, agent->store, table->documents);
     guests_lost_nodes(table->lost, cluster_part_lost(agent->cluster));
     table->copies = guest_copies_new(table);
-    const GuestSettings settings = {agent->config->libvirt_uri,
-                                    (const char *const *)agent->config->lxc_paths};
     for (size_t i = 0; guest_drivers[i]; i++) {
         GuestTableDriver *driver = g_new0(GuestTableDriver, 1);
         driver->table = table;
@@ -121,10 +120,21 @@ GuestTable *guest_table_new(Agent *agent)
         driver->health = GUEST_DRIVER_ABSENT;
         driver->measured = g_ptr_array_new();
         g_ptr_array_add(table->drivers, driver);
-        driver->observer = driver->driver->observe(&settings, g_main_context_default(),
-                                                   &guest_driver_events, driver);
     }
     return table;
+}
+
+void guest_table_observe(GuestTable *table)
+{
+    const Agent *agent = table->agent;
+    const GuestSettings settings = {agent->config->libvirt_uri,
+                                    (const char *const *)agent->config->lxc_paths};
+    for (guint i = 0; i < table->drivers->len; i++) {
+        GuestTableDriver *driver = table->drivers->pdata[i];
+        if (!driver->observer)
+            driver->observer = driver->driver->observe(&settings, g_main_context_default(),
+                                                       &guest_driver_events, driver);
+    }
 }
 
 void guest_table_free(GuestTable *table)
@@ -365,6 +375,7 @@ gboolean guest_table_look_then(GuestTable *table, const char *id, void (*done)(g
         native = native_in_store(table, id, &kind);
     if (!native)
         return FALSE;
+    guest_table_observe(table);
     observation_waits_add(table->waits, native, done, user, release);
     return look_at(table, kind, native);
 }

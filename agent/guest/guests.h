@@ -36,8 +36,10 @@ typedef struct {
     char *actor;          /* whose task that was */
 } Guest;
 
-/* Starts the drivers' observers. */
 GuestTable *guest_table_new(Agent *agent);
+/* Starts the drivers' observers, unless they run. The agent reads its tasks first: they tell
+ * which number a guest has that is arriving or being renamed. */
+void guest_table_observe(GuestTable *table);
 void guest_table_free(GuestTable *table);
 
 /* vm/100, 100 or a name; WIRE_ERROR_NOT_FOUND, WIRE_ERROR_AMBIGUOUS. */

@@ -111,6 +111,7 @@ const TaskKind move_task_kinds[] = {
      .lane = TASK_LANE_FREE,
      .run = move_reception_run,
      .recover = move_reception_recover,
+     .changed = guest_take_changed,
      .ended = end_reception},
     {.method = "node.drain",
      .variant = &(const DrainWay){DRAIN_AWAY},

@@ -204,6 +204,11 @@ static void on_tasks_loaded(const GError *error, gpointer user)
                      "no task can be started on %s: %s", board->agent->node, error->message);
     else
         alarms_clear(board->agent->alarms, "tasks");
+    /* Their kinds hear of them again, and of the end of one that ended while no agent ran. */
+    g_autoptr(GPtrArray) tasks = task_engine_list(board->engine, G_MAXUINT);
+    for (guint i = 0; i < tasks->len; i++)
+        if (!task_info_ended(tasks->pdata[i]))
+            on_task_changed(tasks->pdata[i], board);
     board->read(board->user);
 }
 

@@ -20,7 +20,7 @@ until [ -e /tmp/go ]; do sleep 0.5; done
 def broken(site, what, name, act, words=("moving", "copying"), **params):
     """Something breaks while it moves slowly: it must be on one node, and nothing left. words: of the task, as it does."""
     source = next(iter(site.runs(name)))
-    before = site.count(source, name)
+    before, number = site.count(source, name), site.rpc[source].guest(name)["id"]
     images = {node: site.images(node) for node in NODES}
     task = site.rpc[source].call("guest.migrate", guest=name, node=other(source), bandwidth=8, **params)["task"]
     wait_moving(site, what, source, task, words)
@@ -38,6 +38,8 @@ def broken(site, what, name, act, words=("moving", "copying"), **params):
     if node == source:
         check(f"{what}: the task says that it stays", end["state"] in ("failed", "cancelled"), end)
     no_task_left(site, what)
+    becomes(f"{what}: the cluster knows it once, by its number", [(number, node)], lambda: [
+        (guest["id"], guest["node"]) for guest in site.rpc[node].call("cluster.guests")["guests"] if guest["name"] == name])
     if node == source:
         clean(site, what, images)
     else:
@@ -57,6 +59,9 @@ def breaks(site, lab):
             # test_faults.py. Bytes come when that is over.
             broken(site, f"{daemon} of the {end} killed", "local", kill,
                    **({"words": ["sent"]} if daemon == "libvirtd" else {}), with_disks=True)
+
+    lib.same("no agent took the arriving guest for a second one", ["", ""], [
+        lab.try_run("grep", "twice", "/var/log/gantryd.log", node=node).stdout for node in NODES])
 
     def kill(source, _target, task):
         lib.kill_task(task)
