@@ -1,7 +1,8 @@
 #include "agent/api/silence.h"
 
 typedef struct {
-    gint64 since, next_try; /* monotonic */
+    gint64 waited;            /* microseconds in which somebody waited for the node in vain */
+    gint64 counted, next_try; /* monotonic: up to when `waited` counts; the next try */
 } Silence;
 
 G_LOCK_DEFINE_STATIC(silent);
@@ -17,9 +18,8 @@ gboolean api_silence_may_ask(const char *node, gboolean needed)
     gint64 now = g_get_monotonic_time();
     G_LOCK(silent);
     Silence *silence = silent ? g_hash_table_lookup(silent, node) : NULL;
-    gboolean may =
-        !silence || now >= silence->next_try ||
-        (needed && now - silence->since < (gint64)SILENCE_HUNG_SECONDS * G_USEC_PER_SEC);
+    gboolean may = !silence || now >= silence->next_try ||
+                   (needed && silence->waited < (gint64)SILENCE_HUNG_SECONDS * G_USEC_PER_SEC);
     if (silence && may)
         silence->next_try = next_try();
     G_UNLOCK(silent);
@@ -33,10 +33,12 @@ void api_silence_begin(const char *node, gint64 since)
         silent = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
     Silence *silence = g_hash_table_lookup(silent, node);
     if (!silence) {
-        silence = g_new(Silence, 1);
-        silence->since = since;
+        silence = g_new0(Silence, 1);
         g_hash_table_insert(silent, g_strdup(node), silence);
     }
+    gint64 now = g_get_monotonic_time();
+    silence->waited += now - MAX(since, silence->counted);
+    silence->counted = now;
     silence->next_try = next_try();
     G_UNLOCK(silent);
 }

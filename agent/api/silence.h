@@ -3,7 +3,8 @@
  * A hung agent would cost everybody who asks it the whole time limit. So whoever found it
  * silent notes that, and only one caller in SILENCE_RETRY_SECONDS tries again. A busy agent is
  * silent for a moment too: lists go on without it at once, but a call that needs this very
- * node is refused only after SILENCE_HUNG_SECONDS. Known to the whole process; for any thread.
+ * node is refused only when callers have waited SILENCE_HUNG_SECONDS for it in all. Known to
+ * the whole process; for any thread.
  */
 #pragma once
 
