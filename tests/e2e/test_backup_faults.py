@@ -53,8 +53,8 @@ def killed(lab, rpc):
 
 
 def writes_soon(lab, what):
-    """Asked through libvirtd, which has to be there again."""
-    eventually(lambda: lab.domstate("v1") == "running")
+    """Asked through libvirtd, which has to reach the guest's agent again."""
+    eventually(lambda: lab.try_run("virsh", "qemu-agent-command", "v1", '{"execute":"guest-ping"}').returncode == 0)
     writes(lab, what)
 
 
