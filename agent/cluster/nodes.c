@@ -46,7 +46,9 @@ static void add_place(json_t *object, const CorosyncNode *node)
     json_object_set_new(object, "addresses", addresses);
 }
 
-static json_t *describe_own(const ClusterNodes *nodes, const ClusterFacts *facts)
+/* What an agent that has just started does not know yet stays as it is in present. */
+static json_t *describe_own(const ClusterNodes *nodes, const ClusterFacts *facts,
+                            const json_t *present)
 {
     static const struct {
         const char *field, *name; /* of the node's object in the inventory, and here */
@@ -60,9 +62,13 @@ static json_t *describe_own(const ClusterNodes *nodes, const ClusterFacts *facts
         facts->conf ? corosync_conf_node(facts->conf, agent->node) : NULL;
     if (node)
         add_place(object, node);
-    for (guint i = 0; i < G_N_ELEMENTS(copied); i++)
-        if (json_object_get(own, copied[i].field))
-            json_object_set(object, copied[i].name, json_object_get(own, copied[i].field));
+    for (guint i = 0; i < G_N_ELEMENTS(copied); i++) {
+        json_t *value = json_object_get(own, copied[i].field);
+        if (!value || json_is_null(value))
+            value = json_object_get(present, copied[i].name);
+        if (value)
+            json_object_set(object, copied[i].name, value);
+    }
     return object;
 }
 
@@ -107,7 +113,7 @@ static gboolean write_own(ClusterNodes *nodes, const ClusterFacts *facts)
 {
     g_autofree char *path = path_of(nodes->agent->node);
     g_autoptr(json_t) present = document_read(nodes->agent->store, path, NULL);
-    g_autoptr(json_t) wanted = describe_own(nodes, facts);
+    g_autoptr(json_t) wanted = describe_own(nodes, facts, present);
     if (json_equal(present, wanted))
         return FALSE;
     write_at(nodes, path, wanted);

@@ -22,6 +22,7 @@ def known_nodes(lab, nodes):
     becomes("each node says what it is", dict.fromkeys(NODES, True),
             lambda: {name: n["memory"] > 0 and n["cpus"] > 0 and len(n["addresses"]) == 2 and n["member"]
                      for name, n in listed(one).items() if "number" in n}, CLUSTER)
+    lib.until(lambda: all(n.get("host") and "kvm" in n for n in listed(one).values()), lambda: listed(one))
     written = one.rpc.call("cluster.status")["store"]["revision"]
     lab.agent_restart("term", "node2")
     nodes[1].again()
