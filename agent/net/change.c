@@ -76,14 +76,7 @@ static gboolean check(TaskStart *start, GError **error)
 
 /* ---- the change ---- */
 
-static NetAct act_of(const char *method)
-{
-    return g_str_has_suffix(method, "add")      ? NET_ADD
-           : g_str_has_suffix(method, "remove") ? NET_REMOVE
-                                                : NET_SET;
-}
-
-NetPlan *net_change_plan(const char *method, const json_t *params, GError **error)
+NetPlan *net_change_plan(NetAct act, const json_t *params, GError **error)
 {
     g_autoptr(GPtrArray) options = g_ptr_array_new();
     size_t index;
@@ -93,7 +86,7 @@ NetPlan *net_change_plan(const char *method, const json_t *params, GError **erro
         g_ptr_array_add(options, (gpointer)(gintptr)json_string_value(option));
     }
     g_ptr_array_add(options, NULL);
-    const NetWish wish = {act_of(method), wire_get_string(params, "network", ""),
+    const NetWish wish = {act, wire_get_string(params, "network", ""),
                           wire_get_string(params, "family", NULL),
                           (const char *const *)options->pdata};
     return net_plan_new(&wish, error);
@@ -130,30 +123,31 @@ static gboolean put_in_force(const TaskRequest *request, const NetPlan *plan, co
     return written && good && net_trial_open(state_of(request), NET_CONFIRM, error);
 }
 
-/* Until it is confirmed: then the trial is over. */
-static gboolean wait_for_person(const TaskRequest *request, const Job *job, GError **error)
+/* Returns when the trial is over or must be ended. The error says why nobody has confirmed the
+ * change; a confirmation may still overtake it. */
+static void wait_for_person(const TaskRequest *request, const Job *job, GError **error)
 {
     NetTrial trial;
     char doing[96];
-    while (net_trial_find(state_of(request), &trial)) {
+    while (job_continue(job, error)) {
+        if (!net_trial_find(state_of(request), &trial)) {
+            wire_error_set(error, WIRE_ERROR_STATE,
+                           "another program has put the earlier files back: 'ifreload -a' puts "
+                           "them in force");
+            return;
+        }
         gint64 left = trial.deadline - net_trial_now();
-        gboolean other = strcmp(trial.task, request->id) != 0;
         g_free(trial.task);
-        if (other)
-            break;
         if (left <= 0) {
             wire_error_set(error, WIRE_ERROR_TIMEOUT,
                            "nobody confirmed the new network within %d s", NET_CONFIRM);
-            return FALSE;
+            return;
         }
         g_snprintf(doing, sizeof doing,
                    "in force; undone in %" G_GINT64_FORMAT " s unless it is confirmed", left);
         job_progress(job, -1, doing);
-        if (!job_continue(job, error))
-            return FALSE;
         g_usleep((gulong)LOOK_EVERY * 1000);
     }
-    return TRUE;
 }
 
 /* *undone: whether there was something to undo. The files come back also where nothing can
@@ -179,58 +173,62 @@ static gboolean undo(const TaskRequest *request, const Job *job, gboolean *undon
 
 static gboolean run(const TaskRequest *request, const Job *job, json_t **result, GError **error)
 {
-    GError *failure = NULL, *worse = NULL;
+    g_autoptr(GError) failure = NULL, worse = NULL;
     gboolean undone = FALSE;
-    g_autoptr(NetPlan) plan = net_change_plan(request->method, request->params, error);
+    const NetAct *act = request->variant;
+    g_autoptr(NetPlan) plan = net_change_plan(*act, request->params, error);
     if (!plan)
         return FALSE;
-    if (put_in_force(request, plan, job, &failure) && wait_for_person(request, job, &failure)) {
+    if (put_in_force(request, plan, job, &failure))
+        wait_for_person(request, job, &failure);
+    /* A change that could not begin has nothing of its own to undo. */
+    if (wire_error_code(failure) == WIRE_ERROR_BUSY) {
+        g_propagate_error(error, g_steal_pointer(&failure));
+        return FALSE;
+    }
+    gboolean ended = undo(request, job, &undone, &worse);
+    /* The rename that ended the trial decides, whatever this process saw before it. */
+    if (net_trial_is_confirmed(state_of(request), request->id)) {
         *result = json_pack("{s:O}", "network", json_object_get(request->params, "network"));
         return TRUE;
     }
-    /* One that could not begin has nothing of its own to undo. */
-    if (wire_error_code(failure) == WIRE_ERROR_BUSY) {
-        g_propagate_error(error, failure);
-        return FALSE;
-    }
-    if (undo(request, job, &undone, &worse)) {
-        /* Somebody confirmed it in the last moment. */
-        if (!undone && wire_error_code(failure) == WIRE_ERROR_TIMEOUT) {
-            g_error_free(failure);
-            return TRUE;
-        }
-        wire_error_set(error, wire_error_code(failure), "%s: the earlier network is back",
-                       failure->message);
+    if (ended) {
+        wire_error_set(error, wire_error_code(failure), "%s%s", failure->message,
+                       undone ? ": the earlier network is back" : "");
         (void)job_note(job, NULL, NULL);
     } else {
         wire_error_set(error, WIRE_ERROR_FAILED,
                        "%s; and the earlier network could not be put back: %s",
                        failure->message, worse->message);
-        g_error_free(worse);
     }
-    g_error_free(failure);
     return FALSE;
 }
 
 static gboolean recover(const TaskRequest *request, const json_t *note, const Job *job,
                         char **outcome, GError **error)
 {
-    gboolean undone;
+    gboolean undone = FALSE;
+    if (net_trial_is_confirmed(state_of(request), request->id)) {
+        *outcome = g_strdup("the new network was confirmed, and stays");
+        return TRUE;
+    }
     if (!undo(request, job, &undone, error))
         return FALSE;
-    *outcome = g_strdup(undone ? "the earlier network was put back"
-                               : "the network is as it was, or was confirmed");
+    *outcome =
+        g_strdup(undone ? "the earlier network was put back" : "the network is as it was");
     return TRUE;
 }
 
-#define KIND(name)                                                                             \
+#define KIND(name, act)                                                                        \
     {                                                                                          \
-        .method = (name), .lane = TASK_LANE_POWER, .check = check, .run = run,                 \
-        .recover = recover                                                                     \
+        .method = (name), .lane = TASK_LANE_POWER, .variant = &(const NetAct){act},            \
+        .check = check, .run = run, .recover = recover                                         \
     }
 
-const TaskKind net_task_kinds[] = {
-    KIND("network.add"), KIND("network.remove"), KIND("network.set"), {.method = NULL}};
+const TaskKind net_task_kinds[] = {KIND("network.add", NET_ADD),
+                                   KIND("network.remove", NET_REMOVE),
+                                   KIND("network.set", NET_SET),
+                                   {.method = NULL}};
 
 /* ---- at the start of the machine ---- */
 

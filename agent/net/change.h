@@ -17,8 +17,8 @@
 
 #define NET_CONFIRM 60 /* seconds */
 
-/* What that method, or the end of its name, would change with these parameters. Blocks. */
-NetPlan *net_change_plan(const char *method, const json_t *params, GError **error);
+/* What the act would change with these parameters of its method. Blocks. */
+NetPlan *net_change_plan(NetAct act, const json_t *params, GError **error);
 
 /* `gantryd restore-network`: puts back the files of a change that nobody confirmed. For a
  * machine that starts; the links are left alone. Returns the exit status. */

@@ -126,8 +126,11 @@ static void serve_list(Request *request)
 static gpointer plan(gpointer data, GError **error)
 {
     const json_t *params = ((const Ask *)data)->params;
-    g_autoptr(NetPlan) made =
-        net_change_plan(wire_get_string(params, "act", "set"), params, error);
+    const char *word = wire_get_string(params, "act", "set");
+    NetAct act = strcmp(word, "add") == 0      ? NET_ADD
+                 : strcmp(word, "remove") == 0 ? NET_REMOVE
+                                               : NET_SET;
+    g_autoptr(NetPlan) made = net_change_plan(act, params, error);
     if (!made)
         return NULL;
     json_t *warnings = json_array();

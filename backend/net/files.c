@@ -210,12 +210,19 @@ gboolean net_trial_begin(const char *state, const char *task, const GPtrArray *f
            rename_place(fresh, pending, error);
 }
 
+/* A confirmation may rename the directory as soon as the deadline is in it, so the deadline's
+ * rename is the last step. A power cut ends a trial, so the deadline need not be synced. */
 gboolean net_trial_open(const char *state, guint seconds, GError **error)
 {
     char text[32];
-    g_autofree char *pending = place_of(state, "pending");
+    g_autoptr(GError) failure = NULL;
+    g_autofree char *path = place_of(state, "pending/" DEADLINE);
     g_snprintf(text, sizeof text, "%" G_GINT64_FORMAT, net_trial_now() + seconds);
-    return write_in(pending, DEADLINE, text, error);
+    if (g_file_set_contents_full(path, text, -1, G_FILE_SET_CONTENTS_CONSISTENT, 0600,
+                                 &failure))
+        return TRUE;
+    wire_error_set(error, WIRE_ERROR_STORAGE, "%s", failure->message);
+    return FALSE;
 }
 
 gboolean net_trial_find(const char *state, NetTrial *trial)
@@ -251,6 +258,13 @@ gboolean net_trial_confirm(const char *state, const char *task, GError **error)
     }
     remove_directory(confirmed);
     return rename_place(pending, confirmed, error);
+}
+
+gboolean net_trial_is_confirmed(const char *state, const char *task)
+{
+    g_autofree char *confirmed = place_of(state, "confirmed");
+    g_autofree char *maker = read_in(confirmed, TASK);
+    return g_strcmp0(maker, task) == 0;
 }
 
 static gboolean put_back(const char *directory, GError **error)

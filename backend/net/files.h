@@ -54,6 +54,8 @@ gboolean net_trial_find(const char *state, NetTrial *trial);
 /* task NULL: whichever is on trial. WIRE_ERROR_STATE when there is none (any more), or it is
  * not in force yet. */
 gboolean net_trial_confirm(const char *state, const char *task, GError **error);
+/* Whether the last change that somebody confirmed is this task's. */
+gboolean net_trial_is_confirmed(const char *state, const char *task);
 /* From now on it can't be confirmed any more. *there: whether there is a change to undo, also
  * one whose undoing was cut off. */
 gboolean net_trial_withdraw(const char *state, gboolean *there, GError **error);

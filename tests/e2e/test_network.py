@@ -43,8 +43,8 @@ def one_field(lab, net):
         rpc = lab.rpc()
         task = rpc.call("network.set", network="vmbr0", options=[f"address={net}.1/24"])["task"]
         eventually(lambda: rpc.refusal("network.confirm", task=task) is None)
-        same("a change by another program is confirmed by its method", "done",
-             rpc.call("task.wait", task=task)["state"])
+        ended = rpc.call("task.wait", task=task)
+        check("a change by another program is confirmed by its method", ended["state"] == "done", ended)
     same("and back again", before, lab.run("cat", FILE))
 
 
@@ -77,6 +77,27 @@ def more_and_less(lab, rpc):
     check("without it goes", gone.returncode == 0, gone.stdout + gone.stderr)
     check("and so does its link", lab.try_run("ip", "link", "show", "dev", "vmbr1").returncode != 0)
     same("the file is as it was, but for a blank line", before.strip(), lab.run("cat", FILE).strip())
+
+
+def overtaken(lab, rpc):
+    """The confirmation comes while the task stands still, and the task hears of something else first."""
+    def confirmed_unheard(mtu):
+        task = rpc.call("network.set", network="eth1", options=[f"mtu={mtu}"])["task"]
+        eventually(lambda: (rpc.call("network.list")["trial"] or {}).get("in_force"))
+        lab.run("kill", "-STOP", *task_process(lab).split())
+        rpc.call("network.confirm", task=task)
+        return task
+
+    task = confirmed_unheard(1400)
+    rpc.call("task.cancel", task=task)
+    lab.run("kill", "-CONT", *task_process(lab).split())
+    same("a change that was confirmed before it was cancelled is done", "done", rpc.call("task.wait", task=task)["state"])
+    holds("and stays", "mtu 1400", lab.run("cat", FILE))
+    task = confirmed_unheard(1500)
+    lib.kill_task(task)
+    holds("a task that is killed after the confirmation says that its change stays", "was confirmed, and stays",
+          rpc.call("task.wait", task=task)["error"])
+    holds("and so it does", "mtu 1500", lab.run("cat", FILE))
 
 
 def cut(lab, rpc, net):
@@ -131,6 +152,7 @@ def test(lab):
     refusals(rpc)
     one_field(lab, net)
     more_and_less(lab, rpc)
+    overtaken(lab, rpc)
     cut(lab, rpc, net)
     rpc = killed(lab, lab.agent_session(), net)
     reset(lab, rpc)
