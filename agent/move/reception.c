@@ -173,10 +173,11 @@ static void reception_clear(Reception *reception)
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Reception, reception_clear)
 
-static gboolean reception_open(Reception *reception, const TaskRequest *request, const Job *job,
-                               GError **error)
+/* The offer is a secret parameter, so a recovery finds it in the note. */
+static gboolean reception_open(Reception *reception, const TaskRequest *request,
+                               const json_t *note, const Job *job, GError **error)
 {
-    const char *text = wire_get_string(request->params, "offer", "");
+    const char *text = wire_get_string(note ? note : request->params, "offer", "");
     *reception = (Reception){.request = request,
                              .job = job,
                              .listening = -1,
@@ -206,8 +207,9 @@ gboolean move_reception_run(const TaskRequest *request, const Job *job, json_t *
                             GError **error)
 {
     g_auto(Reception) reception = {.listening = -1, .control = -1};
-    if (!reception_open(&reception, request, job, error) || !find_owner(&reception, error) ||
-        !reception_note(&reception, "begun", error) || !reception_listen(&reception, error))
+    if (!reception_open(&reception, request, NULL, job, error) ||
+        !find_owner(&reception, error) || !reception_note(&reception, "begun", error) ||
+        !reception_listen(&reception, error))
         return FALSE;
     job_progress(job, -1, "receiving");
     for (gboolean done = FALSE; !done;) {
@@ -356,7 +358,7 @@ gboolean move_reception_recover(const TaskRequest *request, const json_t *note, 
                                 char **outcome, GError **error)
 {
     g_auto(Reception) reception = {.listening = -1, .control = -1};
-    if (!reception_open(&reception, request, job, error))
+    if (!reception_open(&reception, request, note, job, error))
         return FALSE;
     reception.note = json_deep_copy(note);
     if (!settle(&reception, outcome, error))

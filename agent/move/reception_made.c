@@ -15,7 +15,8 @@
 gboolean reception_note(Reception *reception, const char *step, GError **error)
 {
     if (!reception->note)
-        reception->note = json_pack("{s:[]}", "files");
+        reception->note = json_pack("{s:[],s:O}", "files", "offer",
+                                    json_object_get(reception->request->params, "offer"));
     if (step)
         json_object_set_new(reception->note, "step", json_string(step));
     return job_note(reception->job, reception->note, error);

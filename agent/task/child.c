@@ -2,6 +2,7 @@
 
 #include "agent/local/task_info.h"
 #include "agent/task/files.h"
+#include "agent/task/secrets.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -172,7 +173,6 @@ static int recover_task(Child *child, TaskKindFind find)
     Job job = {&job_events, child};
     g_autoptr(GError) error = NULL;
     g_autofree char *outcome = NULL;
-    child->recovers = TRUE;
     /* Another recovery, begun by an agent that has ended since, was quicker: its outcome
      * stands. */
     if (faccessat(child->directory, "note.json", F_OK, AT_SYMLINK_NOFOLLOW) != 0 &&
@@ -226,7 +226,7 @@ static gboolean take_lock(int directory, gboolean recover)
 static gboolean read_request(Child *child, const char *id, GError **error)
 {
     child->request = task_files_read(child->directory, "request.json", TASK_FILE_MAX, error);
-    if (!child->request)
+    if (!child->request || (!child->recovers && !task_secrets_restore(child->request, error)))
         return FALSE;
     const json_t *request = child->request;
     child->view = (TaskRequest){
@@ -266,6 +266,7 @@ int task_child_main(TaskKindFind find, int argc, char **argv)
     Child child = {.directory = -1,
                    .progress = -1,
                    .has_note = recover,
+                   .recovers = recover,
                    .log_max = TASK_LOG_MAX + (recover ? TASK_LOG_SPARE : 0)};
     const char *id = argv[argc - 1];
     int tasks = open(argv[2], O_RDONLY | O_DIRECTORY | O_CLOEXEC);

@@ -1,5 +1,4 @@
 #include "agent/task/engine_private.h"
-#include "agent/task/secrets.h"
 #include "backend/wire/error.h"
 
 #include <string.h>
@@ -189,12 +188,6 @@ static void forget_oldest(TaskEngine *engine)
     }
 }
 
-static void remove_request(DiskWork *work)
-{
-    g_autofree char *name = g_build_filename(work->id, "request.json", NULL);
-    (void)unlinkat(disk_work_directory(work->engine, work->id, NULL), name, 0);
-}
-
 void engine_release(Task *task)
 {
     TaskEngine *engine = task->engine;
@@ -203,8 +196,6 @@ void engine_release(Task *task)
     task->phase = PHASE_ENDED;
     task->info->ended = (double)g_get_real_time() / G_USEC_PER_SEC;
     engine->ended++;
-    if (!task->info->unrecovered && task_secrets_exist(task->info->method, task->info->params))
-        disk_work_start(disk_work_new(engine, task->info->id, remove_request, NULL));
     engine_save(task);
     engine_changed(task);
     forget_oldest(engine);

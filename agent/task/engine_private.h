@@ -93,7 +93,7 @@ void engine_save(const Task *task);
 Task *engine_find(const TaskEngine *engine, const char *id);
 /* Takes over the info. */
 Task *engine_add(TaskEngine *engine, TaskInfo *info, TaskPhase phase);
-/* It was refused by the record: it never was, and is freed. */
+/* Frees a task that the database has refused to record. */
 void engine_remove(Task *task);
 /* It has ended: the state and the error are in its info. */
 void engine_release(Task *task);

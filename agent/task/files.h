@@ -1,7 +1,7 @@
 /* task/files - a task's directory, which its process and the agent share.
  *
  * STATE/tasks/ID/ holds
- *   request.json  what is to be done; written by the agent before the start
+ *   request.json  what is to be done, without secrets; the agent writes it before the start
  *   lock          held by the task's process with a POSIX record lock for its
  *                 whole life; its text is "PID run" or "PID recover", and that it
  *                 has text shows that the task has begun

@@ -5,8 +5,8 @@
 #include <jansson.h>
 #include <sys/types.h>
 
-/* Writes request.json (NULL: it is there) and starts `gantryd task` for it, in a
- * session of its own, with its output in the task's log. *pidfd is the caller's,
- * who reaps the process with it. */
-gboolean task_launch(int tasks, const char *path, const char *id, const json_t *request,
+/* Takes the secrets out of the request (secrets.h), writes the rest to request.json, and starts
+ * `gantryd task` in a session of its own, with its output in the task's log. The caller owns
+ * *pidfd, and reaps the process with it. */
+gboolean task_launch(int tasks, const char *path, const char *id, json_t *request,
                      gboolean recover, int *pidfd, GError **error);

@@ -1,42 +1,85 @@
 #include "agent/task/secrets.h"
 
-#include "agent/task/files.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/method.h"
 
-static const WireParameter *rows_of(const char *method)
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+/* A request lists the names of its secrets under this key. */
+#define NAMES "secrets"
+
+static int write_to_memory(const json_t *secrets, GError **error)
 {
-    const WireMethod *row = wire_method_find(method);
-    return row ? row->parameters : NULL;
+    int file = memfd_create("gantry-secrets", MFD_CLOEXEC);
+    char *text = json_dumps(secrets, JSON_COMPACT);
+    gboolean good =
+        file >= 0 && text && pwrite(file, text, strlen(text), 0) == (ssize_t)strlen(text);
+    if (!good)
+        wire_error_set(error, WIRE_ERROR_FAILED,
+                       "the task's process can't be given its input: %s", g_strerror(errno));
+    if (!good && file >= 0)
+        (void)close(file);
+    free(text);
+    return good ? file : -1;
 }
 
-gboolean task_secrets_exist(const char *method, const json_t *params)
+int task_secrets_extract(json_t *request, gboolean recover, GError **error)
 {
-    for (const WireParameter *row = rows_of(method); row && row->name; row++)
-        if (row->secret && json_object_get(params, row->name))
-            return TRUE;
-    return FALSE;
-}
-
-gboolean task_secrets_restore(int directory, const char *method, json_t *params, GError **error)
-{
-    g_autoptr(json_t) redacted = wire_method_redact(method, params);
-    for (const WireParameter *row = rows_of(method); row && row->name; row++) {
-        if (!row->secret || !json_equal(json_object_get(params, row->name),
-                                        json_object_get(redacted, row->name)))
+    const WireMethod *method = wire_method_find(wire_get_string(request, "method", ""));
+    json_t *params = json_object_get(request, "params"), *names = json_array();
+    g_autoptr(json_t) secrets = json_object();
+    for (const WireParameter *row = method ? method->parameters : NULL; row && row->name;
+         row++) {
+        json_t *value = row->secret ? json_object_get(params, row->name) : NULL;
+        if (!value)
             continue;
-        g_autoptr(json_t) request =
-            task_files_read(directory, "request.json", TASK_FILE_MAX, NULL);
-        json_t *value = json_object_get(json_object_get(request, "params"), row->name);
-        if (!value) {
+        if (!recover)
+            json_array_append_new(names, json_string(row->name));
+        /* Parameters that a restarted agent has read from the record are redacted. */
+        if (!recover && g_strcmp0(json_string_value(value), WIRE_REDACTED) != 0)
+            json_object_set(secrets, row->name, value);
+        (void)json_object_del(params, row->name);
+    }
+    json_object_set_new(request, NAMES, names);
+    return write_to_memory(secrets, error);
+}
+
+static json_t *read_input(void)
+{
+    GMappedFile *input = g_mapped_file_new_from_fd(STDIN_FILENO, FALSE, NULL);
+    json_t *secrets = input ? json_loadb(g_mapped_file_get_contents(input),
+                                         g_mapped_file_get_length(input), 0, NULL)
+                            : NULL;
+    g_clear_pointer(&input, g_mapped_file_unref);
+    int nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
+    if (nothing >= 0) {
+        (void)dup2(nothing, STDIN_FILENO);
+        (void)close(nothing);
+    }
+    return secrets;
+}
+
+gboolean task_secrets_restore(json_t *request, GError **error)
+{
+    g_autoptr(json_t) secrets = read_input();
+    size_t index;
+    const json_t *name;
+    json_array_foreach(json_object_get(request, NAMES), index, name)
+    {
+        if (!json_object_get(secrets, json_string_value(name))) {
             wire_error_set(error, WIRE_ERROR_STATE,
                            "gantryd was restarted, and keeps no record of the secret parameter "
                            "'%s': start the task again",
-                           row->name);
+                           json_string_value(name));
             return FALSE;
         }
-        json_object_set(params, row->name, value);
     }
+    (void)json_object_update(json_object_get(request, "params"), secrets);
     return TRUE;
 }

@@ -53,7 +53,7 @@ json_t *wire_method_redact(const char *method, const json_t *params)
     json_object_foreach((json_t *)(gintptr)params, name, value)
     {
         if (is_secret(row, name))
-            json_object_set_new(redacted, name, json_string("(secret)"));
+            json_object_set_new(redacted, name, json_string(WIRE_REDACTED));
         else
             json_object_set(redacted, name, value);
     }

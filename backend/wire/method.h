@@ -16,6 +16,7 @@
 #include <jansson.h>
 
 #define WIRE_STRING_MAX 65536 /* bytes of a string, where its row says no other limit */
+#define WIRE_REDACTED   "(secret)"
 
 typedef enum {
     WIRE_TYPE_STRING,  /* min and max are its length in bytes */
@@ -78,7 +79,7 @@ const WireMethod *wire_method_find(const char *name);
  * and what was expected. */
 gboolean wire_method_check(const WireMethod *method, const json_t *params, GError **error);
 
-/* The parameters as people may see them, in answers and on record: "(secret)" in place of
+/* The parameters as people may see them, in answers and on record: WIRE_REDACTED in place of
  * those that their row marks so, and of all when there is no such method (any more), as in the
  * record of an older agent. A new object. */
 json_t *wire_method_redact(const char *method, const json_t *params);

@@ -68,7 +68,7 @@ def breaks(site, lab):
     broken(site, "the task itself killed", "local", kill, with_disks=True)
 
     def kill_both(_source, target, task):
-        """The recovery needs the offer, a secret that the new agent finds on no record."""
+        """The recovery needs the offer, a secret that only its note holds."""
         lab.fault("kill", "gantryd", target)
         lib.kill_task(task)
     broken(site, "the task and the target's agent killed", "local", kill_both, with_disks=True)
