@@ -54,6 +54,14 @@ typedef struct {
     } unless; /* another initial value, for calls that say so */
 } WireParameter;
 
+/* What a method does, in people's words. Without them the console shows the method's name. */
+typedef struct {
+    const char *plain;    /* "start" */
+    const char *now;      /* "Starting" */
+    const char *done;     /* "started" */
+    bool sends, receives; /* the two halves of a migration, each a task of its node */
+} WireVerb;
+
 typedef struct {
     const char *name;                /* noun.verb */
     WireRole role;                   /* the least role that may call it */
@@ -69,6 +77,7 @@ typedef struct {
     bool waits;           /* the answer comes when a task or stream has ended, however late */
     const char *switches; /* letters that its command has itself: f follows, n reads no input */
     const char *removal;  /* the method that tells which files would go */
+    WireVerb verb;
 } WireMethod;
 
 /* The rows, ended by one without a name. */

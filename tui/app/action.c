@@ -7,25 +7,25 @@
 
 #include <string.h>
 
-#define DO(name, label, keys, where, command, help)                                            \
+#define DO(name, label, keys, where, command, help, ...)                                       \
     {                                                                                          \
         name, label, keys, NULL, where, DO_##command, -1, DANGER_NONE, NULL, NULL, NULL, NULL, \
-            help                                                                               \
+            help, __VA_ARGS__                                                                  \
     }
-#define VIEW(view, keys, where, help)                                                          \
+#define VIEW(view, keys, where, help, ...)                                                     \
     {                                                                                          \
         "view." view, view, keys, NULL, where, DO_VIEW, -1, DANGER_NONE, NULL, view, NULL,     \
-            NULL, help                                                                         \
+            NULL, help, __VA_ARGS__                                                            \
     }
-#define ACT(name, label, menu, act, danger, params, help)                                      \
+#define ACT(name, label, menu, act, danger, params, help, ...)                                 \
     {                                                                                          \
         name, label, NULL, menu, ON_GUEST, DO_NONE, GUEST_ACT_##act, DANGER_##danger,          \
-            "guest." act_method_##act, params, NULL, NULL, help                                \
+            "guest." act_method_##act, params, NULL, NULL, help, __VA_ARGS__                   \
     }
-#define RUN(name, label, menu, where, needs, method, words, asks, help)                        \
+#define RUN(name, label, menu, where, needs, method, words, asks, help, ...)                   \
     {                                                                                          \
         name, label, NULL, menu, where, DO_RUN, -1, DANGER_NONE, method, words, NULL, NULL,    \
-            help, needs, asks                                                                  \
+            help, needs, asks, __VA_ARGS__                                                     \
     }
 #define DISK(method, label, menu, help, needs)                                                 \
     {                                                                                          \
@@ -100,12 +100,13 @@ static const Action table[] = {
     DO("console", "console", "c", ON_GUEST, CONSOLE, "its serial or text console"),
     DO("shell", "shell", "S", ON_GUEST | ON_NODE, SHELL, "a root shell in it"),
     DO("definition", "definition", "x", ON_GUEST, DEFINITION,
-       "its libvirt XML or LXC configuration"),
-    DO("syslog", "log", "L", ON_NODE, SYSLOG, "the end of the node's system log"),
+       "its libvirt XML or LXC configuration", .synonyms = "xml configuration"),
+    DO("syslog", "log", "L", ON_NODE, SYSLOG, "the end of the node's system log",
+       .synonyms = "logs journal dmesg"),
     DO("retry", "connect now", "Ctrl-R", IN_ANY, RETRY, "try lost nodes again at once"),
     {"guest.create", "create a guest", "+", NULL, IN_ANY, DO_FORM, -1, DANGER_NONE,
      "guest.create", NULL, NULL, NULL, "a VM or a container, on the node that is chosen",
-     RUN_ON_NODE | RUN_AT_NODE, NULL},
+     RUN_ON_NODE | RUN_AT_NODE, NULL, .synonyms = "new"},
 
     {"storage.add", "add a storage", NULL, "A", ON_STORAGE | IN_ANY, DO_FORM, -1, DANGER_NONE,
      "storage.add", NULL, NULL, NULL, "a place for disks, images and backups",
@@ -138,16 +139,18 @@ static const Action table[] = {
     ACT("guest.start.paused", "start paused", "P", START, NONE, "{\"paused\":true}",
         "start it, and pause it before it runs"),
     ACT("guest.shutdown", "shut down", "d", SHUTDOWN, ASK, NULL,
-        "ask it to shut down; fails after 180 s"),
+        "ask it to shut down; fails after 180 s", .synonyms = "power off halt"),
     ACT("guest.shutdown.stop", "shut down, then stop", "D", SHUTDOWN, ASK,
         "{\"then\":\"stop\"}", "ask it to shut down; stop it after 180 s"),
-    ACT("guest.reboot", "reboot", "b", REBOOT, ASK, NULL, "ask it to reboot"),
+    ACT("guest.reboot", "reboot", "b", REBOOT, ASK, NULL, "ask it to reboot",
+        .synonyms = "restart"),
     ACT("guest.pause", "pause", "p", PAUSE, ASK, NULL, "freeze it in memory"),
     ACT("guest.resume", "resume", "u", RESUME, NONE, NULL, "let it go on"),
     ACT("guest.save", "save", "w", SAVE, ASK, NULL, "save its memory to disk and stop it"),
     ACT("guest.discard", "discard saved memory", NULL, DISCARD, ASK, NULL,
         "drop the saved memory; the guest boots afresh next time"),
-    ACT("guest.stop", "stop", "t", STOP, ASK, NULL, "like a power cut: unwritten data is lost"),
+    ACT("guest.stop", "stop", "t", STOP, ASK, NULL, "like a power cut: unwritten data is lost",
+        .synonyms = "kill destroy power off"),
     ACT("guest.reset", "reset", NULL, RESET, ASK, NULL,
         "like the reset button: unwritten data is lost"),
     ACT("guest.autostart", "start with the node", "o", AUTOSTART, NONE, "{\"enable\":true}",
@@ -158,7 +161,8 @@ static const Action table[] = {
         "{\"keys\":[\"KEY_LEFTCTRL\",\"KEY_LEFTALT\",\"KEY_DELETE\"]}", "many systems reboot"),
     ACT("guest.nmi", "send an NMI", NULL, NMI, ASK, NULL, "many systems write a crash dump"),
     {"guest.migrate", "migrate", "m", "m", ON_GUEST, DO_MOVE, GUEST_ACT_MIGRATE, DANGER_NONE,
-     "guest.migrate", NULL, NULL, NULL, "to another node; shows a plan first"},
+     "guest.migrate", NULL, NULL, NULL, "to another node; shows a plan first",
+     .synonyms = "move"},
     RUN("guest.take", "take it over", NULL, ON_GUEST,
         RUN_ON_NODE | RUN_ON_GUEST | RUN_BY_MEMBER | RUN_MISSING | RUN_QUORATE, "guest.take",
         "-H {member} guest take {guest} --confirm={0}", ask_off,
@@ -170,10 +174,11 @@ static const Action table[] = {
      "guest.rename", NULL, "name", "New name", "give it another name"},
     {"guest.delete", "delete, keep its disks", NULL, NULL, ON_GUEST, DO_NONE, GUEST_ACT_DELETE,
      DANGER_NAME, "guest.delete", NULL, NULL, NULL, "deletes the definition; its disks stay",
-     .removal = "guest.removal"},
+     .removal = "guest.removal", .synonyms = "remove destroy"},
     {"guest.delete.disks", "delete with its disks", NULL, NULL, ON_GUEST, DO_NONE,
      GUEST_ACT_DELETE, DANGER_NAME, "guest.delete", "{\"all_disks\":true}", NULL, NULL,
-     "deletes the definition and every disk, for good", .removal = "guest.removal"},
+     "deletes the definition and every disk, for good", .removal = "guest.removal",
+     .synonyms = "remove destroy"},
     {"guest.configure", "change its settings", "e", "e", ON_GUEST, DO_FORM, GUEST_ACT_CONFIGURE,
      DANGER_NONE, "guest.configure", NULL, NULL, NULL,
      "processors, memory, network; shows the difference"},
@@ -227,10 +232,12 @@ static const Action table[] = {
     {"guest.pool", "put into a pool", NULL, NULL, ON_GUEST, DO_NONE, -1, DANGER_NONE,
      "guest.set", NULL, "pool", "Pool", "one that 'add a pool' has made"},
     {"guest.tags", "tag", "T", "T", ON_GUEST, DO_NONE, -1, DANGER_NONE, "guest.set", NULL,
-     "tags", "Tags, with - before one to remove it", "add tags, or remove them: web -test"},
+     "tags", "Tags, with - before one to remove it", "add tags, or remove them: web -test",
+     .synonyms = "tags labels"},
     RUN("guest.notes", "edit the notes", "N", ON_GUEST,
         RUN_ON_NODE | RUN_ON_GUEST | RUN_AT_NODE, "guest.set", "-H {at} guest notes {guest}",
-        NULL, "in your editor; warns if someone else edits them"),
+        NULL, "in your editor; warns if someone else edits them",
+        .synonyms = "description comment"),
     {"guest.backup", "back up", "B", "B", ON_GUEST, DO_RUN, -1, DANGER_NONE, "backup.run",
      "-H {at} backup run {guest}", NULL, NULL, "also while it runs; reads only what changed",
      RUN_ON_NODE | RUN_ON_GUEST | RUN_AT_NODE, NULL},
@@ -246,19 +253,22 @@ static const Action table[] = {
     {"ha.add", "make highly available", "H", "H", ON_GUEST, DO_RUN, -1, DANGER_NONE, "ha.add",
      "-H {at} ha add {guest} --priority={0}", NULL, NULL,
      "it outlives its node; needs 3 nodes, shared disks",
-     RUN_ON_NODE | RUN_ON_GUEST | RUN_AT_NODE, ask_priority},
+     RUN_ON_NODE | RUN_ON_GUEST | RUN_AT_NODE, ask_priority,
+     .synonyms = "ha high availability"},
     {"ha.remove", "end high availability", NULL, NULL, ON_GUEST, DO_NONE, -1, DANGER_ASK,
-     "ha.remove", NULL, NULL, NULL, "it goes on running, and stays off when its node is lost"},
+     "ha.remove", NULL, NULL, NULL, "it goes on running, and stays off when its node is lost",
+     .synonyms = "ha"},
     {"node.drain", "drain", NULL, "d", ON_NODE, DO_MOVE, -1, DANGER_NONE, "node.drain", NULL,
      NULL, NULL, "move all its guests away; shows a plan first",
-     RUN_ON_NODE | RUN_AT_NODE | RUN_CLUSTERED, NULL},
+     RUN_ON_NODE | RUN_AT_NODE | RUN_CLUSTERED, NULL, .synonyms = "evacuate maintenance"},
     {"node.undrain", "undrain", NULL, "u", ON_NODE, DO_MOVE, -1, DANGER_NONE, "node.undrain",
      NULL, NULL, NULL, "bring drained guests back; shows a plan first",
      RUN_ON_NODE | RUN_AT_NODE | RUN_CLUSTERED, NULL},
     RUN("guest.recover", "recover its guests", "g", ON_NODE | IN_CLUSTER,
         RUN_ON_NODE | RUN_BY_MEMBER | RUN_MISSING | RUN_QUORATE, "guest.recover",
         "-H {member} guest recover {name}", NULL,
-        "start them on other nodes, when this one is off"),
+        "start them on other nodes, when this one is off",
+        .synonyms = "take lost dead failover"),
     RUN("cluster.create", "make a cluster", "c", ON_NODE | IN_CLUSTER,
         RUN_ON_NODE | RUN_AT_NODE | RUN_ALONE, "cluster.create",
         "-H {at} cluster create {0} --link0={1} --link1={2}", ask_create,
@@ -331,35 +341,46 @@ static const Action table[] = {
     DO("right", "columns right", "l Right", IN_TABLE, RIGHT, "scroll the columns"),
     DO("page.up", "page up", "PgUp Ctrl-B Ctrl-U", IN_TABLE, PAGE_UP, "a page up"),
     DO("page.down", "page down", "PgDn Ctrl-F Ctrl-D", IN_TABLE, PAGE_DOWN, "a page down"),
-    VIEW("guests", "2", IN_ANY, "all guests"),
-    VIEW("nodes", "3", IN_ANY, "all nodes"),
-    VIEW("tasks", "6", IN_ANY, "tasks that run, and that ran"),
+    VIEW("guests", "2", IN_ANY, "all guests",
+         .synonyms = "vms cts virtual machines containers"),
+    VIEW("nodes", "3", IN_ANY, "all nodes", .synonyms = "hosts servers hypervisors"),
+    VIEW("tasks", "6", IN_ANY, "tasks that run, and that ran", .synonyms = "jobs running"),
     DO("first", "first row", "g Home", IN_TABLE, FIRST, "the first row"),
     DO("last", "last row", "G End", IN_TABLE, LAST, "the last row"),
-    VIEW("dashboard", "1", IN_ANY, "what is wrong, and how busy it is"),
-    VIEW("storage", "4", IN_ANY, "storages"),
-    VIEW("links", "5", IN_ANY, "networks: what is plugged into what"),
-    VIEW("events", "7", IN_ANY, "what happened"),
-    VIEW("alarms", "8", IN_ANY, "what needs attention"),
-    VIEW("consoles", "9", IN_ANY, "the open consoles and shells"),
-    VIEW("cluster", "C", IN_ANY, "the cluster: votes, nodes, links, what is wrong"),
-    VIEW("backups", "b", IN_ANY, "backup jobs, and guests that none of them saves"),
-    VIEW("ha", "V", IN_ANY, "the guests under high availability"),
-    VIEW("audit", "A", IN_ANY, "who did what, on all nodes"),
+    VIEW("dashboard", "1", IN_ANY, "what is wrong, and how busy it is",
+         .synonyms = "home overview summary status top busiest"),
+    VIEW("storage", "4", IN_ANY, "storages", .synonyms = "disks volumes pools datastores"),
+    VIEW("links", "5", IN_ANY, "networks: what is plugged into what",
+         .synonyms = "networks bridges interfaces"),
+    VIEW("events", "7", IN_ANY, "what happened", .synonyms = "logs history"),
+    VIEW("alarms", "8", IN_ANY, "what needs attention", .synonyms = "warnings errors problems"),
+    VIEW("consoles", "9", IN_ANY, "the open consoles and shells",
+         .synonyms = "shells terminals tabs"),
+    VIEW("cluster", "C", IN_ANY, "the cluster: votes, nodes, links, what is wrong",
+         .synonyms = "quorum corosync votes"),
+    VIEW("backups", "b", IN_ANY, "backup jobs, and guests that none of them saves",
+         .synonyms = "jobs schedules vzdump"),
+    VIEW("ha", "V", IN_ANY, "the guests under high availability",
+         .synonyms = "high availability"),
+    VIEW("audit", "A", IN_ANY, "who did what, on all nodes", .synonyms = "who history users"),
     VIEW("messages", "M", IN_ANY, "what was said at the bottom, and the logs"),
     VIEW("setup", "I", IN_ANY, "what a new machine needs: name, network, time, keys, storage"),
-    VIEW("settings", ",", IN_ANY, "colours, columns, keys, commands"),
+    VIEW("settings", ",", IN_ANY, "colours, columns, keys, commands",
+         .synonyms = "options preferences configuration"),
     VIEW("clusters", "0", IN_ANY, "go to another cluster"),
     DO("pane", "last console", "Ctrl-]", IN_ANY, PANE,
        "back to the last console, with its menu"),
-    DO("help", "keys", "? F1", IN_ANY, HELP, "what the keys do here"),
+    DO("help", "keys", "? F1", IN_ANY, HELP, "what the keys do here",
+       .synonyms = "help manual"),
     DO("repaint", "repaint", "Ctrl-L", IN_ANY, REPAINT, "paint the whole screen again"),
     DO("mouse", "mouse", NULL, IN_ANY, MOUSE, "mouse on or off"),
     DO("charts", "chart style", NULL, IN_ANY, CHARTS, "braille, blocks or ASCII"),
-    DO("skin", "skin", NULL, IN_ANY, SKIN, "the next set of colours"),
+    DO("skin", "skin", NULL, IN_ANY, SKIN, "the next set of colours",
+       .synonyms = "themes colours colors"),
     DO("own", "keys and commands", NULL, IN_ANY, OWN_SETTINGS,
        "keys and commands of your own, in your editor"),
-    DO("quit", "quit", "q Ctrl-C", IN_ANY, QUIT, "leave the console; guests keep running"),
+    DO("quit", "quit", "q Ctrl-C", IN_ANY, QUIT, "leave the console; guests keep running",
+       .synonyms = "exit"),
     {.name = NULL},
 };
 

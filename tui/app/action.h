@@ -124,6 +124,8 @@ typedef struct {
     const char *removal;    /* the method that says which paths would go; may be NULL */
     const WireMethod *form; /* of DO_FORM: what is asked for, where that is not what the method
                              * takes: then the words of a command are in params, too */
+    const char
+        *synonyms; /* words that people know from elsewhere, for the palette; may be NULL */
 } Action;
 
 #define ACTION_KEYS_MAX 4

@@ -24,51 +24,6 @@ typedef struct {
     GArray *subjects; /* of the items shown, by index in data */
 } Palette;
 
-/* Words that people know from elsewhere. */
-static const char *other_words(const char *name)
-{
-    static const struct {
-        const char *action, *words;
-    } known[] = {
-        {"view.dashboard", "home overview summary status top busiest"},
-        {"view.guests", "vms cts virtual machines containers"},
-        {"view.nodes", "hosts servers hypervisors"},
-        {"view.storage", "disks volumes pools datastores"},
-        {"view.links", "networks bridges interfaces"},
-        {"view.tasks", "jobs running"},
-        {"view.events", "logs history"},
-        {"view.backups", "jobs schedules vzdump"},
-        {"view.ha", "high availability"},
-        {"ha.add", "ha high availability"},
-        {"ha.remove", "ha"},
-        {"view.audit", "who history users"},
-        {"view.alarms", "warnings errors problems"},
-        {"view.consoles", "shells terminals tabs"},
-        {"view.settings", "options preferences configuration"},
-        {"view.cluster", "quorum corosync votes"},
-        {"help", "help manual"},
-        {"skin", "themes colours colors"},
-        {"syslog", "logs journal dmesg"},
-        {"definition", "xml configuration"},
-        {"quit", "exit"},
-        {"guest.shutdown", "power off halt"},
-        {"guest.stop", "kill destroy power off"},
-        {"guest.reboot", "restart"},
-        {"guest.migrate", "move"},
-        {"guest.delete", "remove destroy"},
-        {"guest.delete.disks", "remove destroy"},
-        {"guest.tags", "tags labels"},
-        {"guest.notes", "description comment"},
-        {"guest.create", "new"},
-        {"node.drain", "evacuate maintenance"},
-        {"guest.recover", "take lost dead failover"},
-    };
-    for (size_t i = 0; i < G_N_ELEMENTS(known); i++)
-        if (strcmp(known[i].action, name) == 0)
-            return known[i].words;
-    return "";
-}
-
 static gint compare_hits(gconstpointer a, gconstpointer b)
 {
     const Hit *x = a, *y = b;
@@ -131,8 +86,7 @@ static void offer_actions(GArray *hits, Console *console, const char *typed)
         if (!is_offered(action, where, typed))
             continue;
         Hit hit = {group_of(action), match_words(typed, action->label), (int)i, NULL};
-        g_autofree char *text =
-            g_strconcat(action->label, " ", other_words(action->name), NULL);
+        g_autofree char *text = g_strconcat(action->label, " ", action->synonyms, NULL);
         if (hit.match == MATCH_WHOLE && hit.group != HIT_DANGER)
             hit.group = HIT_EXACT;
         if (hit.match < MATCH_BEGINS)

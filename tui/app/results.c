@@ -59,7 +59,7 @@ static void result_free(gpointer data)
 /* While it goes on: "Starting web1", "Starting 10: 3 done". */
 static char *say_now(const Result *result)
 {
-    const Verb *verb = verb_of(result->method);
+    const WireVerb *verb = verb_of(result->method);
     g_autofree char *begin = verb->now ? g_strdup(verb->now) : g_strdup(result->label);
     *begin = g_ascii_toupper(*begin);
     if (result->count == 1)
@@ -70,7 +70,7 @@ static char *say_now(const Result *result)
 /* "web1 started", "10 of 10 started", "9 of 10 started. db: the name is taken" */
 static char *say_end(const Result *result)
 {
-    const Verb *verb = verb_of(result->method);
+    const WireVerb *verb = verb_of(result->method);
     const char *name = result->name ? result->name : "";
     if (result->count == 1 && result->failed)
         return g_strdup_printf("Can't %s%s%s: %s", verb->plain ? verb->plain : result->label,

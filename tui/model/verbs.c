@@ -5,47 +5,11 @@
 #include <math.h>
 #include <string.h>
 
-const Verb *verb_of(const char *method)
+const WireVerb *verb_of(const char *method)
 {
-    static const Verb verbs[] = {
-        {"guest.start", "start", "Starting", "started"},
-        {"guest.shutdown", "shut down", "Shutting down", "shut down"},
-        {"guest.stop", "stop", "Stopping", "stopped"},
-        {"guest.reboot", "reboot", "Rebooting", "rebooted"},
-        {"guest.reset", "reset", "Resetting", "reset"},
-        {"guest.pause", "pause", "Pausing", "paused"},
-        {"guest.resume", "resume", "Resuming", "resumed"},
-        {"guest.save", "save", "Saving", "saved"},
-        {"guest.discard", "discard the memory of", "Discarding the memory of", "discarded"},
-        {"guest.migrate", "migrate", "Migrating", "migrated", .sends = true},
-        {"guest.rename", "rename", "Renaming", "renamed"},
-        {"guest.delete", "delete", "Deleting", "deleted"},
-        {"guest.create", "create", "Creating", "created"},
-        {"guest.template", "change", "Changing", "changed"},
-        {"guest.clone", "clone", "Cloning", "cloned"},
-        {"guest.disk_add", "add a disk to", "Adding a disk to", "got a disk"},
-        {"guest.disk_attach", "attach a disk to", "Attaching a disk to", "got a disk"},
-        {"guest.disk_detach", "detach a disk of", "Detaching a disk of", "has a disk less"},
-        {"guest.disk_resize", "enlarge a disk of", "Enlarging a disk of", "has a larger disk"},
-        {"guest.disk_move", "move a disk of", "Moving a disk of", "has its disk elsewhere"},
-        {"guest.insert", "insert a CD into", "Inserting a CD into", "has the CD"},
-        {"guest.eject", "eject a CD of", "Ejecting a CD of", "has an empty drive"},
-        {"guest.set", "change", "Changing", "changed"},
-        {"guest.autostart", "set the start of", "Setting the start of", "changed"},
-        {"backup.run", "back up", "Backing up", "backed up"},
-        {"backup.restore", "restore", "Restoring", "restored"},
-        {"task.cancel", "cancel", "Cancelling", "cancelled"},
-        {"node.drain", "drain", "Draining", "drained"},
-        {"node.undrain", "undrain", "Undraining", "undrained"},
-        {"guest.recover", "recover the guests of", "Recovering the guests of",
-         "has its guests elsewhere"},
-        {"migration.receive", "receive", "Receiving", "received", .receives = true},
-        {NULL, NULL, NULL, NULL},
-    };
-    const Verb *verb = verbs;
-    while (verb->method && g_strcmp0(verb->method, method) != 0)
-        verb++;
-    return verb;
+    static const WireVerb none = {NULL, NULL, NULL};
+    const WireMethod *row = method ? wire_method_find(method) : NULL;
+    return row ? &row->verb : &none;
 }
 
 const char *verb_plain(const char *method, char *buffer, size_t size)

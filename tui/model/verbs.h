@@ -1,18 +1,11 @@
 /* model/verbs - what methods do, in people's words: "start", "Starting", "started". Pure. */
 #pragma once
 
+#include "backend/wire/method.h"
 #include "tui/model/model.h"
 
-typedef struct {
-    const char *method;
-    const char *plain;    /* "start" */
-    const char *now;      /* "Starting" */
-    const char *done;     /* "started" */
-    bool sends, receives; /* the two halves of a move, each a task of its node */
-} Verb;
-
-/* Never NULL; of a method without a verb all three are NULL. */
-const Verb *verb_of(const char *method);
+/* The verb in the method's row. Never NULL; its words are NULL when the row has none. */
+const WireVerb *verb_of(const char *method);
 /* "start"; of a method without a verb its words: "cluster add". Into buffer. */
 const char *verb_plain(const char *method, char *buffer, size_t size);
 

@@ -190,7 +190,8 @@ static const WireParameter verify_parameters[] = {STORAGE, END_OF_PARAMETERS};
 
 const WireMethod wire_methods_backup[] = {
     TASK_COMMAND("backup.run", OPERATOR, run_parameters,
-                 "backs up a guest, even while it runs; only changes are read and stored"),
+                 "backs up a guest, even while it runs; only changes are read and stored",
+                 VERB("back up", "Backing up", "backed up")),
     TASK_COMMAND("backup.all", OPERATOR, all_parameters,
                  "backs up a node's guests in turn and prunes their old backups"),
     READ_STORE("backup.jobs", NULL, "the scheduled backup jobs",
@@ -203,7 +204,8 @@ const WireMethod wire_methods_backup[] = {
                    "an empty object"),
     READ("backup.list", list_parameters, "the backups of a storage", "backups"),
     TASK_COMMAND("backup.restore", ADMIN, restore_parameters,
-                 "restores a backup, by default as a new guest"),
+                 "restores a backup, by default as a new guest",
+                 VERB("restore", "Restoring", "restored")),
     CHANGE_COMMAND("backup.delete", ADMIN, delete_parameters,
                    "deletes a backup; the next clean-up reclaims its space", "nothing"),
     CHANGE_COMMAND("backup.set", OPERATOR, set_parameters,

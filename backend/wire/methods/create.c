@@ -143,11 +143,14 @@ const WireMethod wire_methods_create[] = {
      "changes the given settings of a guest", "task, the identifier of the task",
      .words = "guest set"},
     TASK_COMMAND("guest.clone", ADMIN, clone_parameters,
-                 "clones a stopped guest; the clone gets its own name, addresses and keys"),
+                 "clones a stopped guest; the clone gets its own name, addresses and keys",
+                 VERB("clone", "Cloning", "cloned")),
     TASK_COMMAND("guest.template", ADMIN, template_parameters,
-                 "turns a guest into a template, which can be cloned but not started"),
+                 "turns a guest into a template, which can be cloned but not started",
+                 VERB("change", "Changing", "changed")),
     TASK_COMMAND(
         "guest.create", ADMIN, create_parameters,
-        "creates a VM (from a disk image, an ISO or empty) or a container (from a template)"),
+        "creates a VM (from a disk image, an ISO or empty) or a container (from a template)",
+        VERB("create", "Creating", "created")),
     {.name = NULL},
 };

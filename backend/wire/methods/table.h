@@ -61,44 +61,30 @@ enum { SECONDS_MAX = 86400 };
 #define VIEWER   WIRE_ROLE_VIEWER
 #define OPERATOR WIRE_ROLE_OPERATOR
 #define ADMIN    WIRE_ROLE_ADMIN
-#define TASK_ROW(name, role, parameters, help)                                                 \
+
+/* The kinds of rows. Further members of WireMethod may follow the arguments, by their names. */
+#define READ(name, parameters, help, result, ...)                                              \
     {                                                                                          \
-        name, role, true, true, parameters, help, "task, the identifier of the task"           \
-    }
-/* As TASK_ROW, and a command: gantry NOUN VERB. */
-#define TASK_COMMAND(name, role, parameters, help, ...)                                        \
-    {                                                                                          \
-        name, role, true, true, parameters, help, "task, the identifier of the task",          \
-            .command = true, __VA_ARGS__                                                       \
+        name, VIEWER, false, false, parameters, help, result, __VA_ARGS__                      \
     }
 #define CHANGE(name, role, parameters, help, result, ...)                                      \
     {                                                                                          \
         name, role, false, true, parameters, help, result, __VA_ARGS__                         \
     }
-/* As CHANGE, and a command. */
-#define CHANGE_COMMAND(name, role, parameters, help, result)                                   \
+#define TASK_ROW(name, role, parameters, help, ...)                                            \
     {                                                                                          \
-        name, role, false, true, parameters, help, result, .command = true                     \
+        name, role, true, true, parameters, help, "task, the identifier of the task",          \
+            __VA_ARGS__                                                                        \
     }
-#define STORED(name, role, parameters, help, result)                                           \
-    {                                                                                          \
-        name, role, false, true, parameters, help, result, .stored = true                      \
-    }
-/* As STORED, and a command. */
-#define STORED_COMMAND(name, role, parameters, help, result)                                   \
-    {                                                                                          \
-        name, role, false, true, parameters, help, result, .stored = true, .command = true     \
-    }
-#define READ(name, parameters, help, result, ...)                                              \
-    {                                                                                          \
-        name, VIEWER, false, false, parameters, help, result, __VA_ARGS__                      \
-    }
+/* These read and change documents of the store. */
+#define READ_STORE(...) READ(__VA_ARGS__, .documents = true)
+#define STORED(...)     CHANGE(__VA_ARGS__, .stored = true)
+/* These are also commands: gantry NOUN VERB. */
+#define CHANGE_COMMAND(...) CHANGE(__VA_ARGS__, .command = true)
+#define STORED_COMMAND(...) STORED(__VA_ARGS__, .command = true)
+#define TASK_COMMAND(...)   TASK_ROW(__VA_ARGS__, .command = true)
 
-/* As READ, of what the store holds. */
-#define READ_STORE(name, parameters, help, result)                                             \
-    {                                                                                          \
-        name, VIEWER, false, false, parameters, help, result, .documents = true                \
-    }
+#define VERB(...) .verb = {__VA_ARGS__}
 
 /* Each ended by a row without a name. */
 extern const WireMethod wire_methods_backup[];
