@@ -1,7 +1,7 @@
 /* cluster/clocks - what the agents of a cluster tell each other of themselves: their clocks,
  * their versions.
  *
- * In the group "gantry/1/vitals" an agent asks, and each of the others answers with its time.
+ * In the group "gantry/1/clocks" an agent asks, and each of the others answers with its time.
  * It was taken between question and answer, so the difference of the clocks is known to half
  * of the time that these took: some ms in a busy ring, a tenth of a second in one that holds
  * its token back. The most exact of the last questions counts. Asked once a minute, when

@@ -63,8 +63,8 @@ static ClusterFacts facts_of(const ClusterPart *part)
                           .conf = part->conf,
                           .conf_trouble = part->trouble,
                           .clocks = cluster_clocks_table(part->clocks),
-                          .device_report = quorum_device_report(part->device),
-                          .device_trouble = quorum_device_trouble(part->device),
+                          .qdevice_report = quorum_device_report(part->device),
+                          .qdevice_trouble = quorum_device_trouble(part->device),
                           .store_part = part->store,
                           .follow = part->follow,
                           .lost = part->lost,
@@ -293,7 +293,7 @@ static void on_read(gpointer result, const GError *error, gpointer user)
     cluster_follow_file(part->follow, text, part->conf ? corosync_conf_version(part->conf) : 0);
     const Agent *agent = part->agent;
     gboolean loaded = agent->store && store_is_loaded(agent->store);
-    peers_follow(agent->peers, part->conf, cluster_nodes_former(loaded ? agent->store : NULL));
+    peers_follow(agent->peers, part->conf, cluster_nodes_removed(loaded ? agent->store : NULL));
     tell(part);
     follow_device(part);
     prepare_answer(part);

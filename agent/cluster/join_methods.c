@@ -159,8 +159,9 @@ static gboolean needs_own_name(const Request *request, GError **error)
 void cluster_serve_add(Request *request)
 {
     GError *error = NULL;
-    if (!cluster_needs_quorum(request, &error) || !cluster_needs_no_device(request, &error) ||
-        !needs_one_file(request, &error) || !needs_own_name(request, &error)) {
+    if (!cluster_needs_quorum(request, &error) ||
+        !cluster_needs_no_quorum_device(request, &error) || !needs_one_file(request, &error) ||
+        !needs_own_name(request, &error)) {
         request_fail(request, error);
         return;
     }

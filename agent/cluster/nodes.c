@@ -256,7 +256,7 @@ const char *cluster_nodes_twin(const Store *store, const char *name)
     return search.twin;
 }
 
-static gboolean gather_former(const StoreDocument *document, gpointer former)
+static gboolean gather_removed(const StoreDocument *document, gpointer removed)
 {
     g_autoptr(json_t) object = document_parse(document->content);
     const json_t *addresses = json_object_get(object, "addresses");
@@ -266,7 +266,7 @@ static gboolean gather_former(const StoreDocument *document, gpointer former)
     node->name = g_strdup(name_of(document->path));
     for (guint i = 0; i < MIN(json_array_size(addresses), COROSYNC_LINKS_MAX); i++)
         node->addresses[i] = g_strdup(json_string_value(json_array_get(addresses, i)));
-    g_ptr_array_add(former, node);
+    g_ptr_array_add(removed, node);
     return TRUE;
 }
 
@@ -285,12 +285,12 @@ GPtrArray *cluster_nodes_dead(const Store *store)
     return dead;
 }
 
-GPtrArray *cluster_nodes_former(const Store *store)
+GPtrArray *cluster_nodes_removed(const Store *store)
 {
-    GPtrArray *former = g_ptr_array_new_with_free_func((GDestroyNotify)corosync_node_free);
+    GPtrArray *removed = g_ptr_array_new_with_free_func((GDestroyNotify)corosync_node_free);
     if (store)
-        store_each(store, FOLDER, gather_former, former);
-    return former;
+        store_each(store, FOLDER, gather_removed, removed);
+    return removed;
 }
 
 typedef struct {

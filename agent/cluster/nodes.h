@@ -31,7 +31,7 @@ void cluster_nodes_review(ClusterNodes *nodes, const ClusterFacts *facts, gboole
 /* Names of those that were dead when they were removed. */
 GPtrArray *cluster_nodes_dead(const Store *store);
 /* Those that were removed, of CorosyncNode, with names and addresses. store may be NULL. */
-GPtrArray *cluster_nodes_former(const Store *store);
+GPtrArray *cluster_nodes_removed(const Store *store);
 /* All members, as {name, number, addresses, agent, cpus, memory, kvm, member}, as far as each
  * is known: a new array. */
 json_t *cluster_nodes_list(const ClusterFacts *facts);

@@ -276,15 +276,15 @@ static void judge_device(const ClusterFacts *facts, GPtrArray *list)
     g_autoptr(CorosyncQuorumDevice) device = corosync_quorum_device_read(facts->conf);
     const MembershipNode *own = view ? membership_view_node(view, view->own) : NULL;
     const char *state =
-        facts->device_report ? wire_get_string(facts->device_report, "state", NULL) : NULL;
-    if (!device || !own || facts->state != MEMBERSHIP_UP || own->device_votes)
+        facts->qdevice_report ? wire_get_string(facts->qdevice_report, "state", NULL) : NULL;
+    if (!device || !own || facts->state != MEMBERSHIP_UP || own->qdevice_votes)
         return;
-    if (!own->device_alive)
+    if (!own->qdevice_alive)
         add(list, EVENT_WARNING, g_strdup("cluster/device"), facts->node,
             "corosync-qdevice does not run on %s, so the quorum device %s gives it no vote: "
             "%s%sstart it with: systemctl start corosync-qdevice",
-            facts->node, device->host, facts->device_trouble ? facts->device_trouble : "",
-            facts->device_trouble ? "; " : "");
+            facts->node, device->host, facts->qdevice_trouble ? facts->qdevice_trouble : "",
+            facts->qdevice_trouble ? "; " : "");
     else if (g_strcmp0(state, "Connected") == 0)
         add(list, EVENT_WARNING, g_strdup("cluster/device"), facts->node,
             "the quorum device %s is connected, but gives %s no vote%s", device->host,

@@ -31,13 +31,13 @@ typedef struct {
 typedef struct {
     const char *node; /* this one's name */
     MembershipState state;
-    gint64 since;                /* when the state began, monotonic */
-    const MembershipView *view;  /* may be NULL */
-    const CorosyncText *conf;    /* checked; NULL: no cluster */
-    const char *conf_trouble;    /* why corosync.conf can't be used, or NULL */
-    GHashTable *clocks;          /* of ClusterVital, by node; may be NULL */
-    const json_t *device_report; /* quorum_device.h; may be NULL */
-    const char *device_trouble;
+    gint64 since;                 /* when the state began, monotonic */
+    const MembershipView *view;   /* may be NULL */
+    const CorosyncText *conf;     /* checked; NULL: no cluster */
+    const char *conf_trouble;     /* why corosync.conf can't be used, or NULL */
+    GHashTable *clocks;           /* of ClusterVital, by node; may be NULL */
+    const json_t *qdevice_report; /* quorum_device.h; may be NULL */
+    const char *qdevice_trouble;
     StoreStatus store;                     /* this node's part in the cluster's store */
     gboolean store_settled;                /* its state has lasted for a while */
     const char *store_trouble;             /* why it fails, and what to do; or NULL */

@@ -41,8 +41,8 @@ static void service_free(gpointer data)
 static gpointer run_service(gpointer data, GError **error)
 {
     const Service *service = data;
-    return GINT_TO_POINTER(
-        cluster_service_device((const char *const *)service->words, service->start, error));
+    return GINT_TO_POINTER(cluster_service_quorum_device((const char *const *)service->words,
+                                                         service->start, error));
 }
 
 static void on_service(gpointer result, const GError *error, gpointer user)
@@ -80,7 +80,7 @@ void quorum_device_follow(QuorumDevice *self, const CorosyncText *conf,
 {
     g_autoptr(CorosyncQuorumDevice) device = corosync_quorum_device_read(conf);
     const MembershipNode *own = view ? membership_view_node(view, view->own) : NULL;
-    gboolean alive = own && own->device_alive;
+    gboolean alive = own && own->qdevice_alive;
     gboolean recent =
         self->tried && g_get_monotonic_time() - self->tried < (gint64)AGAIN * G_USEC_PER_SEC;
     if (self->working)

@@ -52,7 +52,7 @@ static void on_step(gpointer answer, const GError *error, gpointer request)
     request_finish(request, answer, error ? g_error_copy(error) : NULL);
 }
 
-gboolean cluster_needs_no_device(const Request *request, GError **error)
+gboolean cluster_needs_no_quorum_device(const Request *request, GError **error)
 {
     g_autoptr(CorosyncQuorumDevice) device =
         corosync_quorum_device_read(cluster_conf_of(request));
@@ -68,7 +68,8 @@ gboolean cluster_needs_no_device(const Request *request, GError **error)
 static void serve_step(Request *request, gpointer (*run)(gpointer step, GError **error))
 {
     GError *error = NULL;
-    if (!cluster_needs_quorum(request, &error) || !cluster_needs_no_device(request, &error)) {
+    if (!cluster_needs_quorum(request, &error) ||
+        !cluster_needs_no_quorum_device(request, &error)) {
         request_fail(request, error);
         return;
     }
@@ -156,7 +157,7 @@ static void serve_remove(Request *request)
     cluster_submit(request, request->params, confirm, error, cluster_on_submitted, request);
 }
 
-const HandlerRow handlers_cluster_device[] = {
+const HandlerRow handlers_quorum_device[] = {
     {"cluster.device_prepare", serve_prepare}, {"cluster.device_certify", serve_certify},
     {"cluster.device_accept", serve_accept},   {"cluster.device_add", serve_add},
     {"cluster.device_remove", serve_remove},   {NULL, NULL},

@@ -28,7 +28,7 @@ void cluster_on_submitted(const char *task, const GError *error, gpointer user);
 
 /* A device's certificates are not on a node that joins, nor may they be written over. In
  * quorum_device_methods.c. */
-gboolean cluster_needs_no_device(const Request *request, GError **error);
+gboolean cluster_needs_no_quorum_device(const Request *request, GError **error);
 
 /* In join_methods.c. */
 void cluster_serve_add(Request *request);

@@ -76,7 +76,7 @@ gboolean cluster_service_stop(const json_t *settings, const Job *job, GError **e
     return has_systemd("stop", error) && run(disable, job, error);
 }
 
-gboolean cluster_service_device(const char *const *words, gboolean start, GError **error)
+gboolean cluster_service_quorum_device(const char *const *words, gboolean start, GError **error)
 {
     static const char *const enable[] = {"systemctl", "enable", "--now",
                                          "corosync-qdevice.service", NULL};

@@ -17,4 +17,5 @@ gboolean cluster_service_stop(const json_t *settings, const Job *job, GError **e
 /* Lets the device's daemon run, also with the machine from now on, or not. words: the
  * configured command, or NULL or empty. Nothing happens to one that runs or does not
  * already. Blocks. */
-gboolean cluster_service_device(const char *const *words, gboolean start, GError **error);
+gboolean cluster_service_quorum_device(const char *const *words, gboolean start,
+                                       GError **error);

@@ -122,10 +122,10 @@ static json_t *device_json(const ClusterFacts *facts)
     json_t *object =
         json_pack("{s:o,s:o,s:o,s:i,s:b,s:b}", "host", wire_string(device->host), "algorithm",
                   wire_string(device->algorithm), "model", wire_string(device->model), "votes",
-                  (int)device->votes, "running", own && own->device_alive, "voting",
-                  own && own->device_votes);
-    if (facts->device_report) {
-        g_autoptr(json_t) report = json_deep_copy(facts->device_report);
+                  (int)device->votes, "running", own && own->qdevice_alive, "voting",
+                  own && own->qdevice_votes);
+    if (facts->qdevice_report) {
+        g_autoptr(json_t) report = json_deep_copy(facts->qdevice_report);
         json_object_update_missing(object, report);
     }
     return object;

@@ -112,8 +112,9 @@ static gpointer run_step(gpointer data, GError **error)
     gboolean had = has_device(directory);
     gboolean good = do_step(step, directory, error);
     if (good && had && !has_device(directory))
-        good = cluster_service_device((const char *const *)step->device_stop, FALSE, error) &&
-               membership_forget_device(error);
+        good = cluster_service_quorum_device((const char *const *)step->device_stop, FALSE,
+                                             error) &&
+               membership_forget_quorum_device(error);
     (void)close(directory);
     return good ? GINT_TO_POINTER(1) : NULL;
 }

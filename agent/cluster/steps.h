@@ -4,7 +4,7 @@
  * When the file has a quorum device no more, its daemon is ended within the step, before
  * corosync reads the file: one that ends later can't take its registration back, nor can one
  * that was killed, and corosync would wait for its vote at every change of members
- * (membership_forget_device). */
+ * (membership_forget_quorum_device). */
 #pragma once
 
 #include "agent/core/worker.h"

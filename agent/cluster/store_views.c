@@ -121,7 +121,7 @@ static gboolean is_survivor(const ClusterStore *part, const MembershipView *view
     if (!part->worked || part->losses != view->losses || !view->quorate)
         return FALSE;
     return part->lost == membership_lost(part->membership, part->group) ||
-           (view->device_votes && membership_view_members(view) == part->peers->len);
+           (view->qdevice_votes && membership_view_members(view) == part->peers->len);
 }
 
 /* What the store says of itself is old between the loss of a member and the next view, and so

@@ -81,17 +81,17 @@ gboolean cluster_work_remove(ClusterWork *work, GError **error)
 
 /* ---- the quorum device ---- */
 
-static gboolean device_votes(const MembershipView *view, gconstpointer user)
+static gboolean qdevice_votes(const MembershipView *view, gconstpointer user)
 {
     for (guint i = 0; i < view->nodes->len; i++) {
         const MembershipNode *node = view->nodes->pdata[i];
-        if (node->member && !node->device_votes)
+        if (node->member && !node->qdevice_votes)
             return FALSE;
     }
     return TRUE;
 }
 
-gboolean cluster_work_device_add(ClusterWork *work, GError **error)
+gboolean cluster_work_quorum_device_add(ClusterWork *work, GError **error)
 {
     g_autoptr(CorosyncText) base = NULL, target = NULL;
     const char *host = cluster_work_param(work, "host");
@@ -104,13 +104,13 @@ gboolean cluster_work_device_add(ClusterWork *work, GError **error)
         host);
     ClusterChange change = {.base = base,
                             .target = target,
-                            .holds = device_votes,
+                            .holds = qdevice_votes,
                             .waiting = "waiting for the device's vote",
                             .missing = missing};
     return cluster_change_lead(&change, work->job, error);
 }
 
-gboolean cluster_work_device_remove(ClusterWork *work, GError **error)
+gboolean cluster_work_quorum_device_remove(ClusterWork *work, GError **error)
 {
     g_autoptr(CorosyncText) base = NULL, target = NULL;
     if (!cluster_work_load(work, &base, &target, error) ||

@@ -32,8 +32,8 @@ gboolean cluster_work_add(ClusterWork *work, GError **error);
 gboolean cluster_work_remove(ClusterWork *work, GError **error);
 /* Each node's agent starts its corosync-qdevice when corosync has read the file
  * (agent/cluster/quorum_device.h); the device must vote on all members for it to stay. */
-gboolean cluster_work_device_add(ClusterWork *work, GError **error);
-gboolean cluster_work_device_remove(ClusterWork *work, GError **error);
+gboolean cluster_work_quorum_device_add(ClusterWork *work, GError **error);
+gboolean cluster_work_quorum_device_remove(ClusterWork *work, GError **error);
 /* Two changes: corosync takes another address only for a link that is new. When the second
  * does not hold, a third brings back the link as it was. */
 gboolean cluster_work_address(ClusterWork *work, GError **error);

@@ -29,7 +29,7 @@ enum {
 
 typedef struct {
     const char *node, *socket; /* this one's */
-    const json_t *former;      /* names of those who were members */
+    const json_t *removed;     /* names of those who were members */
     PeerBook *book;
     PeerStream *stream;
     char *client;
@@ -42,7 +42,7 @@ static gboolean is_former(const Caller *caller, const char *client)
 {
     size_t index;
     const json_t *name;
-    json_array_foreach(caller->former, index, name)
+    json_array_foreach(caller->removed, index, name)
     {
         if (g_strcmp0(json_string_value(name), client) == 0)
             return TRUE;
@@ -204,7 +204,7 @@ int peer_main(int argc, char **argv)
     g_autoptr(GError) error = NULL;
     Caller caller = {.node = wire_get_string(settings, "node", ""),
                      .socket = wire_get_string(settings, "socket", ""),
-                     .former = json_object_get(settings, "former"),
+                     .removed = json_object_get(settings, "removed"),
                      .place = -1};
     (void)signal(SIGPIPE, SIG_IGN);
     caller.book = peer_book_read(&error);

@@ -29,7 +29,7 @@ struct Peers {
     GPtrArray *doors;  /* of Door */
     GArray *wanted;    /* of PeerAddress: where doors should be */
     GHashTable *known; /* members' addresses, and of those who were, as text */
-    json_t *former;    /* the names of the latter */
+    json_t *removed;   /* the names of the latter */
     guint retry;
     GHashTable *children;  /* set of Child */
     GHashTable *strangers; /* how many children of each place have proved nothing yet */
@@ -114,7 +114,7 @@ static int settings_file(const Peers *peers, const PeersForward *forward)
 {
     const AgentConfig *config = peers->agent->config;
     g_autoptr(json_t) settings = json_pack("{s:s,s:s,s:O}", "node", peers->agent->node,
-                                           "socket", config->socket, "former", peers->former);
+                                           "socket", config->socket, "removed", peers->removed);
     if (forward)
         json_object_set_new(
             settings, "forward",
@@ -359,20 +359,20 @@ static void ask(Peers *peers, GPtrArray *nodes)
                                                       .user = asked});
 }
 
-void peers_follow(Peers *peers, const CorosyncText *conf, GPtrArray *former)
+void peers_follow(Peers *peers, const CorosyncText *conf, GPtrArray *removed)
 {
     peers->serial++;
-    (void)json_array_clear(peers->former);
+    (void)json_array_clear(peers->removed);
     if (conf) {
         GPtrArray *nodes = corosync_conf_nodes(conf);
-        for (guint i = 0; i < former->len; i++)
-            json_array_append_new(peers->former,
-                                  wire_string(((const CorosyncNode *)former->pdata[i])->name));
-        g_ptr_array_extend_and_steal(nodes, former);
+        for (guint i = 0; i < removed->len; i++)
+            json_array_append_new(peers->removed,
+                                  wire_string(((const CorosyncNode *)removed->pdata[i])->name));
+        g_ptr_array_extend_and_steal(nodes, removed);
         ask(peers, nodes);
         return;
     }
-    g_ptr_array_unref(former);
+    g_ptr_array_unref(removed);
     g_ptr_array_set_size(peers->doors, 0);
     g_array_set_size(peers->wanted, 0);
     g_hash_table_remove_all(peers->known);
@@ -385,7 +385,7 @@ Peers *peers_new(Agent *agent)
     peers->doors = g_ptr_array_new_with_free_func((GDestroyNotify)door_free);
     peers->wanted = g_array_new(FALSE, TRUE, sizeof(PeerAddress));
     peers->known = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
-    peers->former = json_array();
+    peers->removed = json_array();
     peers->children = g_hash_table_new_full(NULL, NULL, child_free, NULL);
     peers->strangers = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
     return peers;
@@ -401,6 +401,6 @@ void peers_free(Peers *peers)
     g_ptr_array_unref(peers->doors);
     g_array_unref(peers->wanted);
     g_hash_table_unref(peers->known);
-    json_decref(peers->former);
+    json_decref(peers->removed);
     g_free(peers);
 }

@@ -31,9 +31,9 @@ typedef struct Peers Peers;
 Peers *peers_new(Agent *agent);
 /* Connections that are carried go on: their children end with them. Accepts NULL. */
 void peers_free(Peers *peers);
-/* corosync.conf is this now; NULL: this node is in no cluster, and nobody is let in. former, of
- * CorosyncNode: who was a member may ask how it stands, and nothing else. Takes it. */
-void peers_follow(Peers *peers, const CorosyncText *conf, GPtrArray *former);
+/* corosync.conf is this now; NULL: this node is in no cluster, and nobody is let in. removed,
+ * of CorosyncNode: who was a member may ask how it stands, and nothing else. Takes it. */
+void peers_follow(Peers *peers, const CorosyncText *conf, GPtrArray *removed);
 
 typedef struct {
     const char *node;

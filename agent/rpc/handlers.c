@@ -4,12 +4,12 @@
 #include "agent/task/start.h"
 
 static const HandlerRow *const tables[] = {
-    handlers_backup,         handlers_backup_jobs, handlers_cluster,  handlers_cluster_change,
-    handlers_cluster_device, handlers_cluster_key, handlers_guest,    handlers_ha,
-    handlers_left,           handlers_move,        handlers_needs,    handlers_net,
-    handlers_node,           handlers_node_setup,  handlers_notify,   handlers_pool,
-    handlers_record,         handlers_role,        handlers_schedule, handlers_session,
-    handlers_settings,       handlers_storage,     handlers_stream,   handlers_task,
+    handlers_backup,        handlers_backup_jobs, handlers_cluster,  handlers_cluster_change,
+    handlers_quorum_device, handlers_cluster_key, handlers_guest,    handlers_ha,
+    handlers_left,          handlers_move,        handlers_needs,    handlers_net,
+    handlers_node,          handlers_node_setup,  handlers_notify,   handlers_pool,
+    handlers_record,        handlers_role,        handlers_schedule, handlers_session,
+    handlers_settings,      handlers_storage,     handlers_stream,   handlers_task,
     handlers_token,
 };
 

@@ -18,7 +18,7 @@ extern const HandlerRow handlers_ha[];
 extern const HandlerRow handlers_backup[];
 extern const HandlerRow handlers_backup_jobs[];
 extern const HandlerRow handlers_cluster[];
-extern const HandlerRow handlers_cluster_device[];
+extern const HandlerRow handlers_quorum_device[];
 extern const HandlerRow handlers_cluster_key[];
 extern const HandlerRow handlers_cluster_change[];
 extern const HandlerRow handlers_left[];

@@ -58,12 +58,12 @@ typedef struct {
 
 typedef struct {
     guint id;
-    char *name;                          /* as in corosync.conf; "" when it has none */
-    guint votes;                         /* as that node, or else corosync.conf, says */
-    gboolean member;                     /* it is in this node's membership */
-    gboolean device_alive, device_votes; /* its quorum device runs, and votes for it */
-    guint64 config_version;              /* of its corosync.conf; 0: not known */
-    GArray *links;                       /* of MembershipLink; empty for this node itself */
+    char *name;                            /* as in corosync.conf; "" when it has none */
+    guint votes;                           /* as that node, or else corosync.conf, says */
+    gboolean member;                       /* it is in this node's membership */
+    gboolean qdevice_alive, qdevice_votes; /* its quorum device runs, and votes for it */
+    guint64 config_version;                /* of its corosync.conf; 0: not known */
+    GArray *links;                         /* of MembershipLink; empty for this node itself */
 } MembershipNode;
 
 /* A look at corosync, never changed after it was made. */
@@ -76,7 +76,7 @@ typedef struct {
     guint losses;                  /* counts how often quorum was lost, however shortly */
     guint expected, total, quorum; /* votes */
     gboolean two_node, wait_for_all, device; /* a quorum device is registered */
-    gboolean device_votes;                   /* and gives its vote */
+    gboolean qdevice_votes;                  /* and gives its vote */
     guint ring_node;                         /* the ring's identifier, both parts */
     guint64 ring_sequence;
     MembershipRing statistics;
@@ -140,4 +140,4 @@ void membership_expect(Membership *membership, guint votes, MembershipDone done,
  * corosync would wait for its vote, for up to half a minute at every change of members. The
  * daemon must have ended, and the device must still be in the file that corosync has read.
  * None registered, or no corosync, is fine. Over a connection of its own; blocks. */
-gboolean membership_forget_device(GError **error);
+gboolean membership_forget_quorum_device(GError **error);

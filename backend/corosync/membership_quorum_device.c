@@ -18,7 +18,7 @@ static cs_error_t unregister(votequorum_handle_t handle)
     return code;
 }
 
-gboolean membership_forget_device(GError **error)
+gboolean membership_forget_quorum_device(GError **error)
 {
     votequorum_handle_t handle;
     cs_error_t code = votequorum_initialize(&handle, NULL);

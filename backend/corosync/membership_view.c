@@ -206,8 +206,8 @@ static void look_at_node(MembershipView *view, MembershipNode *node,
     char key[64];
     if (node->member && votequorum_getinfo(handles->votequorum, node->id, &info) == CS_OK) {
         node->votes = info.node_votes;
-        node->device_alive = (info.flags & VOTEQUORUM_INFO_QDEVICE_ALIVE) != 0;
-        node->device_votes = (info.flags & VOTEQUORUM_INFO_QDEVICE_CAST_VOTE) != 0;
+        node->qdevice_alive = (info.flags & VOTEQUORUM_INFO_QDEVICE_ALIVE) != 0;
+        node->qdevice_votes = (info.flags & VOTEQUORUM_INFO_QDEVICE_CAST_VOTE) != 0;
     }
     g_snprintf(key, sizeof key, "runtime.members.%u.config_version", node->id);
     node->config_version = node->member ? get_number(handles->cmap, key) : 0;
@@ -240,7 +240,7 @@ static cs_error_t look_at_votes(MembershipView *view, const MembershipHandles *h
     view->two_node = (info.flags & VOTEQUORUM_INFO_TWONODE) != 0;
     view->wait_for_all = (info.flags & VOTEQUORUM_INFO_WAIT_FOR_ALL) != 0;
     view->device = (info.flags & VOTEQUORUM_INFO_QDEVICE_REGISTERED) != 0;
-    view->device_votes = (info.flags & VOTEQUORUM_INFO_QDEVICE_CAST_VOTE) != 0;
+    view->qdevice_votes = (info.flags & VOTEQUORUM_INFO_QDEVICE_CAST_VOTE) != 0;
     return CS_OK;
 }
 

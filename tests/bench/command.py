@@ -47,7 +47,7 @@ def start(place):
 def ask(place, method, count, params=None):
     """Milliseconds from a request to its answer, parsed, in one session: median and least."""
     with subprocess.Popen([place.lab_program, 'run', 'node1',
-                           place.node_program('e2e/link-probe'), 'local'], text=True,
+                           place.node_program('e2e/connection-probe'), 'local'], text=True,
                           stdin=subprocess.PIPE,
                           stdout=subprocess.PIPE) as probe:
         for line in probe.stdout:

@@ -1,4 +1,4 @@
 executable('driver-probe', 'driver_probe.c', include_directories: root_inc, dependencies: [guest, libm])
 if build_console
-  executable('link-probe', 'link_probe.c', include_directories: root_inc, dependencies: [connection])
+  executable('connection-probe', 'connection_probe.c', include_directories: root_inc, dependencies: [connection])
 endif

@@ -10,7 +10,7 @@ from lib import becomes, check, eventually, holds, note, same, succeeds
 
 GANTRY = f"{lib.BUILD}/tui/gantry"
 GANTRY_IN_NODE = "/opt/gantry/build/tui/gantry"
-LINK_PROBE = f"{lib.BUILD}/tests/e2e/link-probe"
+CONNECTION_PROBE = f"{lib.BUILD}/tests/e2e/connection-probe"
 VIEWER = '"user": "viewer"'
 
 
@@ -199,17 +199,17 @@ def shells(lab, ws):
 def kept_links(lab, ws):
     def states(probe):
         return " ".join(line.split()[0] for line in probe.lines())
-    link = Background(lab, "ws", LINK_PROBE, "node1")
-    becomes("a link is made", "connecting connected", lambda: states(link))
+    connection = Background(lab, "ws", CONNECTION_PROBE, "node1")
+    becomes("a connection is made", "connecting connected", lambda: states(connection))
     drop_connections(lab)
-    becomes("lost, it comes back by itself", "connecting connected waiting connecting connected", lambda: states(link))
-    holds("and said why it was lost", "waiting node1: the connection was lost", link.lines())
-    link.tell("session.ping 200")
-    times = eventually(lambda: re.fullmatch(r"session\.ping (\d+) \d+", link.lines()[-1]))
-    if check("calls are answered over it", times, link.lines()):
+    becomes("lost, it comes back by itself", "connecting connected waiting connecting connected", lambda: states(connection))
+    holds("and said why it was lost", "waiting node1: the connection was lost", connection.lines())
+    connection.tell("session.ping 200")
+    times = eventually(lambda: re.fullmatch(r"session\.ping (\d+) \d+", connection.lines()[-1]))
+    if check("calls are answered over it", times, connection.lines()):
         note(f"an answer over SSH takes {times[1]} microseconds (median)")
-    link.wait()
-    inner = Background(lab, "ws", LINK_PROBE, ws.node1, "node2")
+    connection.wait()
+    inner = Background(lab, "ws", CONNECTION_PROBE, ws.node1, "node2")
     becomes("a node through another's session", "connecting connected", lambda: states(inner))
     inner.wait()
 

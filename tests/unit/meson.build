@@ -41,7 +41,7 @@ if build_console
     include_directories: root_inc, dependencies: [screen, vterm, util]))
   unit_tests += [
     ['command', [command, view]],
-    ['link', [connection]],
+    ['connection', [connection]],
     ['consoles', [view, util]], ['terminal', [pane]],
     ['tui_action', [view, test_terminal]],
     ['tunnel', [connection]],

@@ -279,15 +279,15 @@ static void test_device(void)
     check_device(&facts, NULL);
     g_assert_true(corosync_quorum_device_add(conf, "10.0.0.9", "ffsplit", NULL));
     check_device(&facts, "corosync-qdevice does not run on n1");
-    facts.device_trouble = "no such program";
+    facts.qdevice_trouble = "no such program";
     check_device(&facts, "no such program; start it");
-    own->device_alive = TRUE;
+    own->qdevice_alive = TRUE;
     check_device(&facts, "10.0.0.9 gives no vote on n1:");
-    facts.device_report = report;
+    facts.qdevice_report = report;
     check_device(&facts, "it says: Connect failed");
     json_object_set_new(report, "state", json_string("Connected"));
     check_device(&facts, "has not made up its mind");
-    own->device_votes = TRUE;
+    own->qdevice_votes = TRUE;
     check_device(&facts, NULL);
 }
 

@@ -95,7 +95,7 @@ static void look(Node *node)
     MembershipView *view = g_new0(MembershipView, 1);
     view->references = 1;
     view->own = node->id;
-    view->device_votes = world->device > 0 && world->device == node->side;
+    view->qdevice_votes = world->device > 0 && world->device == node->side;
     view->nodes = g_ptr_array_new_with_free_func(g_free);
     for (guint i = 1; i <= NODES; i++) {
         MembershipNode *one = g_new0(MembershipNode, 1);
@@ -105,7 +105,7 @@ static void look(Node *node)
         view->total += one->member ? 1 : 0;
         g_ptr_array_add(view->nodes, one);
     }
-    view->total += view->device_votes ? 1 : 0;
+    view->total += view->qdevice_votes ? 1 : 0;
     view->expected = NODES + (world->device ? 1 : 0);
     view->quorate = 2 * view->total > view->expected;
     node->losses += view->quorate ? 0 : 1;

@@ -30,7 +30,7 @@ typedef struct Panes Panes;
 struct Console {
     const ConsoleOptions *options;
     ConsoleOptions
-        edited_options;          /* own_settings.c: in force once the person has edited them */
+        edited_options; /* personal_settings.c: in force once the person has edited them */
     struct ConsoleSetup *edited; /* what they point to */
     GMainLoop *loop;
     Screen *screen;
@@ -44,7 +44,7 @@ struct Console {
     GArray *left; /* View: top views that were left; they come back as they were */
     Count count;
     GPtrArray *overlays;
-    GHashTable *prompts; /* of nodes: the Overlay that asks for its link */
+    GHashTable *prompts; /* of nodes: the Overlay that asks for its connection */
     GPtrArray *messages; /* results.h: Message, the newest last */
     GPtrArray *results;  /* results.h: acts that are going on */
     char *latest_task;   /* the last that was begun from here; the list of tasks begins at it */
@@ -69,7 +69,7 @@ struct Console {
     guint pending;   /* acts that no agent has answered yet */
 };
 
-/* own_settings.c: opens config.yaml in the person's editor and takes what it says then. */
+/* personal_settings.c: opens config.yaml in the person's editor and takes what it says then. */
 void console_edit_settings(Console *console);
 
 /* console.c */

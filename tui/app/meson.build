@@ -10,7 +10,7 @@ view_sources += files(
   'menus.c',
   'names.c',
   'network_form.c',
-  'own_settings.c',
+  'personal_settings.c',
   'palette.c',
   'prompts.c',
   'results.c',

@@ -203,7 +203,7 @@ static void on_warned(Connection *connection, const char *text, gpointer user)
         cluster->events.warned(text, cluster->user);
 }
 
-const ConnectionEvents cluster_link_events = {
+const ConnectionEvents cluster_connection_events = {
     .changed = on_connection, .notified = on_notified, .warned = on_warned};
 
 static Connection *find_connection(const Cluster *cluster, const ClusterSetup *setup,
@@ -226,7 +226,8 @@ static void add_member(Cluster *cluster, const ClusterSetup *setup, guint index)
     member->jumps = wanted->via != NULL;
     g_autoptr(Target) target = target_parse(wanted->target, &member->error);
     if (target)
-        member->connection = connection_new(target, &options, &cluster_link_events, member);
+        member->connection =
+            connection_new(target, &options, &cluster_connection_events, member);
     else
         model_node_connection(cluster->model, member->index, MODEL_CONNECTION_FAILED,
                               member->error->message);

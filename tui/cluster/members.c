@@ -98,7 +98,7 @@ static gboolean try_way(Member *member)
             .ssh_config = member->cluster->ssh_config, .via = via, .once = TRUE};
         connection_close(member->connection);
         member->connection =
-            connection_new(way->target, &options, &cluster_link_events, member);
+            connection_new(way->target, &options, &cluster_connection_events, member);
         return TRUE;
     }
     return FALSE;

@@ -41,7 +41,7 @@ struct Cluster {
     guint review; /* source of the next look at who is in the cluster, or 0 */
 };
 
-extern const ConnectionEvents cluster_link_events;
+extern const ConnectionEvents cluster_connection_events;
 
 /* cluster.c */
 Member *cluster_member(const Cluster *cluster, guint node);

@@ -35,7 +35,7 @@ gboolean act_cluster_status(const Act *act, GError **error);
 /* join.c */
 gboolean act_cluster_join(const Act *act, GError **error);
 /* quorum_device.c */
-gboolean act_cluster_device(const Act *act, GError **error);
+gboolean act_cluster_quorum_device(const Act *act, GError **error);
 /* rekey.c */
 gboolean act_cluster_rekey(const Act *act, GError **error);
 gboolean act_cluster_remove(const Act *act, GError **error);

@@ -70,7 +70,7 @@ static void append_description(GString *text, const json_t *status)
 
 static void append_device(GString *text, const json_t *device)
 {
-    g_autofree char *words = device_words(device);
+    g_autofree char *words = qdevice_words(device);
     if (!words)
         return;
     g_autofree char *clean = text_clean(words);

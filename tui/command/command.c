@@ -93,7 +93,7 @@ static gboolean perform(const Act *act, char *const *words, GError **error)
     case COMMAND_CLUSTER_JOIN:
         return act_cluster_join(act, error);
     case COMMAND_CLUSTER_DEVICE:
-        return act_cluster_device(act, error);
+        return act_cluster_quorum_device(act, error);
     case COMMAND_CLUSTER_ADDRESS:
         return act_cluster_address(act, error);
     case COMMAND_CLUSTER_LINK:

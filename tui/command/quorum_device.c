@@ -210,7 +210,7 @@ static gboolean take_out(const Device *device, GError **error)
                     json_pack("{s:s}", "confirm", *present ? present : device->host), error);
 }
 
-gboolean act_cluster_device(const Act *act, GError **error)
+gboolean act_cluster_quorum_device(const Act *act, GError **error)
 {
     Device device = {.act = act};
     gboolean adding = g_str_equal(wire_get_string(act->arguments->params, "act", ""), "add");

@@ -14,7 +14,7 @@
  * and nothing here blocks. Events never come from inside a call of the owner's.
  * The owner may call connection_close() from inside any event but `warned`.
  *
- * Descriptors that link_open_*() return are close-on-exec, non-blocking stream
+ * Descriptors that connection_open_*() return are close-on-exec, non-blocking stream
  * sockets (or a pty for a local shell), owned by the caller: read, write, close.
  * They work at once; bytes written before the far side is open are kept. When
  * the far side can't be opened or ends, they read as end of file.

@@ -6,9 +6,9 @@
 
 /* "10.0.0.9: votes, 1 vote, ffsplit, Connected, TLS", from an agent and not cleaned; NULL when
  * there is none. Caller frees. */
-char *device_words(const json_t *device);
+char *qdevice_words(const json_t *device);
 /* It gives its vote. */
-bool device_votes(const json_t *device);
+bool qdevice_votes(const json_t *device);
 
 /* What a node is: "member", "asked" (it is the one that tells), "NOT SEEN 12m". now: seconds
  * since 1970. Caller frees. */

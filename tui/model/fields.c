@@ -54,7 +54,7 @@ static double node_net(const Model *model, const ModelObject *object)
     return (double)node->net_in + node->net_out;
 }
 
-static const char *node_link(const Model *model, const ModelObject *object)
+static const char *node_state(const Model *model, const ModelObject *object)
 {
     static const char *const words[] = {"connecting", "up", "lost", "failed"};
     return words[MIN(((const ModelNode *)object)->connection, 3)];
@@ -111,7 +111,7 @@ static double task_took(const Model *model, const ModelObject *object)
 
 static const ModelField node_fields[] = {
     FIELD(ModelNode, "name", "Node", NONE, TEXT, 12, name),
-    WORD("link", "Link", 10, node_link),
+    WORD("state", "State", 10, node_state),
     FIELD(ModelNode, "cpu", "cpu%", FLOAT, PERCENT, 5, cpu),
     FIELD(ModelNode, "cpu_hour", "hour%", FLOAT, PERCENT, 5, cpu_hour),
     FIELD(ModelNode, "cpu_peak", "peak%", FLOAT, PERCENT, 5, cpu_peak),

@@ -1,11 +1,11 @@
 /* model - the cluster as the console knows it: nodes, and the objects that each
  * node's watch brought.
  *
- * Knows nothing of screens, sessions or SSH. Whoever owns the links calls
- * model_node_add() for each, tells how the link fares, and hands every
+ * Knows nothing of screens, sessions or SSH. Whoever owns the connections calls
+ * model_node_add() for each, tells how the connection fares, and hands every
  * watch.delta to model_apply(). Objects are known by (node, kind, id); what several
  * nodes of a cluster tell of, as a guest that moves, is one object (claims.h). While a
- * link is down its objects stay as they were; node->heard says how old they
+ * connection is down its objects stay as they were; node->heard says how old they
  * are. After a new watch's snapshot is complete, what it did not name is gone.
  *
  * Listeners hear of every change; they must not change the model. A pointer to
@@ -47,7 +47,7 @@ ModelNode *model_node_by_name(const Model *model, const char *name);
  * another of its cluster that is; itself when there is none. */
 guint model_node_spokesman(const Model *model, guint node);
 
-/* How the link fares; trouble in words, or NULL. */
+/* How the connection fares; trouble in words, or NULL. */
 void model_node_connection(Model *model, guint node, ModelConnection state,
                            const char *trouble);
 /* It is connected, and sends what changes every second: its figures; but it has said nothing
@@ -56,7 +56,7 @@ void model_node_connection(Model *model, guint node, ModelConnection state,
 bool model_node_is_silent(const ModelNode *node);
 /* Another node knows it by that name, which it has not said itself yet. */
 void model_node_named(Model *model, guint node, const char *name);
-/* The others of its cluster lost it: it is shown as lost at once, whatever the link still
+/* The others of its cluster lost it: it is shown as lost at once, whatever the connection still
  * believes, until it says something or model_node_connection() tells otherwise. since: when
  * that was, seconds since 1970 or 0, for a node that this console never heard. */
 void model_node_lost(Model *model, guint node, const char *trouble, gint64 since);

@@ -1,6 +1,6 @@
 /* model/model_private - what the parts of the model share: the objects (model.c), the nodes and
- * their links (nodes.c), what watches bring (watch.c), and what several nodes claim to have
- * (claims.h, lost_guests.h). */
+ * their connections (nodes.c), what watches bring (watch.c), and what several nodes claim to
+ * have (claims.h, lost_guests.h). */
 #pragma once
 
 #include "tui/model/model.h"
@@ -45,7 +45,7 @@ void model_object_remove(Model *model, ModelObject *object);
 /* All objects of a node; untouched: only those that its snapshot did not name, and no events,
  * of which a snapshot brings only the newest. */
 void model_remove_all(Model *model, guint node, gboolean untouched);
-/* How the link to a node fares, as it is shown. */
+/* How the connection to a node fares, as it is shown. */
 void model_show_connection(Model *model, ModelNode *node, ModelConnection state,
                            const char *trouble);
 /* Adds (1) or takes away (-1) a guest that is shown in its node's counts. */

@@ -1,4 +1,4 @@
-/* The nodes, and how the links to them fare. */
+/* The nodes, and how the connections to them fare. */
 #include "tui/model/claims.h"
 #include "tui/model/lost_guests.h"
 #include "tui/model/model_private.h"
@@ -97,7 +97,7 @@ void model_show_connection(Model *model, ModelNode *node, ModelConnection state,
     node->connection = (guint8)state;
     put_string(&node->trouble, trouble);
     model_tell(model, MODEL_CHANGED, &node->base,
-               model_field_bit(OBJECT_NODE, "link") | model_field_bit(OBJECT_NODE, "trouble"));
+               model_field_bit(OBJECT_NODE, "state") | model_field_bit(OBJECT_NODE, "trouble"));
     if (other)
         claims_review(model, node->base.node);
 }

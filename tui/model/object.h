@@ -44,7 +44,7 @@ typedef struct {
     char *native; /* what libvirt or LXC know it by */
 } ModelGuest;
 
-/* How a node is reached, as its link says. */
+/* How a node is reached, as its connection says. */
 typedef enum {
     MODEL_CONNECTION_CONNECTING,
     MODEL_CONNECTION_UP,
@@ -70,7 +70,7 @@ typedef struct {
     float root_total, root_used;
     char *name;    /* the node's own name, or its target's until that is known */
     char *target;  /* how it is reached */
-    char *trouble; /* what the link complains of, in words */
+    char *trouble; /* what the connection complains of, in words */
     char *kernel, *agent, *libvirt, *qemu, *lxc, *kvm_reason, *drivers;
     char *cluster;                   /* NULL: it is in none */
     gint32 guests, running, stopped; /* counted by the model */

@@ -157,7 +157,7 @@ ModelApply model_apply(Model *model, guint index, const json_t *params, gboolean
         sweep(model, index);
         /* The JSON of the snapshot is not needed again. */
         (void)malloc_trim(0);
-        model_tell(model, MODEL_CHANGED, &node->base, model_field_bit(OBJECT_NODE, "link"));
+        model_tell(model, MODEL_CHANGED, &node->base, model_field_bit(OBJECT_NODE, "state"));
         if (ready)
             *ready = TRUE;
     }

@@ -19,7 +19,7 @@
  * flood never delays a key; and drawn at most every CONSOLES_FRAME ms.
  *
  * How programs are reached is behind ConsolesOpener (consoles_open.h has
- * the real one, over links); what the view needs of the screen around it is
+ * the real one, over connections); what the view needs of the screen around it is
  * behind ConsolesHost. All in one thread, in its main context.
  */
 #pragma once

@@ -11,14 +11,14 @@
 
 enum { OPEN_DEADLINE = 15000, RESIZE_DEADLINE = 5000, END_DEADLINE = 5000 }; /* ms */
 
-struct ConsolesLink {
-    ConsolesFindLink find;
+struct ConsolesConnector {
+    ConsolesFindConnection find;
     gpointer user;
 };
 
 /* Kept until it is closed, by the tab, and its call is answered or forgotten. */
 struct ConsoleStream {
-    ConsolesLink *opener;
+    ConsolesConnector *opener;
     char *node;
     char *id;         /* of the agent's stream, once there is one */
     RpcClient *asked; /* where `call` waits for its answer; else NULL */
@@ -35,15 +35,15 @@ struct ConsoleStream {
     gpointer tab;
 };
 
-ConsolesLink *consoles_open_new(ConsolesFindLink find, gpointer user)
+ConsolesConnector *consoles_open_new(ConsolesFindConnection find, gpointer user)
 {
-    ConsolesLink *opener = g_new0(ConsolesLink, 1);
+    ConsolesConnector *opener = g_new0(ConsolesConnector, 1);
     opener->find = find;
     opener->user = user;
     return opener;
 }
 
-void consoles_open_free(ConsolesLink *opener)
+void consoles_open_free(ConsolesConnector *opener)
 {
     g_free(opener);
 }

@@ -10,15 +10,15 @@
 #include "tui/connection/connection.h"
 #include "tui/pane/consoles.h"
 
-typedef struct ConsolesLink ConsolesLink;
+typedef struct ConsolesConnector ConsolesConnector;
 
 /* Finds the connection of a node by the node's name; NULL when there is none. */
-typedef Connection *(*ConsolesFindLink)(const char *node, gpointer user);
+typedef Connection *(*ConsolesFindConnection)(const char *node, gpointer user);
 
 /* Must outlive the Consoles that use it. */
-ConsolesLink *consoles_open_new(ConsolesFindLink find, gpointer user);
-void consoles_open_free(ConsolesLink *opener);
-G_DEFINE_AUTOPTR_CLEANUP_FUNC(ConsolesLink, consoles_open_free)
+ConsolesConnector *consoles_open_new(ConsolesFindConnection find, gpointer user);
+void consoles_open_free(ConsolesConnector *opener);
+G_DEFINE_AUTOPTR_CLEANUP_FUNC(ConsolesConnector, consoles_open_free)
 
 /* For consoles_new(consoles_open_opener(), opener, ...). */
 const ConsolesOpener *consoles_open_opener(void);

@@ -37,7 +37,7 @@ static gpointer dashboard_open(Console *console, const Subject *subject)
     view->console = console;
     view->nodes = table_new(console_model(console),
                             &(TableSetup){.kind = OBJECT_NODE,
-                                          .columns = "name link cpu mem disk load guests boot",
+                                          .columns = "name state cpu mem disk load guests boot",
                                           .sort = "name"});
     view->histories = g_ptr_array_new_with_free_func((GDestroyNotify)chart_history_free);
     view->busiest = g_array_new(FALSE, TRUE, sizeof(Subject));

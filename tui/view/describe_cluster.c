@@ -68,8 +68,8 @@ static void put_votes(Page *page, const json_t *status)
                (int)wire_get_integer(status, "expected", 0),
                (int)wire_get_integer(status, "quorum", 0));
     const json_t *device = json_object_get(status, "device");
-    g_autofree char *words_of_device = device_words(device);
-    page_fact_in(page, !words_of_device || device_votes(device) ? ROLE_TEXT : ROLE_ERROR,
+    g_autofree char *words_of_device = qdevice_words(device);
+    page_fact_in(page, !words_of_device || qdevice_votes(device) ? ROLE_TEXT : ROLE_ERROR,
                  "Quorum device", words_of_device ? words_of_device : "none");
     page_factf(page, "corosync.conf", "version %d",
                (int)wire_get_integer(status, "config_version", 0));

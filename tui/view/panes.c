@@ -14,7 +14,7 @@
 struct Panes {
     Console *console;
     Cluster *cluster;
-    ConsolesLink *opener;
+    ConsolesConnector *opener;
     Consoles *consoles;
     GString *paste; /* what came so far, while one is coming */
 };

@@ -55,7 +55,7 @@ static void print_row(const Model *model, const ModelObject *object, const char 
     const ModelField *fields = model_fields((ObjectKind)object->kind);
     for (int i = 0; names[i]; i++) {
         const ModelField *field = &fields[model_field_find((ObjectKind)object->kind, names[i])];
-        if (object->kind == OBJECT_NODE && g_str_equal(names[i], "link"))
+        if (object->kind == OBJECT_NODE && g_str_equal(names[i], "state"))
             cell_node_state((const ModelNode *)object, text, sizeof text);
         else
             model_field_format(model, field, object, text, sizeof text);
@@ -95,7 +95,7 @@ static void print_totals(const Cluster *cluster)
 
 static void print_dashboard(const Cluster *cluster)
 {
-    static const char *const node_columns[] = {"name", "link",   "cpu",  "mem", "disk",
+    static const char *const node_columns[] = {"name", "state",  "cpu",  "mem", "disk",
                                                "load", "guests", "boot", NULL};
     static const char *const guest_columns[] = {
         "id", "name", "node", "state", "cpu", "mem_used", "mem_max", "addresses", NULL};

@@ -184,8 +184,7 @@ void cell_fill(Cell *cell, const Model *model, const ModelField *field,
     cell->role = ROLE_TEXT;
     cell->has_glyph = false;
     model_field_format(model, field, object, cell->text, sizeof cell->text);
-    if (strcmp(field->name, "state") == 0 || strcmp(field->name, "link") == 0 ||
-        strcmp(field->name, "severity") == 0)
+    if (strcmp(field->name, "state") == 0 || strcmp(field->name, "severity") == 0)
         state_cell(cell, model, object);
     else if (strcmp(cell->text, "-") == 0)
         cell->role = ROLE_DIM;

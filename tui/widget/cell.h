@@ -23,7 +23,7 @@ void cell_fill(Cell *cell, const Model *model, const ModelField *field,
 Glyph cell_guest_glyph(const ModelGuest *guest, Role *role);
 Glyph cell_task_glyph(const ModelTask *task, Role *role);
 Glyph cell_node_glyph(const ModelNode *node, Role *role);
-/* "running", or what its link says: "lost, 43s old". */
+/* "running", or what its connection says: "lost, 43s old". */
 void cell_node_state(const ModelNode *node, char *buffer, size_t size);
 /* warning and error of alarms, events, storages and links, in one place. */
 Role cell_word_role(const char *word);

@@ -334,7 +334,7 @@ static gpointer serve_once(gpointer listener)
     return peer_run(&peer);
 }
 
-static void test_link_reconnects(void)
+static void test_connection_reconnects(void)
 {
     static const ConnectionEvents events = {.changed = on_changed};
     g_autofree char *directory = g_dir_make_tmp("gantry-XXXXXX", NULL);
@@ -375,7 +375,7 @@ static void test_link_reconnects(void)
 }
 
 /* Each is longer than the one before, up to 30 s, give or take an eighth. */
-static void test_link_pauses(void)
+static void test_connection_pauses(void)
 {
     static const ConnectionEvents events = {.changed = on_changed};
     static const gint64 pauses[] = {500, 1000, 2000, 4000, 8000, 16000, 30000, 30000, 30000};
@@ -395,7 +395,7 @@ static void test_link_pauses(void)
     g_string_free(watcher.story, TRUE);
 }
 
-static void test_link_once(void)
+static void test_connection_once(void)
 {
     static const ConnectionEvents events = {.changed = on_changed};
     g_autoptr(Target) target = target_parse("unix:/nonexistent/socket", NULL);
@@ -439,22 +439,24 @@ int main(int argc, char **argv)
 {
     g_test_init(&argc, &argv, NULL);
     signal(SIGPIPE, SIG_IGN);
-    g_test_add_func("/link/target", test_targets);
-    g_test_add_func("/link/target/bad", test_bad_targets);
-    g_test_add_func("/link/ssh-config", test_ssh_config);
-    g_test_add_func("/link/prompt", test_prompt_box);
-    g_test_add("/link/rpc/calls", Fixture, GINT_TO_POINTER(1), set_up, test_rpc_calls,
+    g_test_add_func("/connection/target", test_targets);
+    g_test_add_func("/connection/target/bad", test_bad_targets);
+    g_test_add_func("/connection/ssh-config", test_ssh_config);
+    g_test_add_func("/connection/prompt", test_prompt_box);
+    g_test_add("/connection/rpc/calls", Fixture, GINT_TO_POINTER(1), set_up, test_rpc_calls,
                tear_down);
-    g_test_add("/link/rpc/deadline", Fixture, GINT_TO_POINTER(1), set_up,
+    g_test_add("/connection/rpc/deadline", Fixture, GINT_TO_POINTER(1), set_up,
                test_rpc_deadline_and_cancel, tear_down);
-    g_test_add("/link/rpc/lost", Fixture, GINT_TO_POINTER(1), set_up, test_rpc_lost, tear_down);
-    g_test_add("/link/rpc/junk", Fixture, GINT_TO_POINTER(1), set_up, test_rpc_junk, tear_down);
-    g_test_add("/link/rpc/freed", Fixture, GINT_TO_POINTER(1), set_up,
-               test_rpc_freed_with_calls, tear_down);
-    g_test_add("/link/rpc/version", Fixture, GINT_TO_POINTER(2), set_up, test_rpc_other_major,
+    g_test_add("/connection/rpc/lost", Fixture, GINT_TO_POINTER(1), set_up, test_rpc_lost,
                tear_down);
-    g_test_add_func("/link/reconnect", test_link_reconnects);
-    g_test_add_func("/link/pauses", test_link_pauses);
-    g_test_add_func("/link/once", test_link_once);
+    g_test_add("/connection/rpc/junk", Fixture, GINT_TO_POINTER(1), set_up, test_rpc_junk,
+               tear_down);
+    g_test_add("/connection/rpc/freed", Fixture, GINT_TO_POINTER(1), set_up,
+               test_rpc_freed_with_calls, tear_down);
+    g_test_add("/connection/rpc/version", Fixture, GINT_TO_POINTER(2), set_up,
+               test_rpc_other_major, tear_down);
+    g_test_add_func("/connection/reconnect", test_connection_reconnects);
+    g_test_add_func("/connection/pauses", test_connection_pauses);
+    g_test_add_func("/connection/once", test_connection_once);
     return g_test_run();
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The console's links to nodes: keys and passwords asked in dialogs, nodes that are
+"""The console's connections to nodes: keys and passwords asked in dialogs, nodes that are
 lost and come back, jumps, agents that are not there, clusters; and --plain."""
 import re
 import subprocess
