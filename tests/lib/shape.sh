@@ -20,16 +20,17 @@ grep -rnE '#include "backend/guest/(kvm|lxc)/' agent tui backend --include='*.[c
     complain "a kind of guest is used through backend/guest/driver.h"
 grep -rnE '([=!]= *|case )GUEST_KIND_|"(vm|ct)/"' agent | complain "what kinds of guests differ in stands in their drivers"
 
-# A list of methods outside of the tables is one that nobody thinks of when a method comes.
-grep -ohE '"[a-z]+\.[a-z_]+"' backend/wire/methods/*.c | sort -u >"${TMPDIR:-/tmp}/methods.$$"
-trap 'rm -f "${TMPDIR:-/tmp}/methods.$$"' EXIT
-grep -rnFf "${TMPDIR:-/tmp}/methods.$$" agent backend tui --include='*.c' |
-    grep -vE '^(backend/wire/methods|backend/proxmox)/|(tasks|methods)\.c:|^tui/(command/table|app/action)' |
-    grep -E '"[a-z]+\.[a-z_]+", *"[a-z]+\.[a-z_]+"' | complain "what is said of a method stands in its row"
-# Code names a method to call it, and decides nothing by the name.
-grep -rnFf "${TMPDIR:-/tmp}/methods.$$" agent backend tui --include='*.[ch]' | grep -v ^backend/proxmox/ |
-    grep -E 'strcmp|g_str_equal' |
-    complain "what is special about a method stands in its row"
+# Outside of the tables, code names a method only to call it, and that method exists.
+methods=$(grep -ohE '"[a-z]+\.[a-z_]+"' backend/wire/methods/*.c | sort -u)
+named=$(grep -rnF "$methods" agent backend tui --include='*.[ch]' |
+    grep -vE '^(backend/wire/methods/|backend/proxmox/|tui/command/table|tui/app/action)')
+grep -E '"[a-z]+\.[a-z_]+", *"[a-z]+\.[a-z_]+"|\{"[a-z]+\.[a-z_]+", *"' <<<"$named" | grep -vE '(tasks|methods)\.c:' |
+    complain "what is said of a method stands in its row, not in a second list"
+grep -E 'strcmp|g_str_equal' <<<"$named" | complain "what is special about a method stands in its row"
+nouns=$(tr -d '"' <<<"$methods" | cut -d. -f1 | sort -u | paste -sd'|')
+grep -rnoE "\"($nouns)\.[a-z_]+\"" agent backend tui --include='*.c' | grep -vE '\.(json|db|conf|key|lock|log)"|watch.delta' |
+    grep -vF "$methods$(grep -ohE '"[a-z]+\.[a-z_]+"' tui/app/action.c tui/command/table.c | sed '1s/^/\n/')" |
+    complain "no method has that name"
 
 for package in $(sed -n 's/^\(console\|agent\) *\([^| ]*-dev\).*/\2/p' packages.txt | grep -v '^libc6-dev'); do
     grep -q "^ $package\>" debian/control || echo "$package"
