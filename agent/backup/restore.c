@@ -1,7 +1,7 @@
 #include "agent/backup/restore.h"
 
 #include "agent/backup/tasks.h"
-#include "agent/guest/create_private.h"
+#include "agent/guest/creation.h"
 #include "agent/guest/pools.h"
 #include "agent/task/start.h"
 #include "backend/backup/name.h"

@@ -1,5 +1,5 @@
 /* guest.clone: volumes are copied, then the driver copies the definition. See create.h. */
-#include "agent/guest/create_private.h"
+#include "agent/guest/creation.h"
 
 #include "backend/guest/fields.h"
 #include "backend/wire/error.h"

@@ -1,6 +1,6 @@
 #include "agent/guest/configure.h"
 
-#include "agent/guest/create_private.h"
+#include "agent/guest/creation.h"
 #include "backend/guest/cloud_init.h"
 #include "backend/guest/disks.h"
 #include "backend/guest/fields.h"

@@ -1,4 +1,4 @@
-#include "agent/guest/create_private.h"
+#include "agent/guest/creation.h"
 
 #include "agent/guest/tasks.h"
 #include "agent/storage/images.h"

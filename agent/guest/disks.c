@@ -1,6 +1,6 @@
 #include "agent/guest/disks.h"
 
-#include "agent/guest/create_private.h"
+#include "agent/guest/creation.h"
 #include "agent/task/start.h"
 #include "backend/guest/disks.h"
 #include "backend/wire/error.h"
@@ -9,7 +9,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-/* Of create_private.h: the guest's driver, its settings and the volumes on the task's note. */
+/* Of creation.h: the guest's driver, its settings and the volumes on the task's note. */
 typedef GuestCreation Work;
 
 static const char *field(const Work *work, const char *name)

@@ -1,15 +1,388 @@
 #include "agent/move/reception.h"
 
+#include "agent/guest/volumes.h"
+#include "agent/ha/gate.h"
 #include "agent/move/file.h"
 #include "agent/move/place.h"
-#include "agent/move/reception_private.h"
+#include "agent/move/route.h"
 #include "agent/move/tree.h"
 #include "backend/guest/driver.h"
+#include "backend/guest/file.h"
+#include "backend/guest/move_offer.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdio.h>
 #include <string.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
+
+typedef struct Reception {
+    const TaskRequest *request;
+    const Job *job;
+    GuestSettings settings;
+    MoveRoute route; /* to the source */
+    MoveOffer *offer;
+    MoveVerdict *verdict; /* NULL until it was asked for */
+    uid_t uid;            /* who QEMU runs as */
+    gid_t gid;
+    int listening, control; /* -1: none */
+    GString *input;         /* of control, not yet taken as lines */
+    json_t *note;
+} Reception;
+
+/* ---- files: each is noted before it is made, so that a recovery can remove it ---- */
+
+static gboolean reception_note(Reception *reception, const char *step, GError **error)
+{
+    if (!reception->note)
+        reception->note = json_pack("{s:[],s:O}", "files", "offer",
+                                    json_object_get(reception->request->params, "offer"));
+    if (step)
+        json_object_set_new(reception->note, "step", json_string(step));
+    return job_note(reception->job, reception->note, error);
+}
+
+/* Gives the name free for a file that comes: what has it is renamed, if nobody here needs it.
+ */
+static gboolean reception_put_aside(Reception *reception, const char *path, GError **error)
+{
+    g_autofree char *aside = g_strdup_printf("%s.before-%s", path, reception->offer->id);
+    g_autofree char *directory = g_path_get_dirname(path);
+    struct stat status;
+    if (!guest_directories_make(directory)) {
+        wire_error_set(error, WIRE_ERROR_STORAGE, "the directory %s can't be made: %s",
+                       directory, g_strerror(errno));
+        return FALSE;
+    }
+    if (lstat(path, &status) < 0)
+        return TRUE;
+    g_autoptr(GuestNeeds) here = guest_needs_here(
+        &reception->settings, NULL, reception->offer->kind, reception->offer->native, error);
+    g_autofree char *whom = here ? guest_needs_find(here, path) : NULL;
+    if (whom)
+        wire_error_set(error, WIRE_ERROR_BUSY, "%s is there already, and used by %s", path,
+                       whom);
+    else if (here && rename(path, aside) < 0)
+        wire_error_set(error, WIRE_ERROR_STORAGE, "%s is there already: %s", path,
+                       g_strerror(errno));
+    else if (here)
+        job_log(reception->job, "%s was there already: it is %s now", path, aside);
+    return here && !whom && lstat(path, &status) < 0;
+}
+
+/* On record before it is there, and with its inode after: a file of that name that is
+ * neither empty nor that inode is somebody else's. */
+static int reception_make_file(Reception *reception, const char *path, GError **error)
+{
+    struct stat status;
+    if (!guest_volumes_prepare_at(reception->request, path, error))
+        return -1;
+    json_t *entry = json_pack("{s:o}", "path", wire_string(path));
+    json_array_append_new(json_object_get(reception->note, "files"), entry);
+    if (!reception_note(reception, NULL, error))
+        return -1;
+    int file = open(path, O_RDWR | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (file < 0 || fstat(file, &status) < 0) {
+        wire_error_set(error, WIRE_ERROR_STORAGE, "%s can't be made: %s", path,
+                       g_strerror(errno));
+        json_array_remove(json_object_get(reception->note, "files"),
+                          json_array_size(json_object_get(reception->note, "files")) - 1);
+        (void)reception_note(reception, NULL, NULL);
+        return -1;
+    }
+    json_object_set_new(entry, "device", json_integer((json_int_t)status.st_dev));
+    json_object_set_new(entry, "inode", json_integer((json_int_t)status.st_ino));
+    if (reception_note(reception, NULL, error))
+        return file;
+    (void)close(file);
+    return -1;
+}
+
+/* A new image of that format and size. */
+static gboolean reception_make_image(Reception *reception, const char *path,
+                                     const MoveDisk *disk, GError **error)
+{
+    g_autofree char *size = g_strdup_printf("%" G_GUINT64_FORMAT, disk->size);
+    g_autofree char *said = NULL;
+    g_autoptr(GError) failure = NULL;
+    const char *const words[] = {"qemu-img",   "create", "-q", "-f",
+                                 disk->format, path,     size, NULL};
+    int status = 0, file = -1;
+    if (strcmp(disk->format, "qcow2") != 0 && strcmp(disk->format, "raw") != 0) {
+        wire_error_set(error, WIRE_ERROR_STATE,
+                       "disk %s is of format %s: only qcow2 and raw are copied live",
+                       disk->target, disk->format);
+        return FALSE;
+    }
+    file = reception_make_file(reception, path, error);
+    if (file < 0)
+        return FALSE;
+    (void)close(file);
+    job_log(reception->job, "making %s, %s bytes", path, size);
+    if (g_spawn_sync("/", (char **)(gintptr)words, NULL, G_SPAWN_SEARCH_PATH, NULL, NULL, NULL,
+                     &said, &status, &failure) &&
+        g_spawn_check_wait_status(status, &failure))
+        return TRUE;
+    wire_error_set(error, WIRE_ERROR_STORAGE, "the image %s can't be made: %s", path,
+                   said && *said ? g_strchomp(said) : failure->message);
+    return FALSE;
+}
+
+static gboolean reception_make_directory(Reception *reception, GError **error)
+{
+    struct stat status;
+    const char *path = reception->offer->native;
+    if (json_object_get(reception->note, "directory"))
+        return TRUE;
+    if (!guest_driver_of(reception->offer->kind)->mover->make(path, error))
+        return FALSE;
+    if (stat(path, &status) < 0)
+        status = (struct stat){0};
+    json_object_set_new(reception->note, "directory", wire_string(path));
+    json_object_set_new(reception->note, "inode", json_integer((json_int_t)status.st_ino));
+    return reception_note(reception, NULL, error);
+}
+
+/* The volume of a container, unless this move has made it already. */
+static gboolean reception_make_tree(Reception *reception, const MoveDisk *disk, GError **error)
+{
+    json_t *files = json_object_get(reception->note, "files");
+    GuestFile made = {0};
+    for (size_t i = 0; i < json_array_size(files); i++)
+        if (strcmp(wire_get_string(json_array_get(files, i), "path", ""), disk->path) == 0 &&
+            json_object_get(json_array_get(files, i), "inode"))
+            return TRUE;
+    json_t *entry = json_pack("{s:o}", "path", wire_string(disk->path));
+    json_array_append_new(files, entry);
+    if (!reception_note(reception, NULL, error) ||
+        !guest_volumes_make_at(reception->request, disk->path, disk->owner, error))
+        return FALSE;
+    (void)guest_file_read(disk->path, &made, NULL);
+    json_object_set_new(entry, "device", json_integer((json_int_t)made.device));
+    json_object_set_new(entry, "inode", json_integer((json_int_t)made.inode));
+    return reception_note(reception, NULL, error);
+}
+
+static gboolean unmake_file(Reception *reception, const json_t *entry, GError **error)
+{
+    struct stat status;
+    const char *path = wire_get_string(entry, "path", "");
+    if (*path != '/' || lstat(path, &status) < 0)
+        return TRUE;
+    gboolean known = json_object_get(entry, "inode") != NULL;
+    if (!known && S_ISDIR(status.st_mode))
+        (void)rmdir(path);
+    if (!known && (!S_ISREG(status.st_mode) || status.st_size != 0))
+        return TRUE;
+    GuestFile meant = {status.st_dev, status.st_ino};
+    if (known)
+        meant = (GuestFile){(dev_t)wire_get_integer(entry, "device", 0),
+                            (ino_t)wire_get_integer(entry, "inode", 0)};
+    job_log(reception->job, "removing %s", path);
+    return guest_volumes_remove_at(reception->request, path, meant, error);
+}
+
+/* Somebody may have come to use what was half made: only this node can, as it made it. */
+static gboolean is_free(const Reception *reception, const json_t *files, const char *directory,
+                        GError **error)
+{
+    g_autoptr(GuestNeeds) here = guest_needs_here(
+        &reception->settings, NULL, reception->offer->kind, reception->offer->native, error);
+    for (size_t i = 0; here && i <= json_array_size(files); i++) {
+        const char *path = i < json_array_size(files)
+                               ? wire_get_string(json_array_get(files, i), "path", "")
+                               : directory;
+        g_autofree char *whom = path ? guest_needs_find(here, path) : NULL;
+        if (!whom)
+            continue;
+        wire_error_set(error, WIRE_ERROR_BUSY, "%s is used by %s by now", path, whom);
+        return FALSE;
+    }
+    return here != NULL;
+}
+
+/* Removes all that the note says was made, unless it is not that any more. */
+static gboolean reception_unmake(Reception *reception, GError **error)
+{
+    const json_t *files = json_object_get(reception->note, "files");
+    const char *directory = wire_get_string(reception->note, "directory", NULL);
+    struct stat status;
+    if ((directory || json_array_size(files)) && !is_free(reception, files, directory, error))
+        return FALSE;
+    for (size_t i = 0; i < json_array_size(files); i++)
+        if (!unmake_file(reception, json_array_get(files, i), error))
+            return FALSE;
+    if (!directory || g_strcmp0(directory, reception->offer->native) != 0 ||
+        lstat(directory, &status) < 0 ||
+        (gint64)status.st_ino != wire_get_integer(reception->note, "inode", 0))
+        return TRUE;
+    job_log(reception->job, "removing %s", directory);
+    return guest_driver_of(reception->offer->kind)->mover->clear(directory, error);
+}
+
+/* ---- the conversation with the source ---- */
+
+enum { LINE_MAX_BYTES = 64 << 10, SLICE_MS = 200, COME_SECONDS = 90, CONNECT_SECONDS = 30 };
+
+static gboolean reception_listen(Reception *reception, GError **error)
+{
+    g_autofree char *path = move_place_path(reception->offer->id, MOVE_DOOR);
+    if (!move_place_make(reception->offer->id, reception->uid, reception->gid, error))
+        return FALSE;
+    reception->listening = peer_socket_listen(path, 0, 0, error);
+    return reception->listening >= 0;
+}
+
+/* Until there is something, or the job is cancelled, or the time is over (0: never). */
+static gboolean await(const Reception *reception, int descriptor, int seconds, const char *what,
+                      GError **error)
+{
+    gint64 deadline = g_get_monotonic_time() + (gint64)seconds * G_USEC_PER_SEC;
+    for (;;) {
+        struct pollfd one = {descriptor, POLLIN, 0};
+        if (!job_continue(reception->job, error))
+            return FALSE;
+        if (poll(&one, 1, SLICE_MS) > 0)
+            return TRUE;
+        if (seconds && g_get_monotonic_time() > deadline) {
+            wire_error_set(error, WIRE_ERROR_TIMEOUT, "%s", what);
+            return FALSE;
+        }
+    }
+}
+
+static int accept_one(const Reception *reception, int listening, int seconds, GError **error)
+{
+    g_autofree char *what =
+        g_strdup_printf("%s did not come within %d s", reception->offer->from, seconds);
+    int made = await(reception, listening, seconds, what, error)
+                   ? accept4(listening, NULL, NULL, SOCK_CLOEXEC)
+                   : -1;
+    if (made < 0 && error && !*error)
+        wire_error_set(error, WIRE_ERROR_FAILED, "accepting a connection: %s",
+                       g_strerror(errno));
+    return made;
+}
+
+static gboolean reception_answer(Reception *reception, json_t *done, const GError *failure,
+                                 GError **error)
+{
+    g_autoptr(json_t) answer = failure
+                                   ? json_pack("{s:{s:s,s:o}}", "error", "code",
+                                               wire_error_name(wire_error_code(failure)),
+                                               "message", wire_string(failure->message))
+                                   : json_pack("{s:o}", "done", done ? done : json_object());
+    char *dumped = json_dumps(answer, WIRE_DUMP);
+    g_autofree char *line = g_strconcat(dumped, "\n", NULL);
+    free(dumped);
+    if (failure)
+        json_decref(done);
+    if (send(reception->control, line, strlen(line), MSG_NOSIGNAL) == (ssize_t)strlen(line))
+        return TRUE;
+    wire_error_set(error, WIRE_ERROR_UNREACHABLE, "the connection to %s ended",
+                   reception->offer->from);
+    return FALSE;
+}
+
+/* A socket of that name; waits for one connection to it. -1. */
+static int reception_accept(Reception *reception, const char *name, GError **error)
+{
+    g_autofree char *path = move_place_path(reception->offer->id, name);
+    (void)unlink(path);
+    int listening = peer_socket_listen(path, 0, 0, error);
+    if (listening < 0)
+        return -1;
+    g_autoptr(json_t) ready = json_pack("{s:s}", "socket", name);
+    int made = reception_answer(reception, json_incref(ready), NULL, error)
+                   ? accept_one(reception, listening, CONNECT_SECONDS, error)
+                   : -1;
+    (void)close(listening);
+    (void)unlink(path);
+    return made;
+}
+
+static json_t *take_line(Reception *reception, GError **error)
+{
+    const char *end = memchr(reception->input->str, '\n', reception->input->len);
+    size_t length = (size_t)(end - reception->input->str);
+    json_t *line = json_loadb(reception->input->str, length, JSON_REJECT_DUPLICATES, NULL);
+    g_string_erase(reception->input, 0, (gssize)length + 1);
+    if (json_is_object(line))
+        return line;
+    json_decref(line);
+    wire_error_set(error, WIRE_ERROR_PARSE, "%s sent a line that is no JSON",
+                   reception->offer->from);
+    return NULL;
+}
+
+/* Waits for the source, or for its next line. NULL when it has gone (UNREACHABLE). */
+static json_t *reception_receive(Reception *reception, GError **error)
+{
+    char piece[4096];
+    if (reception->control < 0) {
+        reception->control = accept_one(reception, reception->listening, COME_SECONDS, error);
+        if (reception->control < 0)
+            return NULL;
+    }
+    while (!memchr(reception->input->str, '\n', reception->input->len)) {
+        if (!await(reception, reception->control, 0, NULL, error))
+            return NULL;
+        ssize_t got = read(reception->control, piece, sizeof piece);
+        if (got <= 0 || reception->input->len > LINE_MAX_BYTES) {
+            wire_error_set(error, WIRE_ERROR_UNREACHABLE, "the connection to %s ended",
+                           reception->offer->from);
+            return NULL;
+        }
+        g_string_append_len(reception->input, piece, got);
+    }
+    return take_line(reception, error);
+}
+
+/* ---- the guest itself ---- */
+
+static gboolean reception_guest_define(Reception *reception, GError **error)
+{
+    const MoveOffer *offer = reception->offer;
+    const GuestMover *mover = guest_driver_of(offer->kind)->mover;
+    g_autofree char *definition = mover->placed
+                                      ? mover->placed(offer, reception->verdict, error)
+                                      : g_strdup(offer->definition);
+    return definition && mover->define(&reception->settings, offer->native, definition,
+                                       offer->autostart, error);
+}
+
+/* A live one was started by libvirt and waits; another is started if it shall run. */
+static gboolean reception_guest_run(Reception *reception, gboolean run, GError **error)
+{
+    const MoveOffer *offer = reception->offer;
+    const GuestDriver *driver = guest_driver_of(offer->kind);
+    GuestPresence here;
+    if (!driver->mover->look(&reception->settings, offer->native, &here, error))
+        return FALSE;
+    if (offer->mode == MOVE_LIVE)
+        driver->mover->complete(&reception->settings, offer);
+    if (!run || (here.active && !here.paused))
+        return TRUE;
+    if (!ha_gate_await(offer->native, error))
+        return FALSE;
+    if (here.active)
+        return driver->mover->resume(&reception->settings, offer->native, error);
+    g_autoptr(json_t) none = json_object(), result = NULL;
+    return driver->act(&reception->settings, offer->native, GUEST_ACT_START, none,
+                       reception->job, &result, error);
+}
+
+/* Removes what is here of it; it never ran here. */
+static gboolean reception_guest_remove(Reception *reception, GError **error)
+{
+    return guest_driver_of(reception->offer->kind)
+        ->mover->remove(&reception->settings, reception->offer->native, reception->job, error);
+}
 
 enum { ASK_AGAIN_US = 2000000, SHUT_US = 100000, SETTLE_US = 500000, SETTLE_SECONDS = 60 };
 

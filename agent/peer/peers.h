@@ -31,8 +31,9 @@ typedef struct Peers Peers;
 Peers *peers_new(Agent *agent);
 /* Connections that are carried go on: their children end with them. Accepts NULL. */
 void peers_free(Peers *peers);
-/* corosync.conf is this now; NULL: this node is in no cluster, and nobody is let in. removed,
- * of CorosyncNode: who was a member may ask how it stands, and nothing else. Takes it. */
+/* corosync.conf is this now; NULL: this node is in no cluster, and nobody is let in. removed
+ * holds the CorosyncNode of each node that was a member once; such a node may ask how it
+ * stands, and nothing else. The function takes the array. */
 void peers_follow(Peers *peers, const CorosyncText *conf, GPtrArray *removed);
 
 typedef struct {

@@ -74,7 +74,7 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(MoveOffer, move_offer_free)
 MoveDisk *move_offer_add_disk(MoveOffer *offer);
 /* What a VM has beside its definition, the variables of its firmware and the state of its TPM:
  * small, and of no use to anybody else. Nobody has to ask for it to go along. It keeps its
- * path, and what an earlier stay has left there is put aside (agent/move/reception_made.c). */
+ * path, and what an earlier stay has left there is put aside (agent/move/reception.c). */
 gboolean move_target_goes_along(const char *target);
 /* A container's files, which are a directory; NULL: it has disks. */
 const MoveDisk *move_offer_tree(const MoveOffer *offer);

@@ -2,7 +2,6 @@ vterm = dependency('vterm', version: '>=0.1.4')
 pane_deps = [conf, widget, connection, vterm]
 pane_lib = static_library('pane',
   'consoles.c',
-  'consoles_draw.c',
   'consoles_open.c',
   'scroll.c',
   'tab.c',

@@ -8,6 +8,5 @@ widget_lib = static_library('widget',
   'pager.c',
   'picker.c',
   'table.c',
-  'table_draw.c',
   include_directories: root_inc, dependencies: widget_deps)
 widget = declare_dependency(link_with: widget_lib, dependencies: widget_deps)

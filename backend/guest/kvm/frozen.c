@@ -1,8 +1,8 @@
 #include "backend/guest/kvm/frozen.h"
 
-#include "backend/guest/kvm/frozen_private.h"
 #include "backend/guest/kvm/monitor.h"
 #include "backend/guest/kvm/xml.h"
+#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>
@@ -14,9 +14,12 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#define KVM_NODE_PREFIX "gantry-" /* of all that is ours in QEMU */
+
 enum { QEMU_WITH_IOTHREADS = 10, CBW_SECONDS = 30 };
 
-void kvm_frozen_drop_scratch(KvmFrozenDisk *disk)
+/* Gives back the space of its scratch file, once QEMU has let go, too. */
+static void kvm_frozen_drop_scratch(KvmFrozenDisk *disk)
 {
     if (disk->scratch >= 0)
         (void)close(disk->scratch);
@@ -137,6 +140,12 @@ gboolean kvm_frozen_look(KvmFrozen *frozen, GError **error)
 
 /* ---- the scratch files ---- */
 
+/* "gantry-cbw-vda"; to be freed. */
+static char *kvm_frozen_node(const char *kind, const char *target)
+{
+    return g_strdup_printf(KVM_NODE_PREFIX "%s-%s", kind, target);
+}
+
 /* A file without a name: it is gone when QEMU and this process have let go. */
 static gboolean add_scratch(KvmFrozen *frozen, KvmFrozenDisk *disk, GError **error)
 {
@@ -186,6 +195,35 @@ static json_t *bitmap_action(const KvmFrozen *frozen, const char *type,
     return json_pack("{s:s,s:o}", "type", type, "data", data);
 }
 
+/* The node below a drive now; to be freed. */
+static char *drive_node(KvmDomain *domain, const char *device)
+{
+    size_t index;
+    const json_t *drive;
+    g_autoptr(json_t) drives = kvm_monitor(domain, "query-block", NULL, -1, NULL);
+    json_array_foreach(drives, index, drive)
+    {
+        if (g_strcmp0(wire_get_string(drive, "qdev", NULL), device) == 0)
+            return g_strdup(
+                wire_get_string(json_object_get(drive, "inserted"), "node-name", NULL));
+    }
+    return NULL;
+}
+
+/* Puts a node below a drive, unless it is there: QEMU crashes when it is told so twice. */
+static gboolean kvm_frozen_set_drive(KvmDomain *domain, const char *device, const char *node,
+                                     GError **error)
+{
+    g_autofree char *present = drive_node(domain, device);
+    if (!present || g_str_equal(present, node)) {
+        wire_error_set(error, WIRE_ERROR_CONFLICT, "the disk was changed by somebody else");
+        return FALSE;
+    }
+    return kvm_monitor_do(
+        domain, "qom-set",
+        json_pack("{s:s,s:s,s:s}", "path", device, "property", "drive", "value", node), error);
+}
+
 static gboolean insert_filter(const KvmFrozen *frozen, const KvmFrozenDisk *disk,
                               GError **error)
 {
@@ -218,7 +256,8 @@ static gboolean insert_all(const KvmFrozen *frozen, GError **error)
     return TRUE;
 }
 
-json_t *kvm_frozen_describe(const KvmFrozen *frozen)
+/* What ending it needs to know, as notes have it: a new object. */
+static json_t *kvm_frozen_describe(const KvmFrozen *frozen)
 {
     json_t *disks = json_array();
     for (guint i = 0; frozen->disks && i < frozen->disks->len; i++) {
@@ -349,4 +388,192 @@ gboolean kvm_frozen_begin(KvmFrozen *frozen, GError **error)
         if (!export_disk(frozen, frozen->disks->pdata[i], error))
             return FALSE;
     return TRUE;
+}
+
+/* ---- the end: each step asks QEMU first, so it can be taken at any point, and again ---- */
+
+enum { TRIES = 100, PAUSE_US = 50000, CONNECTIONS = 3 };
+
+/* Whether QEMU has a node of that name. */
+static gboolean has_node(KvmDomain *domain, const char *name)
+{
+    size_t index;
+    const json_t *node;
+    g_autoptr(json_t) nodes =
+        kvm_monitor(domain, "query-named-block-nodes", json_pack("{s:b}", "flat", 1), -1, NULL);
+    json_array_foreach(nodes, index, node)
+    {
+        if (g_strcmp0(wire_get_string(node, "node-name", NULL), name) == 0)
+            return TRUE;
+    }
+    return FALSE;
+}
+
+/* A reader's connection may hold it for a moment longer. */
+static void remove_node(KvmDomain *domain, const char *kind, const char *target, const Job *job)
+{
+    g_autofree char *name = kvm_frozen_node(kind, target);
+    g_autoptr(GError) error = NULL;
+    for (int i = 0; i < TRIES && has_node(domain, name); i++) {
+        g_clear_error(&error);
+        if (kvm_monitor_do(domain, "blockdev-del", json_pack("{s:s}", "node-name", name),
+                           &error))
+            return;
+        g_usleep(PAUSE_US);
+    }
+    if (error)
+        job_log(job, "%s", error->message);
+}
+
+static void stop_server(KvmDomain *domain)
+{
+    size_t index;
+    const json_t *export;
+    gboolean ours = FALSE;
+    g_autoptr(json_t) exports = kvm_monitor(domain, "query-block-exports", NULL, -1, NULL);
+    json_array_foreach(exports, index, export)
+    {
+        ours |= g_str_has_prefix(wire_get_string(export, "id", ""), KVM_NODE_PREFIX);
+    }
+    /* libvirt has a server of its own for a moment when disks are migrated. */
+    if (ours || json_array_size(exports) == 0)
+        (void)kvm_monitor_do(domain, "nbd-server-stop", NULL, NULL);
+}
+
+static void remove_descriptors(KvmDomain *domain)
+{
+    size_t i, k;
+    const json_t *set, *file;
+    g_autoptr(json_t) sets = kvm_monitor(domain, "query-fdsets", NULL, -1, NULL);
+    json_array_foreach(sets, i, set)
+    {
+        json_array_foreach(json_object_get(set, "fds"), k, file)
+        {
+            if (g_str_has_prefix(wire_get_string(file, "opaque", ""), KVM_NODE_PREFIX))
+                (void)kvm_monitor_do(
+                    domain, "remove-fd",
+                    json_pack("{s:I}", "fdset-id",
+                              (json_int_t)wire_get_integer(set, "fdset-id", 0)),
+                    NULL);
+        }
+    }
+}
+
+static json_t *bitmap_words(const char *node, const char *name)
+{
+    return json_pack("{s:s,s:s}", "node", node, "name", name);
+}
+
+/* The old list gets what the new one has, and goes on alone. */
+static void join_lists(KvmDomain *domain, const char *node, const char *before,
+                       const char *bitmap)
+{
+    json_t *merge =
+        json_pack("{s:s,s:s,s:[s]}", "node", node, "target", before, "bitmaps", bitmap);
+    json_t *actions = json_pack(
+        "[{s:s,s:o},{s:s,s:o},{s:s,s:o}]", "type", "block-dirty-bitmap-enable", "data",
+        bitmap_words(node, before), "type", "block-dirty-bitmap-merge", "data", merge, "type",
+        "block-dirty-bitmap-remove", "data", bitmap_words(node, bitmap));
+    if (!kvm_monitor_do(domain, "transaction", json_pack("{s:o}", "actions", actions), NULL))
+        (void)kvm_monitor_do(domain, "block-dirty-bitmap-remove", bitmap_words(node, bitmap),
+                             NULL);
+}
+
+static void end_disk(KvmDomain *domain, const json_t *disk, const char *before,
+                     const char *bitmap, gboolean good, const Job *job)
+{
+    const char *target = wire_get_string(disk, "target", "");
+    const char *device = wire_get_string(disk, "device", "");
+    const char *node = wire_get_string(disk, "node", "");
+    g_autofree char *filter = kvm_frozen_node("cbw", target);
+    g_autofree char *present = drive_node(domain, device);
+    g_autoptr(GError) error = NULL;
+    remove_node(domain, "snap", target, job);
+    if (g_strcmp0(present, filter) == 0 && !kvm_frozen_set_drive(domain, device, node, &error))
+        job_log(job, "%s: %s", target, error->message);
+    remove_node(domain, "cbw", target, job);
+    remove_node(domain, "scratch", target, job);
+    gboolean changes = wire_get_boolean(disk, "changes", FALSE);
+    if (good && *before)
+        (void)kvm_monitor_do(domain, "block-dirty-bitmap-remove", bitmap_words(node, before),
+                             NULL);
+    else if (!good && changes)
+        join_lists(domain, node, before, bitmap);
+    else if (!good)
+        (void)kvm_monitor_do(domain, "block-dirty-bitmap-remove", bitmap_words(node, bitmap),
+                             NULL);
+}
+
+static void resume(KvmDomain *domain)
+{
+    int state = 0, reason = 0;
+    if (virDomainGetState(domain, &state, &reason, 0) == 0 && state == VIR_DOMAIN_PAUSED &&
+        reason == VIR_DOMAIN_PAUSED_USER)
+        (void)virDomainResume(domain);
+    (void)virDomainFSThaw(domain, NULL, 0, 0);
+}
+
+static void end_from(KvmDomain *domain, const json_t *frozen, gboolean good, const Job *job)
+{
+    size_t index;
+    const json_t *disk;
+    const char *place = wire_get_string(frozen, "place", "");
+    if (virDomainIsActive(domain) == 1) {
+        stop_server(domain);
+        json_array_foreach(json_object_get(frozen, "disks"), index, disk)
+        {
+            end_disk(domain, disk, wire_get_string(frozen, "before", ""),
+                     wire_get_string(frozen, "bitmap", ""), good, job);
+        }
+        remove_descriptors(domain);
+        if (wire_get_boolean(frozen, "paused", FALSE))
+            resume(domain);
+    }
+    if (g_str_has_prefix(place, "/run/gantry-backup-")) {
+        g_autofree char *socket = g_build_filename(place, "nbd", NULL);
+        (void)g_unlink(socket);
+        (void)g_rmdir(place);
+    }
+}
+
+/* The same VM over a connection that works: when libvirtd was started anew while the disks were
+ * read, the old one is of no use. */
+static KvmDomain *reach(KvmDomain *domain, KvmConnection **connection, GError **error)
+{
+    char native[VIR_UUID_STRING_BUFLEN];
+    if (virDomainIsActive(domain) >= 0)
+        return virDomainRef(domain) == 0 ? domain : NULL;
+    char *uri = virConnectGetURI(virDomainGetConnect(domain));
+    *connection = kvm_connect_patiently(uri, error);
+    free(uri);
+    (void)virDomainGetUUIDString(domain, native);
+    return *connection ? kvm_domain_find(*connection, native, error) : NULL;
+}
+
+gboolean kvm_frozen_end(KvmFrozen *frozen, gboolean good, GError **error)
+{
+    g_autoptr(json_t) all = kvm_frozen_describe(frozen);
+    g_autoptr(GError) failure = NULL;
+    /* When libvirtd ends in the middle, the next one does the rest. */
+    for (int i = 0; i < CONNECTIONS; i++) {
+        g_autoptr(KvmConnection) connection = NULL;
+        g_autoptr(KvmDomain) domain = reach(frozen->domain, &connection, &failure);
+        if (domain)
+            end_from(domain, all, good, frozen->backup->job);
+        if (!domain || virDomainIsActive(domain) >= 0)
+            break;
+    }
+    for (guint i = 0; frozen->disks && i < frozen->disks->len; i++)
+        kvm_frozen_drop_scratch(frozen->disks->pdata[i]);
+    if (!failure || wire_error_code(failure) == WIRE_ERROR_NOT_FOUND)
+        return TRUE;
+    g_propagate_error(error, g_steal_pointer(&failure));
+    return FALSE;
+}
+
+void kvm_frozen_recover(KvmDomain *domain, const json_t *note, const Job *job)
+{
+    const json_t *frozen = json_object_get(note, "frozen");
+    if (frozen)
+        end_from(domain, frozen, FALSE, job);
 }

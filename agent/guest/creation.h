@@ -1,4 +1,4 @@
-/* guest/create_private - what making a guest from nothing (create.c) and from another one
+/* guest/creation - what making a guest from nothing (create.c) and from another one
  * (clone.c) have in common, in the process of the task. */
 #pragma once
 
