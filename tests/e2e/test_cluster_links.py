@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# plain: it mostly waits for corosync
 """test_cluster_links.py - links, addresses and the name of a cluster that runs, changed and taken back."""
 import os
 

@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# plain: it mostly waits for corosync
 """test_cluster_names.py - machines that are renamed and renumbered, before they join, as members, and named
 like others."""
 import lib

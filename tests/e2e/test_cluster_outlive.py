@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# plain: it mostly waits for corosync
 """test_cluster_outlive.py - one of two nodes goes on without the other, also after it was started anew;
 and what no agent can know by itself, a person says with one command."""
 import lib

@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# plain: it mostly waits for connections
 """Ways to the members of a cluster from a workstation that knows the name of one: straight to
 their addresses; and, where nothing but the first node lets it in, through that node."""
 import lib

@@ -1,6 +1,5 @@
 #!/usr/bin/env python3
 # first: it takes several minutes
-# plain: it mostly waits for copies
 """test_drain.py - a node is emptied by a task of its own, which outlives whoever asked for it and
 the agent, goes on past guests that can't go, and remembers which went."""
 import json

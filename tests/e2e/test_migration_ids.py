@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# plain: it mostly waits for copies
 """test_migration_ids.py - an unprivileged container, whose users are mapped, moves with all that a file
 can have: owners by number, modes, access lists, attributes, capabilities, hard links, holes, devices."""
 import lib

@@ -1,6 +1,5 @@
 #!/usr/bin/env python3
 # first: it takes several minutes
-# plain: it mostly waits for copies
 """test_migration_offline.py - moves of guests by their files (VMs that are off, containers that are off
 or restarted) break in the middle: afterwards each is on exactly one node, whole, and as it was, and
 nothing is left over."""

@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# plain: it mostly waits for corosync
 """test_quorum_device.py - a quorum device on a third machine: two nodes that outlive each other."""
 import lib
 from cluster import CLUSTER, Node, alike, gantry, settled, together, version, works
