@@ -155,7 +155,7 @@ static gboolean check(TaskStart *start, GError **error)
 const TaskKind backup_run_task_kinds[] = {
     {.method = "backup.run",
      .lane = TASK_LANE_BULK,
-     .lets = TASK_LETS_POWER,
+     .lets_power = TRUE,
      .check = check,
      .run = run,
      .recover = recover},

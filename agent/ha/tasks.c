@@ -62,6 +62,7 @@ static void end_start(Agent *agent, const TaskInfo *info)
 const TaskKind ha_task_kinds[] = {
     {.method = "ha.start",
      .lane = TASK_LANE_POWER,
+     .power = TRUE,
      .check = check_start,
      .run = run_start,
      .ended = end_start},

@@ -10,7 +10,7 @@
  *
  * A task holds its object, and what else its kind says, until it has ended: another one on
  * them is refused with WIRE_ERROR_BUSY that names the first and its owner, but for what the
- * two kinds say of each other (lets, overrules: kind.h).
+ * two kinds say of each other (see kind.h).
  *
  * Recovery. A task that failed, was killed or was cut off by a reboot and has
  * left a note is given to a recovery process, which finishes or undoes what was

@@ -1,7 +1,7 @@
 /* task/kind - one row a kind of long task: all that the agent knows of it.
  *
  *     const TaskKind backup_run_task_kinds[] = {
- *         {.method = "backup.run", .lane = TASK_LANE_BULK, .lets = TASK_LETS_POWER,
+ *         {.method = "backup.run", .lane = TASK_LANE_BULK, .lets_power = TRUE,
  *          .check = check, .run = run, .recover = recover},
  *         {.method = NULL}};
  *
@@ -21,11 +21,15 @@
  *   FREE     has other tasks do its work, or works for another node's task; never waits, or two
  *            nodes could wait for each other for ever
  *
- * Locks. A task holds its object and what locks() adds, from its submission to its end, all at
- * once, so no two tasks wait for each other. Another task on one of them is refused with
- * WIRE_ERROR_BUSY, unless the one that holds it lets tasks of that lane through (`lets`), or
- * the new one overrules it: then the older one is cancelled, and the new one begins when that
- * has ended.
+ * Locks. A task holds its object and what locks() adds, from its submission to its end. It
+ * takes them all at once, so no two tasks wait for each other. The engine refuses another task
+ * on one of these objects with WIRE_ERROR_BUSY, with three exceptions:
+ *
+ *   - One of the two `lets_power`, and the other is `power`. They run side by side.
+ *   - The new task `overrules` the holder. The engine cancels the holder, and the new task
+ * waits for its end.
+ *   - The new task is `power` and `helps`, as a stop is, and the holder is still queued in the
+ *     BULK lane. The new task goes first, so that it never waits for other guests' copies.
  */
 #pragma once
 
@@ -43,8 +47,6 @@ typedef enum {
     TASK_LANES
 } TaskLane;
 
-#define TASK_LETS_POWER (1U << TASK_LANE_POWER | 1U << TASK_LANE_PATIENT)
-
 /* A task as its process knows it. */
 typedef struct {
     const char *id, *method, *object, *name, *native, *owner;
@@ -57,7 +59,8 @@ typedef struct {
 typedef struct TaskKind {
     const char *method; /* guest.start */
     TaskLane lane;
-    unsigned lets;                /* bits 1 << TaskLane */
+    gboolean power; /* it changes only whether its guest runs: a start, a stop, a failover */
+    gboolean lets_power;          /* such tasks may run beside it on its objects */
     const char *const *overrules; /* methods, ended by NULL; may be NULL */
     gboolean elsewhere; /* its guest may be one of a node that is not there: check() finds it */
     gboolean helps;     /* it makes room, or somebody needs it when there is none: it runs also

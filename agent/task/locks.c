@@ -3,12 +3,18 @@
 
 static gboolean lets(const TaskKind *holder, const TaskKind *other)
 {
-    return holder && other && holder->lets & 1U << other->lane;
+    return holder && other && holder->lets_power && other->power;
 }
 
 static gboolean is_in_way(const TaskKind *holder, const TaskKind *other)
 {
     return !lets(holder, other) && !lets(other, holder);
+}
+
+static gboolean overtakes(const TaskKind *kind, const Task *holder)
+{
+    return kind && kind->power && kind->helps && holder->kind &&
+           holder->kind->lane == TASK_LANE_BULK && holder->phase <= PHASE_QUEUED;
 }
 
 static gboolean overrules(const TaskKind *kind, const char *method)
@@ -63,7 +69,7 @@ const Task *locks_find_conflict(const TaskEngine *engine, const TaskKind *kind,
         const GPtrArray *holders = g_hash_table_lookup(engine->holders, objects->pdata[i]);
         for (guint j = 0; holders && j < holders->len; j++) {
             Task *holder = holders->pdata[j];
-            if (!is_in_way(holder->kind, kind))
+            if (!is_in_way(holder->kind, kind) || overtakes(kind, holder))
                 continue;
             if (!overrules(kind, holder->info->method))
                 return holder;
@@ -77,7 +83,9 @@ const Task *locks_find_conflict(const TaskEngine *engine, const TaskKind *kind,
 /* Identifiers sort by time. One that is at work was first whenever it came. */
 static gboolean is_before(const Task *other, const Task *task)
 {
-    return other->phase > PHASE_QUEUED || strcmp(other->info->id, task->info->id) < 0;
+    if (other->phase > PHASE_QUEUED || overtakes(other->kind, task))
+        return TRUE;
+    return !overtakes(task->kind, other) && strcmp(other->info->id, task->info->id) < 0;
 }
 
 gboolean locks_are_free(const Task *task)

@@ -2,6 +2,7 @@
 
 #include "agent/task/board.h"
 #include "agent/task/kinds.h"
+#include "backend/guest/driver.h"
 #include "backend/wire/error.h"
 
 static void task_start_clear(TaskStart *start)
@@ -68,8 +69,11 @@ void task_start_serve_as(Request *request, const char *method)
         request_fail(request, error);
         return;
     }
-    if (!request->object)
+    /* The check may have found the guest that the task is about. */
+    if (!request->object || guest_driver_of_id(start.object)) {
+        g_free(request->object);
         request->object = g_strdup(start.object);
+    }
     task_engine_submit(task_board_engine(start.agent->tasks),
                        &(TaskSubmission){.method = method,
                                          .object = start.object,

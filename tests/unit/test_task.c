@@ -460,14 +460,16 @@ static void test_busy_and_overrule(Fixture *fixture, gconstpointer data)
     g_assert_cmpfloat(info_of(fixture, stop)->started, >=, info_of(fixture, shutdown)->ended);
 }
 
-/* A copy holds its target too, and lets short tasks go on beside it. */
+/* A copy holds its target too, and lets only power acts run beside it. */
 static void test_lanes_and_locks(Fixture *fixture, gconstpointer data)
 {
     const char *copy = submit(fixture, "test.copy", "vm/100", "{'target':'vm/101'}");
     WAIT_DOING(copy, "waiting");
     g_assert_null(submit(fixture, "test.copy", "vm/101", "{}"));
     g_assert_cmpint(fixture->code, ==, WIRE_ERROR_BUSY);
-    const char *beside = submit(fixture, "test.echo", "vm/101", "{}");
+    g_assert_null(submit(fixture, "test.echo", "vm/101", "{}"));
+    g_assert_cmpint(fixture->code, ==, WIRE_ERROR_BUSY);
+    const char *beside = submit(fixture, "guest.stop", "vm/101", "{}");
     WAIT_ENDED(beside);
     g_assert_cmpint(info_of(fixture, beside)->state, ==, TASK_DONE);
     g_assert_cmpint(info_of(fixture, copy)->state, ==, TASK_RUNNING);
