@@ -72,6 +72,7 @@ typedef struct {
     guint64 bytes; /* content of regular files */
     guint64 read;  /* of these, bytes that were read */
     guint torn;    /* files that changed or vanished while they were read */
+    gint64 newest; /* the latest change of any entry (its ctime), in microseconds since 1970 */
 } ArchiveFigures;
 
 typedef struct {

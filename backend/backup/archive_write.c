@@ -272,8 +272,16 @@ static gboolean write_target(Writer *writer, const Node *node, GError **error)
     return TRUE;
 }
 
+static void note_change(const Writer *writer, const struct stat *status)
+{
+    gint64 changed =
+        (gint64)status->st_ctim.tv_sec * G_USEC_PER_SEC + status->st_ctim.tv_nsec / 1000;
+    writer->figures->newest = MAX(writer->figures->newest, changed);
+}
+
 static gboolean write_node(Writer *writer, const Node *node, guint depth, GError **error)
 {
+    note_change(writer, &node->status);
     put_text(writer->items, ITEM_NAME, node->name);
     writer->figures->files++;
     if (write_link(writer, node, chunk_stream_position(writer->metadata)))
@@ -369,6 +377,10 @@ static gboolean write_tree(Writer *writer, const Node *node, guint depth, GError
         return FALSE;
     g_autoptr(GPtrArray) names =
         node->status.st_dev == writer->device ? tree_names(node->file) : NULL;
+    /* The directory may have changed between its status and its names. */
+    struct stat listed;
+    if (node->status.st_dev == writer->device && fstat(node->file, &listed) == 0)
+        note_change(writer, &listed);
     if (known)
         before_walk_enter(writer->walk);
     for (guint i = 0; names && i < names->len; i++)

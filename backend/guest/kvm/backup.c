@@ -2,6 +2,7 @@
 #include "backend/backup/disk.h"
 #include "backend/guest/guard.h"
 #include "backend/guest/kvm/disk.h"
+#include "backend/guest/kvm/events.h"
 #include "backend/guest/kvm/frozen.h"
 #include "backend/guest/kvm/image_server.h"
 #include "backend/guest/kvm/monitor.h"
@@ -319,19 +320,49 @@ static gboolean save_resting(GuestBackup *backup, KvmConnection *connection, Kvm
     return TRUE;
 }
 
-static gboolean is_still_off(KvmDomain *domain, GError **error)
+static int on_lifecycle(virConnectPtr connection, virDomainPtr domain, int event, int detail,
+                        void *started)
 {
-    if (virDomainIsActive(domain) != 1)
-        return TRUE;
-    wire_error_set(
-        error, WIRE_ERROR_STATE,
-        "the VM was started during its backup: take it again, it works while the VM runs");
+    if (event == VIR_DOMAIN_EVENT_STARTED)
+        g_atomic_int_set((gint *)started, 1);
+    return 0;
+}
+
+/* Nothing keeps QEMU from the disks while they are read. libvirt's events tell of a start even
+ * when the VM is off again in the end. */
+static gboolean save_stopped(GuestBackup *backup, KvmConnection *connection, KvmDomain *domain,
+                             const json_t *archives, GError **error)
+{
+    gint started = 0;
+    int callback = virConnectDomainEventRegisterAny(
+        connection, domain, VIR_DOMAIN_EVENT_ID_LIFECYCLE,
+        VIR_DOMAIN_EVENT_CALLBACK((void (*)(void))on_lifecycle), &started, NULL);
+    int active = callback < 0 ? -1 : virDomainIsActive(domain);
+    gboolean good =
+        active != 0 || save_resting(backup, connection, domain, FALSE, archives, error);
+    if (good && active == 0)
+        active = virDomainIsActive(domain);
+    if (good && active < 0)
+        kvm_error_set(error, "libvirt can't tell whether the VM was off during its backup: "
+                             "take the backup again");
+    kvm_events_flush();
+    if (callback >= 0)
+        (void)virConnectDomainEventDeregisterAny(connection, callback);
+    kvm_events_flush();
+    if (!good || active < 0)
+        return FALSE;
+    if (!active && !g_atomic_int_get(&started))
+        return guest_backup_finish(backup, error);
+    wire_error_set(error, WIRE_ERROR_STATE,
+                   "the VM was started during its backup: take the backup again; it also works "
+                   "while the VM runs");
     return FALSE;
 }
 
 static gboolean kvm_backup(const GuestSettings *settings, const char *native,
                            GuestBackup *backup, GError **error)
 {
+    (void)kvm_events_start();
     g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
     g_autoptr(KvmDomain) domain =
         connection ? kvm_domain_find(connection, native, error) : NULL;
@@ -339,10 +370,10 @@ static gboolean kvm_backup(const GuestSettings *settings, const char *native,
     if (!domain || !add_definition(backup, domain, &archives, error))
         return FALSE;
     json_object_set(backup->words, "disks", archives);
-    gboolean runs = virDomainIsActive(domain) == 1;
-    return save_resting(backup, connection, domain, runs, archives, error) &&
-           (runs ? save_running(backup, domain, archives, error)
-                 : is_still_off(domain, error) && guest_backup_finish(backup, error));
+    if (virDomainIsActive(domain) != 1)
+        return save_stopped(backup, connection, domain, archives, error);
+    return save_resting(backup, connection, domain, TRUE, archives, error) &&
+           save_running(backup, domain, archives, error);
 }
 
 static gboolean kvm_backup_recover(const GuestSettings *settings, const char *native,

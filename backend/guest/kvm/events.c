@@ -288,3 +288,19 @@ gboolean kvm_events_start(void)
         g_once_init_leave(&once, start() ? GOOD : BAD);
     return once == GOOD;
 }
+
+static void on_flush(int timer, void *done)
+{
+    (void)remove_timer(timer);
+    g_async_queue_push(done, done);
+}
+
+/* libvirt delivers events by a timer that is due at once. Timers that are due run in any order,
+ * so only a second round is sure to come after that timer. */
+void kvm_events_flush(void)
+{
+    g_autoptr(GAsyncQueue) done = g_async_queue_new();
+    for (int round = 0; round < 2 && kvm_events_start(); round++)
+        if (add_timer(0, on_flush, done, NULL) >= 0)
+            (void)g_async_queue_pop(done);
+}

@@ -13,3 +13,5 @@
 /* Once per process, before the first connection; later calls do nothing. FALSE
  * when the kernel has no descriptors left: then there are no events. */
 gboolean kvm_events_start(void);
+/* Returns when the callbacks have run for all events that libvirt's client has received. */
+void kvm_events_flush(void);

@@ -25,7 +25,7 @@
 #define METADATA ".mpxar.didx"
 #define PAYLOAD  ".ppxar.didx"
 
-enum { SUBVOLUME_INODE = 256 };
+enum { SUBVOLUME_INODE = 256, PASSES_MAX = 3 };
 static const gint64 PAUSE_MAX_US = 30000000;
 
 /* The file of the mount in that place of lxc_mounts_read(). */
@@ -242,15 +242,43 @@ static gboolean take_snapshots(Saving *saving, GError **error)
 
 /* ---- the whole ---- */
 
+static gboolean is_running(const Saving *saving)
+{
+    return g_strcmp0(saving->handle->state(saving->handle), "RUNNING") == 0;
+}
+
+/* If the last pass met nothing newer than its beginning, it has read the trees as they were
+ * then. */
+static gboolean has_changed_since(const Saving *saving, gint64 time)
+{
+    for (guint i = 0; i < saving->trees->len; i++) {
+        const ArchiveFigures *figures = &((const Tree *)saving->trees->pdata[i])->figures;
+        if (figures->newest > time || figures->torn > 0)
+            return TRUE;
+    }
+    return FALSE;
+}
+
+/* Somebody may start or stop the container during any pass. */
 static gboolean read_all(Saving *saving, GError **error)
 {
     gint64 now = g_get_real_time();
-    if (g_strcmp0(saving->handle->state(saving->handle), "RUNNING") != 0)
-        return read_trees(saving, now, 0, 97, error);
-    if (are_subvolumes(saving))
+    if (is_running(saving) && are_subvolumes(saving))
         return while_frozen(saving, take_snapshots, error) &&
                read_trees(saving, now, 0, 97, error);
-    return read_trees(saving, now, 0, 90, error) && while_frozen(saving, read_again, error);
+    for (int pass = 0; pass < PASSES_MAX; pass++) {
+        now = g_get_real_time();
+        if (!read_trees(saving, now, pass ? 90 : 0, 90, error))
+            return FALSE;
+        if (is_running(saving))
+            return while_frozen(saving, read_again, error);
+        if (!has_changed_since(saving, now))
+            return TRUE;
+    }
+    job_log(saving->backup->job,
+            "the container does not run, but its files keep changing or have times in the "
+            "future: the backup may not show one single moment");
+    return TRUE;
 }
 
 static gboolean finish(const Saving *saving, GError **error)
