@@ -152,7 +152,8 @@ static void strip_record(xmlNode *domain)
         kvm_edit_remove(domain, "metadata", NULL, NULL);
 }
 
-/* Passwords are not in the record, which all may read who may look at the VM. */
+/* Passwords are not in the record, which all may read who may look at the VM. A definition that
+ * brings a password of its own keeps that one. */
 static void keep_passwords(xmlNode *domain, const KvmXml *now)
 {
     static const char *const keys[] = {"passwd", "passwdValidTo"};
@@ -164,7 +165,7 @@ static void keep_passwords(xmlNode *domain, const KvmXml *now)
                                kvm_xml_attribute(old, "type")) != 0)
             new = kvm_xml_next(new);
         for (size_t i = 0; i < G_N_ELEMENTS(keys); i++)
-            if (kvm_xml_attribute(new, keys[i]))
+            if (kvm_xml_attribute(new, keys[i]) && !kvm_xml_attribute(old, keys[i]))
                 kvm_edit_attribute(old, keys[i], kvm_xml_attribute(new, keys[i]));
     }
 }
