@@ -20,6 +20,22 @@ static gboolean names_guest(const json_t *list, const json_t *guest)
     return FALSE;
 }
 
+const char *backup_choice_find_unknown(const json_t *params, const json_t *guests)
+{
+    size_t index;
+    json_t *word;
+    json_array_foreach(json_object_get(params, "guests"), index, word)
+    {
+        g_autoptr(json_t) one = json_pack("[O]", word);
+        size_t at = 0;
+        while (at < json_array_size(guests) && !names_guest(one, json_array_get(guests, at)))
+            at++;
+        if (at == json_array_size(guests))
+            return json_string_value(word);
+    }
+    return NULL;
+}
+
 static gboolean has_word(const json_t *list, const json_t *word)
 {
     for (size_t i = 0; i < json_array_size(list); i++)

@@ -12,3 +12,5 @@
 gboolean backup_choice_takes(const json_t *params, const json_t *guest);
 /* The choice in words: "all", "web db", "all but db", "with the tag prod". Caller frees. */
 char *backup_choice_words(const json_t *params);
+/* The first word of the parameter `guests` that names none of these guests, or NULL. */
+const char *backup_choice_find_unknown(const json_t *params, const json_t *guests);

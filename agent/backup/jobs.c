@@ -5,6 +5,8 @@
 #include "agent/guest/guests.h"
 #include "agent/rpc/handlers.h"
 #include "agent/schedule/schedules.h"
+#include "agent/storage/catalog.h"
+#include "backend/wire/error.h"
 
 #include <string.h>
 
@@ -71,6 +73,30 @@ static void serve_jobs(Request *request)
 
 /* ---- changes ---- */
 
+/* A job with a mistyped name would succeed every night, and back up nothing. A job for another
+ * node may use a storage of that node's gantryd.yaml, which this node does not know. */
+static gboolean check_names(const Request *request, GError **error)
+{
+    const Agent *agent = request->agent;
+    g_autoptr(json_t) guests = guest_table_all(agent->guests, NULL);
+    g_autoptr(json_t) storages = storage_catalog_documents(agent);
+    const char *guest = backup_choice_find_unknown(request->params, guests);
+    const char *storage = wire_get_string(request->params, "storage", "");
+    g_autofree char *path = g_strdup_printf(STORAGE_CATALOG_PATH "/%s", storage);
+    const char *node = wire_get_string(request->params, "node", "all");
+    gboolean here = strcmp(node, "all") == 0 || strcmp(node, agent->node) == 0;
+    if (guest)
+        wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "guests",
+                             "the cluster has no guest '%s'", guest);
+    else if (*storage && here && !json_object_get(storages, storage) &&
+             !store_get(agent->store, path))
+        wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "storage",
+                             "the cluster has no storage '%s'", storage);
+    else
+        return TRUE;
+    return FALSE;
+}
+
 /* Those parameters of the request that the task has, too. */
 static json_t *task_params(const Request *request)
 {
@@ -86,13 +112,13 @@ static json_t *task_params(const Request *request)
 static StoreTransaction *build_new(const Store *store, gpointer user, GError **error)
 {
     g_autoptr(json_t) params = task_params(user);
-    return schedule_build_new(user, METHOD, params, error);
+    return check_names(user, error) ? schedule_build_new(user, METHOD, params, error) : NULL;
 }
 
 static StoreTransaction *build_change(const Store *store, gpointer user, GError **error)
 {
     g_autoptr(json_t) params = task_params(user);
-    return schedule_build_change(user, METHOD, params, error);
+    return check_names(user, error) ? schedule_build_change(user, METHOD, params, error) : NULL;
 }
 
 static void serve_add(Request *request)

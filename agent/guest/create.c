@@ -71,12 +71,10 @@ static gboolean find_source(const GuestCreation *creation, const char *name,
         if (images_fetch(creation->request, text, creation->job, &unlisted))
             return guest_volumes_find(creation->volumes.catalog, text, content, root, address,
                                       error);
-        if (wire_error_code(unlisted) != WIRE_ERROR_NOT_FOUND) {
-            g_propagate_prefixed_error(error, g_steal_pointer(&unlisted), "%s: ", name);
-            return FALSE;
-        }
     }
-    g_propagate_prefixed_error(error, g_steal_pointer(&missing), "%s: ", name);
+    const GError *why =
+        unlisted && wire_error_code(unlisted) != WIRE_ERROR_NOT_FOUND ? unlisted : missing;
+    wire_error_set_field(error, wire_error_code(why), name, "%s: %s", name, why->message);
     return FALSE;
 }
 

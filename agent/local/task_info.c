@@ -87,6 +87,7 @@ json_t *task_info_json(const TaskInfo *info, gboolean full)
     json_object_set_new(object, "error", wire_string(info->error));
     json_object_set_new(object, "log_size", json_integer((json_int_t)info->log_size));
     if (full) {
+        json_object_set_new(object, "field", wire_string(info->field));
         json_object_set_new(object, "params", wire_method_redact(info->method, info->params));
         json_object_set_new(object, "result",
                             info->result ? json_incref(info->result) : json_null());

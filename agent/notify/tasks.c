@@ -6,6 +6,7 @@
 #include "agent/task/start.h"
 #include "backend/proc/program.h"
 #include "backend/wire/error.h"
+#include "backend/wire/method.h"
 
 #include <string.h>
 
@@ -97,7 +98,7 @@ static gboolean send_web(const char *to, const Message *message, GError **error)
         wire_string(message->subject), "text", wire_string(all), "content", wire_string(all));
     char *body = json_dumps(object, JSON_COMPACT);
     g_autoptr(GString) config =
-        g_string_new("silent\nshow-error\nfail\nmax-time = 30\n"
+        g_string_new("globoff\nsilent\nshow-error\nfail\nmax-time = 30\n"
                      "proto = \"=http,https\"\noutput = \"/dev/null\"\n");
     append_quoted(config, "url", to);
     append_quoted(config, "header", "Content-Type: application/json");
@@ -119,6 +120,8 @@ static gboolean send_all(const TaskRequest *request, const Message *message, GEr
                                    : send_mail(address, message, &failure))
             continue;
         g_string_append_printf(problems, "%s%s", problems->len ? "; " : "", failure->message);
+        /* A program may quote the address, and all who see the task read its error. */
+        g_string_replace(problems, address, WIRE_REDACTED, 0);
     }
     if (problems->len)
         wire_error_set(error, WIRE_ERROR_FAILED, "%s", problems->str);

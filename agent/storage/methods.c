@@ -1,5 +1,6 @@
 /* storage.*: the storages of this node, and the cluster's documents of them. */
 #include "agent/agent.h"
+#include "agent/cluster/cluster.h"
 #include "agent/cluster/document.h"
 #include "agent/core/inventory.h"
 #include "agent/rpc/handlers.h"
@@ -9,6 +10,7 @@
 #include "agent/storage/storages.h"
 #include "agent/storage/upload.h"
 #include "agent/storage/volumes.h"
+#include "agent/task/board.h"
 #include "backend/storage/driver.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
@@ -87,11 +89,36 @@ static gboolean check_content(const StorageDriver *driver, const json_t *content
     if (!content || (wanted && !(wanted & ~driver->contents)))
         return TRUE;
     wire_error_set_field(error, WIRE_ERROR_PARAMS, "content",
-                         wanted ? "a storage of the kind %s can't hold all of that"
-                                : "what a storage may hold is images, rootdir, iso, template, "
-                                  "import or backup",
-                         driver->kind);
+                         "a storage of the kind %s can't hold all of that", driver->kind);
     return FALSE;
+}
+
+/* A storage that no node has would be in no list. */
+static gboolean check_nodes(const Request *request, GError **error)
+{
+    const CorosyncText *conf = cluster_part_conf(request->agent->cluster);
+    size_t index;
+    const json_t *name;
+    json_array_foreach(json_object_get(request->params, "nodes"), index, name)
+    {
+        g_autoptr(CorosyncNode) node =
+            conf ? corosync_conf_node(conf, json_string_value(name)) : NULL;
+        if (node || g_str_equal(json_string_value(name), request->agent->node))
+            continue;
+        wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "nodes",
+                             "the cluster has no node '%s'", json_string_value(name));
+        return FALSE;
+    }
+    return TRUE;
+}
+
+static gboolean check_path(const Request *request, GError **error)
+{
+    const char *path = wire_get_string(request->params, "path", "/");
+    if (*path != '/')
+        wire_error_set_field(error, WIRE_ERROR_PARAMS, "path",
+                             "'%s' is no absolute path: begin it with /", path);
+    return *path == '/';
 }
 
 static StoreTransaction *build_add(const Store *store, gpointer user, GError **error)
@@ -100,7 +127,8 @@ static StoreTransaction *build_add(const Store *store, gpointer user, GError **e
     const StorageDriver *driver =
         storage_driver_find(wire_get_string(request->params, "kind", ""));
     const json_t *content = json_object_get(request->params, "content");
-    if (!name_is_good(asked(request), error) || !check_content(driver, content, error))
+    if (!name_is_good(asked(request), error) || !check_content(driver, content, error) ||
+        !check_nodes(request, error) || !check_path(request, error))
         return NULL;
     g_autoptr(json_t) parameters = storage_driver_parameters(driver, request->params, error);
     if (!parameters)
@@ -112,10 +140,28 @@ static StoreTransaction *build_add(const Store *store, gpointer user, GError **e
     return document_replace(store, path, document);
 }
 
+/* A task of this node that has not ended, and whose parameters name the storage; or NULL. */
+static const TaskInfo *find_user(const Agent *agent, const char *storage)
+{
+    g_autoptr(GPtrArray) tasks = task_engine_list(task_board_engine(agent->tasks), G_MAXUINT);
+    for (guint i = 0; i < tasks->len; i++) {
+        const TaskInfo *task = tasks->pdata[i];
+        const WireMethod *method =
+            task_info_ended(task) ? NULL : wire_method_find(task->method);
+        for (const WireParameter *row = method ? method->parameters : NULL; row && row->name;
+             row++)
+            if (row->names == WIRE_NAMES_STORAGE &&
+                g_str_equal(wire_get_string(task->params, row->name, ""), storage))
+                return task;
+    }
+    return NULL;
+}
+
 static StoreTransaction *build_remove(const Store *store, gpointer user, GError **error)
 {
     const Request *request = user;
     g_autofree char *path = g_strdup_printf(STORAGE_CATALOG_PATH "/%s", asked(request));
+    const TaskInfo *task = find_user(request->agent, asked(request));
     if (!g_str_equal(asked(request), wire_get_string(request->params, "confirm", "")))
         wire_error_set_field(error, WIRE_ERROR_PARAMS, "confirm",
                              "the storage is named %s: it stays", asked(request));
@@ -124,6 +170,11 @@ static StoreTransaction *build_remove(const Store *store, gpointer user, GError 
                              "the cluster has no storage %s (one of gantryd.yaml is removed "
                              "there)",
                              asked(request));
+    else if (task)
+        wire_error_set(error, WIRE_ERROR_BUSY,
+                       "the storage %s is busy: %s of %s (%s) is %s; wait for it or cancel it",
+                       asked(request), task->method, task->owner, task->id,
+                       task_state_name(task->state));
     else
         return document_replace(store, path, NULL);
     return NULL;

@@ -108,10 +108,10 @@ gboolean storage_room_suffices(const StoragePlace *place, guint64 left, guint64 
         return TRUE;
     g_autofree char *needed = g_format_size_full(wanted, G_FORMAT_SIZE_IEC_UNITS);
     g_autofree char *free = g_format_size_full(left, G_FORMAT_SIZE_IEC_UNITS);
-    wire_error_set(error, WIRE_ERROR_STORAGE,
-                   "storage %s has %s free and %s are needed: free some, or take another "
-                   "storage",
-                   place->name, free, needed);
+    wire_error_set_field(error, WIRE_ERROR_STORAGE, "storage",
+                         "storage %s has %s free and %s are needed: free some, or take another "
+                         "storage",
+                         place->name, free, needed);
     return FALSE;
 }
 

@@ -36,12 +36,28 @@ const WireMethod *wire_method_find(const char *name)
     return NULL;
 }
 
-static bool is_secret(const WireMethod *method, const char *name)
+static bool is_secret_somewhere(const char *name)
 {
-    const WireParameter *parameter = method ? method->parameters : NULL;
-    while (parameter && parameter->name && strcmp(parameter->name, name) != 0)
-        parameter++;
-    return !method || (parameter && parameter->name && parameter->secret);
+    for (const WireMethod *method = wire_methods(); method->name; method++) {
+        const WireParameter *parameter = wire_parameter_find(method, name);
+        if (parameter && parameter->secret)
+            return true;
+    }
+    return false;
+}
+
+static json_t *redact_assignments(const json_t *words)
+{
+    json_t *redacted = json_array();
+    for (size_t i = 0; i < json_array_size(words); i++) {
+        json_t *word = json_array_get(words, i);
+        const char *text = json_is_string(word) ? json_string_value(word) : "";
+        g_autofree char *name = g_strndup(text, strcspn(text, "="));
+        json_array_append_new(redacted, is_secret_somewhere(name)
+                                            ? json_sprintf("%s=" WIRE_REDACTED, name)
+                                            : json_incref(word));
+    }
+    return redacted;
 }
 
 json_t *wire_method_redact(const char *method, const json_t *params)
@@ -52,8 +68,11 @@ json_t *wire_method_redact(const char *method, const json_t *params)
     json_t *value;
     json_object_foreach((json_t *)(gintptr)params, name, value)
     {
-        if (is_secret(row, name))
+        const WireParameter *parameter = row ? wire_parameter_find(row, name) : NULL;
+        if (!row || (parameter && parameter->secret))
             json_object_set_new(redacted, name, json_string(WIRE_REDACTED));
+        else if (parameter && parameter->assigns)
+            json_object_set_new(redacted, name, redact_assignments(value));
         else
             json_object_set(redacted, name, value);
     }

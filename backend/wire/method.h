@@ -28,24 +28,43 @@ typedef enum {
     WIRE_TYPE_BYTES,   /* an integer; as text 512M or 20G, in powers of 1024 */
 } WireType;
 
+/* What a string names, or each word of a list. Forms and the shell's completion offer the
+ * objects that exist. */
+typedef enum {
+    WIRE_NAMES_NOTHING,
+    WIRE_NAMES_GUEST,
+    WIRE_NAMES_TASK,
+    WIRE_NAMES_NODE,
+    WIRE_NAMES_STORAGE,
+    WIRE_NAMES_BRIDGE,
+    WIRE_NAMES_POOL,
+    WIRE_NAMES_TAG,
+    WIRE_NAMES_MEDIUM, /* what guest.media lists under the parameter's name */
+    WIRE_NAMES_FILE,   /* the value itself, or a file with it that the client reads */
+} WireNames;
+
 typedef struct {
     const char *name;
     WireType type;
     bool required;
     gint64 min, max;     /* as above; both 0: the type's own limits */
-    const char *choices; /* for a string: the words it may be, with | between */
-    const char *help;
+    const char *choices; /* the words that a string or a list may have, with | between */
+    const char *help;    /* an empty field of a form shows the part from "default: " on */
+    const char *unit;    /* of a number: "s", "MB/s" */
+    WireNames names;
     bool secret;   /* nobody reads its value again: wire_method_redact() */
     bool verbatim; /* a list whose words may begin with a dash: a program's arguments */
+    bool assigns;  /* a list of NAME=VALUE: parameters of another method, which may be secret */
     bool admin;    /* only an administrator may give it, whoever may call the method */
-    bool fresh;    /* it names a new object, so a form offers none that exists */
     bool disturbs; /* a guest's field: writing it costs the guest something, so an unchanged
                       value is not written again */
 
     /* For long rows, whose form has pages. All may be NULL. */
-    const char *label;   /* for people; the name when absent */
-    const char *page;    /* where it stands; that of the row above when absent */
-    const char *when;    /* "type=vm", "kind=dir|btrfs": it is only for calls that say so */
+    const char *label; /* for people; the name when absent */
+    const char *page;  /* where it stands; that of the row above when absent */
+    const char
+        *when; /* "type=vm", "kind=dir|btrfs": it is only for calls that say so. A form also
+                  knows a guest's type, its state, and "running=vm" of a running VM */
     const char *initial; /* the value when absent, as text; see wire_method_fill() */
     const char *offers; /* the method that tells what is there to choose from: it takes what was
                            said so far, and answers `offers`, words by parameter */
@@ -104,6 +123,10 @@ const WireParameter *wire_parameter_find(const WireMethod *method, const char *n
 
 /* Whether the parameter is for a call with these params (see `when`). */
 gboolean wire_parameter_applies(const WireParameter *parameter, const json_t *params);
+
+/* What the parameter names, by its `names` or its type; and the noun for one such object. */
+WireNames wire_parameter_names(const WireParameter *parameter);
+const char *wire_names_noun(WireNames names);
 
 /* A parameter's type in words: "a whole number from 0 to 3600". Caller frees. */
 char *wire_parameter_describe(const WireParameter *parameter);

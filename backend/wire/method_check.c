@@ -49,9 +49,37 @@ static char *describe_bytes(gint64 min, gint64 max)
     return g_strdup_printf("a size from %s to %s, as 512M or 20G", least, most);
 }
 
+WireNames wire_parameter_names(const WireParameter *parameter)
+{
+    return parameter->type == WIRE_TYPE_GUEST  ? WIRE_NAMES_GUEST
+           : parameter->type == WIRE_TYPE_TASK ? WIRE_NAMES_TASK
+                                               : parameter->names;
+}
+
+const char *wire_names_noun(WireNames names)
+{
+    static const char *const nouns[] = {
+        [WIRE_NAMES_NOTHING] = "value",   [WIRE_NAMES_GUEST] = "guest",
+        [WIRE_NAMES_TASK] = "task",       [WIRE_NAMES_NODE] = "node",
+        [WIRE_NAMES_STORAGE] = "storage", [WIRE_NAMES_BRIDGE] = "bridge",
+        [WIRE_NAMES_POOL] = "pool",       [WIRE_NAMES_TAG] = "tag",
+        [WIRE_NAMES_MEDIUM] = "image",    [WIRE_NAMES_FILE] = "file"};
+    return nouns[names];
+}
+
+static char *describe_choices(const WireParameter *parameter)
+{
+    g_auto(GStrv) words = g_strsplit(parameter->choices, "|", -1);
+    g_autofree char *joined = g_strjoinv(", ", words);
+    return g_strdup_printf(
+        "%s of %s", parameter->type == WIRE_TYPE_STRINGS ? "one or more" : "one", joined);
+}
+
 char *wire_parameter_describe(const WireParameter *parameter)
 {
     gint64 min, max;
+    if (parameter->choices)
+        return describe_choices(parameter);
     limits(parameter, &min, &max);
     switch (parameter->type) {
     case WIRE_TYPE_INTEGER:
@@ -72,11 +100,8 @@ char *wire_parameter_describe(const WireParameter *parameter)
         return g_strdup("a task's identifier");
     case WIRE_TYPE_STRING:
     default:
-        if (parameter->choices) {
-            g_auto(GStrv) words = g_strsplit(parameter->choices, "|", -1);
-            g_autofree char *joined = g_strjoinv(", ", words);
-            return g_strdup_printf("one of %s", joined);
-        }
+        if (min == max)
+            return g_strdup_printf("a string of %" G_GINT64_FORMAT " bytes", max);
         return g_strdup_printf("a string of %" G_GINT64_FORMAT " to %" G_GINT64_FORMAT " bytes",
                                min, max);
     }
@@ -99,7 +124,8 @@ static gboolean value_fits(const WireParameter *parameter, const json_t *value)
             return FALSE;
         for (gint64 i = 0; i < count; i++) {
             const json_t *item = json_array_get(value, (size_t)i);
-            if (!json_is_string(item) || json_string_length(item) > WIRE_STRING_MAX)
+            if (!json_is_string(item) || json_string_length(item) > WIRE_STRING_MAX ||
+                (parameter->choices && !is_choice(parameter->choices, json_string_value(item))))
                 return FALSE;
         }
         return TRUE;

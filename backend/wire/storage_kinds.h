@@ -12,8 +12,8 @@
 
 #define WIRE_STORAGE_KINDS(KIND)                                                               \
     KIND(dir, "a directory", "dir", WIRE_STORAGE_FILES)                                        \
-    KIND(btrfs, "one on btrfs", "btrfs", WIRE_STORAGE_FILES)                                   \
-    KIND(nfs, "an export of an NFS server", "nfs", WIRE_STORAGE_FILES)                         \
-    KIND(lvmthin, "a thin pool of LVM", "lvmthin", "images")                                   \
-    KIND(zfs, "a pool of ZFS", "zfspool", "images,rootdir")                                    \
-    KIND(rbd, "a pool of Ceph", "rbd", "images")
+    KIND(btrfs, "a btrfs directory", "btrfs", WIRE_STORAGE_FILES)                              \
+    KIND(nfs, "an NFS export", "nfs", WIRE_STORAGE_FILES)                                      \
+    KIND(lvmthin, "an LVM thin pool", "lvmthin", "images")                                     \
+    KIND(zfs, "a ZFS pool", "zfspool", "images,rootdir")                                       \
+    KIND(rbd, "a Ceph pool", "rbd", "images")

@@ -188,7 +188,7 @@ class Rpc:
         self.process.stdin.write(data)
         self.process.stdin.flush()
 
-    def send(self, method, **params):
+    def send(self, method, /, **params):
         number = next(self.numbers)
         message = {"jsonrpc": "2.0", "id": number, "method": method, "params": params}
         self.write(json.dumps(message).encode() + b"\n")
@@ -221,10 +221,10 @@ class Rpc:
             raise Refused(answer["error"])
         return answer["result"]
 
-    def call(self, method, **params):
+    def call(self, method, /, **params):
         return self.receive(self.send(method, **params))
 
-    def refusal(self, method, **params):
+    def refusal(self, method, /, **params):
         """The error that a call gets; None when it is not refused."""
         try:
             self.call(method, **params)
@@ -232,7 +232,7 @@ class Rpc:
             return refused
         return None
 
-    def task(self, method, **params):
+    def task(self, method, /, **params):
         """Runs a task to its end; what task.wait says of it."""
         return self.receive(self.send("task.wait", task=self.call(method, **params)["task"]), TASK)
 

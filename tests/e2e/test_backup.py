@@ -57,14 +57,23 @@ VM_READ = 'any(" 03 " in line and "/run/gantry-backup-" in line for line in open
 # Stops the process of the next backup at a moment. Prints the process.
 HOLD = """
 import glob, os, signal, time
+def read(path):
+    try: return open(path).read()
+    except OSError: return ""
+def tasks():
+    return [name[:-5] for name in glob.glob("/proc/[0-9]*/comm") if read(name) == "gantryd-task\\n"]
+def opened(end):
+    try: return any(os.readlink(link).endswith(end) for task in tasks() for link in glob.glob(task + "/fd/*"))
+    except OSError: return False
+def runs(program):
+    return any(read(name) == program + "\\n" for name in glob.glob("/proc/[0-9]*/comm"))
 print("ready", flush=True)
 os.nice(-20)
 end = time.monotonic() + 240
 while not (MOMENT) and time.monotonic() < end: time.sleep(0.002)
-for name in glob.glob("/proc/[0-9]*/comm"):
-    if open(name).read().strip() == "gantryd-task":
-        os.kill(int(name.split("/")[2]), signal.SIGSTOP)
-        print(name.split("/")[2], flush=True)
+for task in tasks():
+    os.kill(int(task[6:]), signal.SIGSTOP)
+    print(task[6:], flush=True)
 """
 
 

@@ -97,7 +97,12 @@ def somebody_is_told(lab):
 
 
 def failures(lab, rpc):
+    refused("a job can't name a guest that is not there", "not-found", "no guest 'wbe'", rpc, "backup.job_set", name="nightly",
+            guests=["wbe"])
+    refused("nor such a storage", "not-found", "no storage 'nowhere'", rpc, "backup.job_set", name="nightly", storage="nowhere")
+    rpc.call("storage.add", storage="nowhere", kind="dir", path="/srv/shared")
     rpc.call("backup.job_set", name="nightly", when="03:30", node="all", storage="nowhere")
+    rpc.call("storage.remove", storage="nowhere", confirm="nowhere")
     rpc.call("schedule.run", name="nightly")
     becomes("a job without its storage fails", "failed", lambda: job(rpc)["state"])
     holds("and says why", "no storage nowhere", job(rpc)["error"])

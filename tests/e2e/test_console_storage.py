@@ -56,7 +56,7 @@ def test(lab):
             console.shows("Name +fast")
             console.shows("< btrfs >")
         with proves("and the directories that there are"):
-            console.go("Tab", "There: /srv/btrfs")
+            console.go("Tab", "Choices: default  /srv/btrfs")
             console.go("Right", "Directory +/srv/btrfs")
         with proves("its last page is the command"):
             console.go("PageDown", "storage add fast btrfs --path=/srv/btrfs")

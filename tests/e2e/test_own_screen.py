@@ -69,7 +69,7 @@ def set_up(lab, screen):
         lab.run("gantry", "node", "key-add", "https://localhost:8443/bert.keys")
         screen.shows("SSH keys +lab.*, bert")
     with proves("the time zone and the host name are changed by their forms"):
-        screen.go(["Up", "Up", "Enter"], "┌ Set the time", "There: Africa/Abidjan")
+        screen.go(["Up", "Up", "Enter"], "┌ Set the time", "Choices: .*Africa/Abidjan")
         screen.go(["Europe/Berlin", "Tab", "Tab", "Enter"], "Time zone +Europe/Berlin")
         screen.go(["Up", "Up", "Enter"], "┌ Change the network: vmbr0 of node1", "Ports +eth0")
         screen.go("PageDown", "Configured +< static >", r"Addresses +10\.77\.")

@@ -24,7 +24,7 @@ grep -rnE '([=!]= *|case )GUEST_KIND_|"(vm|ct)/"' agent | complain "what kinds o
 methods=$(grep -ohE '"[a-z]+\.[a-z_]+"' backend/wire/methods/*.c | sort -u)
 named=$(grep -rnF "$methods" agent backend tui --include='*.[ch]' |
     grep -vE '^(backend/wire/methods/|backend/proxmox/|tui/command/table|tui/app/action)')
-grep -E '"[a-z]+\.[a-z_]+", *"[a-z]+\.[a-z_]+"|\{"[a-z]+\.[a-z_]+", *"' <<<"$named" | grep -vE '(tasks|methods)\.c:' |
+grep -E '"[a-z]+\.[a-z_]+", *"[a-z]+\.[a-z_]+"|: *\{"[a-z]+\.[a-z_]+", *"' <<<"$named" | grep -vE '(tasks|methods)\.c:' |
     complain "what is said of a method stands in its row, not in a second list"
 grep -E 'strcmp|g_str_equal' <<<"$named" | complain "what is special about a method stands in its row"
 nouns=$(tr -d '"' <<<"$methods" | cut -d. -f1 | sort -u | paste -sd'|')

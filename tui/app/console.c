@@ -261,10 +261,10 @@ static void on_input(gpointer user)
 {
     Console *console = user;
     Key key;
+    console->last_key = g_get_monotonic_time();
     /* All that is there, then one frame. */
     for (int i = 0; i < 256 && (key = screen_read(console->screen)) != KEY_NOTHING; i++)
         console_key(console, key);
-    console->last_key = g_get_monotonic_time();
     console_ask_next(console);
     console_draw(console);
 }
@@ -382,6 +382,7 @@ static void console_clear(Console *console)
     g_clear_pointer(&console->left, g_array_unref);
     g_clear_pointer(&console->prompts, g_hash_table_unref);
     results_clear(console);
+    console_drop_draft(console);
     g_clear_pointer(&console->loop, g_main_loop_unref);
     action_keys_free(console->keys);
     state_free(console->state);

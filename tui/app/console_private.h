@@ -65,8 +65,9 @@ struct Console {
     GHashTable *own_tasks; /* results by the ids of their tasks */
     Role message_role;
     bool filtering, pasting, mouse;
-    gpointer handed; /* to the view that is being opened */
-    guint pending;   /* acts that no agent has answered yet */
+    gpointer handed;      /* to the view that is being opened */
+    struct Asking *draft; /* forms.c: the last form whose task failed unseen, or NULL */
+    guint pending;        /* acts that no agent has answered yet */
 };
 
 /* personal_settings.c: opens config.yaml in the person's editor and takes what it says then. */
@@ -126,6 +127,7 @@ void console_refuse(Console *console, const Action *action, const char *name, co
 /* forms.c: asks for the parameters of the action's method, and calls the node of the first
  * target, or any that does. */
 void console_fill_in(Console *console, const Action *action, const GPtrArray *targets);
+void console_drop_draft(Console *console);
 
 /* The same about something that is no object, such as a backup job: its name is given (NULL: a
  * new one is made), and now (stolen; may be NULL) is what it is, where only changes are asked

@@ -1,36 +1,54 @@
-/* Acts that ask for much: a form made from the method's row, then the call of a node's agent.
- * What the agent refuses comes back into the form, with everything that was typed. */
+/* Actions that ask for much: a form made from the method's row, then the call of a node's
+ * agent.
+ *
+ * A mistake never costs what was typed. When the agent refuses the call, or its task fails, the
+ * form comes back with the reason. If the person has gone on to something else by then, the
+ * console keeps the form as its draft, and the same action on the same object opens it again.
+ */
 #include "tui/app/results.h"
 
+#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "tui/app/network_form.h"
+#include "tui/model/parameter.h"
 #include "tui/widget/method_form.h"
 
 #include <string.h>
 
 enum { DEADLINE = 30000 };
 
-typedef struct {
+typedef struct Asking {
     Console *console;
     const Action *action;
     char *node;  /* by name: its place may be another's when the person is through */
     char *about; /* "vm/100 web", or the node */
-    json_t *params, *offers, *now, *running;
+    char *guest; /* the name of the guest that the form is about, or NULL */
+    json_t *given, *facts, *now, *running, *offers, *known, *typed; /* see MethodFormSetup */
+    GError *problem;
+    json_t *params;   /* of the last submission */
+    gint64 submitted; /* monotonic */
 } Asking;
 
 static void asking_free(gpointer data)
 {
     Asking *asking = data;
-    json_decref(asking->params);
-    json_decref(asking->offers);
-    json_decref(asking->now);
-    json_decref(asking->running);
+    json_t *objects[] = {asking->given,  asking->facts, asking->now,   asking->running,
+                         asking->offers, asking->known, asking->typed, asking->params};
+    for (size_t i = 0; i < G_N_ELEMENTS(objects); i++)
+        json_decref(objects[i]);
+    g_clear_error(&asking->problem);
     g_free(asking->node);
     g_free(asking->about);
+    g_free(asking->guest);
     g_free(asking);
 }
 
-static void show_form(Asking *asking, const char *problem);
+void console_drop_draft(Console *console)
+{
+    g_clear_pointer(&console->draft, asking_free);
+}
+
+static void show_form(Asking *asking);
 
 /* What is asked for. */
 static const WireMethod *form_of(const Asking *asking)
@@ -50,53 +68,109 @@ static int find_node(const Model *model, const char *name)
     return -1;
 }
 
+/* Takes the problem over. */
+static void come_back(Asking *asking, GError *problem)
+{
+    g_clear_error(&asking->problem);
+    asking->problem = problem;
+    show_form(asking);
+}
+
+static void on_task_end(const json_t *task, const GError *error, gpointer user)
+{
+    Asking *asking = user;
+    Console *console = asking->console;
+    GError *problem = NULL;
+    if (!console->screen || strcmp(wire_get_string(task, "state", ""), "failed") != 0) {
+        asking_free(asking);
+        return;
+    }
+    wire_error_set_field(&problem, WIRE_ERROR_FAILED, wire_get_string(task, "field", NULL),
+                         "%s", wire_get_string(task, "error", "the task failed"));
+    if (console->last_key <= asking->submitted && console->overlays->len == 0) {
+        come_back(asking, problem);
+        return;
+    }
+    g_clear_error(&asking->problem);
+    asking->problem = problem;
+    console_drop_draft(console);
+    console->draft = asking;
+}
+
+/* Whether the asking goes on. If it does not, it is freed or its form is back. */
+static bool is_accepted(Asking *asking, const GError *error)
+{
+    Console *console = asking->console;
+    console->pending -= console->pending > 0;
+    if (!console->screen) /* the console is going down */
+        asking_free(asking);
+    else if (error)
+        come_back(asking, g_error_copy(error));
+    return console->screen && !error;
+}
+
 static void on_reply(const json_t *result, const GError *error, gpointer user)
 {
     Asking *asking = user;
     Console *console = asking->console;
     const char *task = wire_get_string(result, "task", NULL);
-    console->pending -= console->pending > 0;
-    if (!console->screen) { /* the console is going down */
-        asking_free(asking);
+    if (!is_accepted(asking, error))
         return;
-    }
-    if (error) {
-        show_form(asking, error->message);
-        return;
-    }
-    Result *outcome = result_new(console, asking->action->method, asking->action->label, 1,
-                                 wire_get_string(asking->params, "name", ""));
+    const char *name = wire_get_string(asking->params, "name", asking->guest);
+    Result *outcome =
+        result_new(console, asking->action->method, asking->action->label, 1, name);
     int node = find_node(console_model(console), asking->node);
     if (task && node >= 0)
         result_follow(outcome, (guint)node, task);
     else
         result_end(outcome, "", NULL);
+    if (task && node >= 0 && json_object_size(asking->typed) > 0)
+        (void)cluster_ask(console_cluster(console), (guint)node, "task.wait",
+                          json_pack("{s:s}", "task", task), 0, on_task_end, asking);
+    else
+        asking_free(asking);
+}
+
+/* The command runs in a pane, where it shows the difference and asks. */
+static void on_planned(const json_t *result, const GError *error, gpointer user)
+{
+    Asking *asking = user;
+    Console *console = asking->console;
+    if (!is_accepted(asking, error))
+        return;
+    int node = find_node(console_model(console), asking->node);
+    g_autoptr(GPtrArray) words = parameter_words(asking->action->form, asking->params, true);
+    if (node >= 0)
+        console_run_with(console, asking->action,
+                         &model_node(console_model(console), (guint)node)->base, words);
     asking_free(asking);
 }
 
-static void on_answer(json_t *params, gpointer user)
+static void on_answer(json_t *params, json_t *typed, gpointer user)
 {
     Asking *asking = g_steal_pointer((Asking **)user);
     Console *console = asking->console;
+    const Action *action = asking->action;
     int node = params ? find_node(console_model(console), asking->node) : -1;
     json_decref(asking->params);
+    json_decref(asking->typed);
     asking->params = params;
+    asking->typed = typed;
+    asking->submitted = g_get_monotonic_time();
     if (node < 0) {
-        console_say(console, params ? ROLE_ERROR : ROLE_TEXT, "%s: %s", asking->action->label,
+        console_say(console, params ? ROLE_ERROR : ROLE_TEXT, "%s: %s", action->label,
                     params ? "the node is gone" : "nothing was done");
         asking_free(asking);
         return;
     }
-    if (asking->action->form) {
-        g_autoptr(GPtrArray) words = method_form_words(asking->action->form, params, true);
-        console_run_with(console, asking->action,
-                         &model_node(console_model(console), (guint)node)->base, words);
-        asking_free(asking);
-        return;
-    }
     console->pending++;
-    (void)cluster_ask(console_cluster(console), (guint)node, asking->action->method,
-                      json_deep_copy(params), DEADLINE, on_reply, asking);
+    if (action->form)
+        (void)cluster_ask(console_cluster(console), (guint)node, "network.plan",
+                          network_form_plan(action->form, params), DEADLINE, on_planned,
+                          asking);
+    else
+        (void)cluster_ask(console_cluster(console), (guint)node, action->method,
+                          json_deep_copy(params), DEADLINE, on_reply, asking);
 }
 
 /* The form went away, maybe without an answer: the console ends. */
@@ -138,7 +212,7 @@ static void look_up(Overlay *form, const char *method, json_t *params, gpointer 
                       on_offers, asked);
 }
 
-static void show_form(Asking *asking, const char *problem)
+static void show_form(Asking *asking)
 {
     const WireMethod *method = form_of(asking);
     g_autofree char *title = g_strdup_printf("%s: %s", asking->action->label, asking->about);
@@ -151,11 +225,14 @@ static void show_form(Asking *asking, const char *problem)
                  method_form_new(&(MethodFormSetup){.method = method,
                                                     .title = title,
                                                     .command = command,
-                                                    .given = asking->params,
+                                                    .given = asking->given,
+                                                    .facts = asking->facts,
+                                                    .known = asking->known,
+                                                    .typed = asking->typed,
                                                     .now = asking->now,
                                                     .running = asking->running,
                                                     .offers = asking->offers,
-                                                    .problem = problem,
+                                                    .problem = asking->problem,
                                                     .assigns = asking->action->form != NULL,
                                                     .chooser = NETWORK_FORM_TYPE,
                                                     .answer = on_answer,
@@ -185,32 +262,103 @@ static void offer_link(json_t *offers, const ModelLink *link)
                 {"veth", {"bridge-ports", "bond-slaves", "vlan-raw-device"}},
                 {"bond", {"bridge-ports", "vlan-raw-device"}},
                 {"vlan", {"bridge-ports"}},
-                {"bridge", {"bridge", "vlan-raw-device"}}};
+                {"bridge", {"vlan-raw-device"}}};
     for (size_t i = 0; i < G_N_ELEMENTS(uses) && !link->master; i++)
         for (size_t p = 0; p < G_N_ELEMENTS(uses[i].parameters); p++)
             if (g_strcmp0(link->type, uses[i].type) == 0 && uses[i].parameters[p])
                 offer(offers, uses[i].parameters[p], link->base.id);
 }
 
-/* What the model knows of the node. */
-static json_t *offers_of(const Model *model, guint node)
+/* The word is a valid name for the parameter; with offered it is also among its choices, once.
+ */
+static void know(Asking *asking, const WireParameter *row, const char *word, bool offered)
 {
-    json_t *offers = json_object();
-    const GPtrArray *storages = model_objects(model, OBJECT_STORAGE);
+    json_t *known = json_object_get(asking->known, row->name);
+    if (!word || !*word || json_is_true(json_object_get(known, word)))
+        return;
+    json_object_set_new(known, word, json_boolean(offered));
+    if (offered)
+        offer(asking->offers, row->name, word);
+}
+
+static void know_guest(Asking *asking, const WireParameter *row, const ModelGuest *guest)
+{
+    const char *id = model_object_id(&guest->base), *number = strchr(id, '/');
+    g_auto(GStrv) tags = g_strsplit_set(guest->tags ? guest->tags : "", " ,", -1);
+    if (row->names == WIRE_NAMES_POOL) {
+        know(asking, row, guest->pool, true);
+    } else if (row->names == WIRE_NAMES_TAG) {
+        for (char **tag = tags; *tag; tag++)
+            know(asking, row, *tag, true);
+    } else {
+        know(asking, row, id, false);
+        know(asking, row, number ? number + 1 : NULL, false);
+        know(asking, row, guest->name, true);
+    }
+}
+
+/* The objects of the model that a parameter may name. Another node's storage is valid, since a
+ * backup job runs there too, but the form does not offer it. */
+static void know_objects(Asking *asking, const WireParameter *row, const Model *model,
+                         guint node)
+{
+    static const ObjectKind kinds[] = {
+        [WIRE_NAMES_GUEST] = OBJECT_GUEST,     [WIRE_NAMES_NODE] = OBJECT_NODE,
+        [WIRE_NAMES_STORAGE] = OBJECT_STORAGE, [WIRE_NAMES_BRIDGE] = OBJECT_LINK,
+        [WIRE_NAMES_POOL] = OBJECT_GUEST,      [WIRE_NAMES_TAG] = OBJECT_GUEST};
+    WireNames names = wire_parameter_names(row);
+    if (names == WIRE_NAMES_NOTHING || names == WIRE_NAMES_TASK || names >= G_N_ELEMENTS(kinds))
+        return;
+    json_object_set_new(asking->known, row->name, json_object());
+    const GPtrArray *objects = model_objects(model, kinds[names]);
+    for (guint i = 0; i < objects->len; i++) {
+        const ModelAny *object = objects->pdata[i];
+        bool here = object->base.node == node;
+        if (kinds[names] == OBJECT_GUEST)
+            know_guest(asking, row, objects->pdata[i]);
+        else if (names == WIRE_NAMES_NODE)
+            know(asking, row, ((const ModelNode *)objects->pdata[i])->name, true);
+        else if (names == WIRE_NAMES_STORAGE)
+            know(asking, row, object->base.id,
+                 here && g_strcmp0(object->storage.type, "pool") != 0);
+        else if (here && g_strcmp0(object->link.type, "bridge") == 0)
+            know(asking, row, object->base.id, true);
+    }
+    if (names == WIRE_NAMES_NODE && row->type == WIRE_TYPE_STRING)
+        know(asking, row, "all", true); /* of schedules */
+    if (names == WIRE_NAMES_BRIDGE)
+        know(asking, row, "none", true);
+    /* The model knows only the pools and tags that guests have now. */
+    if (names == WIRE_NAMES_POOL || names == WIRE_NAMES_TAG)
+        json_object_del(asking->known, row->name);
+}
+
+/* Takes `about` over. */
+static Asking *asking_new(Console *console, const Action *action, const ModelNode *node,
+                          char *about)
+{
+    const Model *model = console_model(console);
     const GPtrArray *links = model_objects(model, OBJECT_LINK);
-    for (guint i = 0; i < storages->len; i++) {
-        const ModelStorage *storage = storages->pdata[i];
-        if (storage->base.node == node && g_strcmp0(storage->type, "pool") != 0)
-            offer(offers, "storage", storage->base.id);
+    Asking *asking = g_new(Asking, 1), *draft = console->draft;
+    *asking = (Asking){console,
+                       action,
+                       g_strdup(node->name),
+                       about,
+                       .given = json_object(),
+                       .offers = json_object(),
+                       .known = json_object()};
+    offer(asking->offers, "bridge-ports", "none");
+    for (guint i = 0; i < links->len; i++)
+        if (((const ModelObject *)links->pdata[i])->node == node->base.node)
+            offer_link(asking->offers, links->pdata[i]);
+    for (const WireParameter *row = form_of(asking)->parameters; row && row->name; row++)
+        know_objects(asking, row, model, node->base.node);
+    if (draft && draft->action == action && strcmp(draft->about, about) == 0) {
+        asking->typed = g_steal_pointer(&draft->typed);
+        asking->problem = g_steal_pointer(&draft->problem);
+        console_drop_draft(console);
     }
-    offer(offers, "bridge-ports", "none");
-    for (guint i = 0; i < links->len; i++) {
-        const ModelLink *link = links->pdata[i];
-        if (link->base.node == node)
-            offer_link(offers, link);
-    }
-    offer(offers, "bridge", "none");
-    return offers;
+    return asking;
 }
 
 /* What a guest is set to, where that is to be changed. The agent refuses the change when
@@ -226,7 +374,7 @@ static void take_fields(Asking *asking, const json_t *result)
     const char *name;
     json_t *value;
     json_object_foreach(asking->running, name, value) offer(asking->offers, "revert", name);
-    json_object_set(asking->params, "digest", json_object_get(result, "digest"));
+    json_object_set(asking->given, "digest", json_object_get(result, "digest"));
 }
 
 /* Each card and disk becomes an object of its fields; those of the first card have no prefix.
@@ -262,7 +410,7 @@ static void take_snapshots(Asking *asking, const json_t *result)
 
 static void take_network(Asking *asking, const json_t *result)
 {
-    asking->now = network_form_read(result, wire_get_string(asking->params, "network", ""));
+    asking->now = network_form_read(result, wire_get_string(asking->given, "network", ""));
 }
 
 static void take_offers(Asking *asking, const json_t *result)
@@ -322,7 +470,7 @@ static void on_source(const json_t *result, const GError *error, gpointer user)
         sources[source].take(asking, result);
     if (console->screen && (asking->now || !sources[source].without ||
                             json_object_get(asking->offers, sources[source].parameter))) {
-        show_form(asking, NULL);
+        show_form(asking);
         return;
     }
     if (console->screen)
@@ -336,19 +484,28 @@ static gboolean ask_source(Asking *asking, guint node)
     int source = find_source(asking);
     if (source < 0)
         return FALSE;
-    json_t *params = asking->params ? json_deep_copy(asking->params) : json_object();
+    json_t *params = json_deep_copy(asking->given);
     json_object_del(params, "network");
     if (sources[source].take == take_media)
         json_object_clear(params);
     if (sources[source].take == take_backups) { /* they may outlive the guest */
         json_object_set(params, "of", json_object_get(params, "guest"));
         json_object_del(params, "guest");
-        json_object_del(asking->params, "guest");
+        json_object_del(asking->given, "guest");
     }
     asking->console->pending++;
     (void)cluster_ask(console_cluster(asking->console), node, sources[source].method, params,
                       DEADLINE, on_source, asking);
     return TRUE;
+}
+
+/* What the rows' `when` may ask about a guest. */
+static json_t *facts_of(const ModelGuest *guest)
+{
+    const char *type = guest_kind_name(guest->kind);
+    bool runs = guest->state == GUEST_STATE_RUNNING || guest->state == GUEST_STATE_PAUSED;
+    return json_pack("{s:s,s:s,s:s}", "type", type, "state", guest_state_name(guest->state),
+                     "running", runs ? type : "");
 }
 
 void console_fill_in(Console *console, const Action *action, const GPtrArray *targets)
@@ -367,24 +524,21 @@ void console_fill_in(Console *console, const Action *action, const GPtrArray *ta
                                : "no node is reached");
         return;
     }
-    Asking *asking = g_new0(Asking, 1);
-    asking->console = console;
-    asking->action = action;
-    asking->node = g_strdup(node->name);
-    asking->offers = offers_of(model, node->base.node);
-    for (const WireParameter *row = wire_method_find(action->method)->parameters;
-         row && row->name; row++)
-        if (row->fresh)
-            json_object_del(asking->offers, row->name);
-    if (guest || link)
-        asking->params =
-            json_pack("{s:s}", guest ? "guest" : "network", model_object_id(object));
-    asking->about = guest  ? g_strdup_printf("%s %s", model_object_id(object),
-                                             model_object_name(model, object))
-                    : link ? g_strdup_printf("%s of %s", model_object_id(object), node->name)
-                           : g_strdup(node->name);
+    const char *id = guest || link ? model_object_id(object) : NULL;
+    Asking *asking =
+        asking_new(console, action, node,
+                   guest  ? g_strdup_printf("%s %s", id, model_object_name(model, object))
+                   : link ? g_strdup_printf("%s of %s", id, node->name)
+                          : g_strdup(node->name));
+    if (id)
+        json_object_set_new(asking->given, guest ? "guest" : "network",
+                            wire_string(model_object_id(object)));
+    if (guest) {
+        asking->guest = g_strdup(model_object_name(model, object));
+        asking->facts = facts_of((const ModelGuest *)object);
+    }
     if (!ask_source(asking, object ? object->node : node->base.node))
-        show_form(asking, NULL);
+        show_form(asking);
 }
 
 void console_fill_in_about(Console *console, const Action *action, const char *name,
@@ -399,13 +553,9 @@ void console_fill_in_about(Console *console, const Action *action, const char *n
         json_decref(now);
         return;
     }
-    Asking *asking = g_new0(Asking, 1);
-    asking->console = console;
-    asking->action = action;
-    asking->node = g_strdup(node->name);
-    asking->offers = offers_of(model, node->base.node);
-    asking->params = name ? json_pack("{s:o}", "name", wire_string(name)) : NULL;
+    Asking *asking = asking_new(console, action, node, g_strdup(name ? name : node->name));
+    if (name)
+        json_object_set_new(asking->given, "name", wire_string(name));
     asking->now = now;
-    asking->about = g_strdup(name ? name : node->name);
-    show_form(asking, NULL);
+    show_form(asking);
 }

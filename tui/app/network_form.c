@@ -1,6 +1,7 @@
 #include "tui/app/network_form.h"
 
 #include "backend/wire/message.h"
+#include "tui/model/parameter.h"
 
 #include <string.h>
 
@@ -131,4 +132,14 @@ json_t *network_form_read(const json_t *listed, const char *network)
         return now;
     }
     return NULL;
+}
+
+json_t *network_form_plan(const WireMethod *form, const json_t *params)
+{
+    g_autoptr(GPtrArray) words = parameter_words(form, params, true);
+    json_t *options = json_array();
+    for (guint i = 1; i < words->len; i++)
+        json_array_append_new(options, wire_string(words->pdata[i]));
+    return json_pack("{s:o,s:s,s:o}", "network", wire_string(words->pdata[0]), "act",
+                     form == &network_form_add ? "add" : "set", "options", options);
 }

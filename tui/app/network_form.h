@@ -16,3 +16,5 @@ extern const WireMethod network_form_add, network_form_set;
 /* What the fields are now, from network.list's answer, with its type; a new object. NULL: the
  * files have no such network. */
 json_t *network_form_read(const json_t *listed, const char *network);
+/* The parameters of network.plan for what one of these forms has answered; a new object. */
+json_t *network_form_plan(const WireMethod *form, const json_t *params);

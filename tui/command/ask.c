@@ -5,6 +5,7 @@
 
 #include <fcntl.h>
 #include <signal.h>
+#include <stdio.h>
 #include <string.h>
 #include <termios.h>
 #include <unistd.h>
@@ -104,6 +105,20 @@ char *ask_line(const char *question)
     if (terminal < 0)
         return NULL;
     char *answer = ask(terminal, question, TRUE);
+    close(terminal);
+    return answer;
+}
+
+char *ask_secret(const char *label)
+{
+    char line[LINE_MAX_LENGTH];
+    if (!isatty(STDIN_FILENO))
+        return fgets(line, sizeof line, stdin) ? g_strndup(line, strcspn(line, "\r\n")) : NULL;
+    int terminal = open("/dev/tty", O_RDWR | O_NOCTTY | O_CLOEXEC);
+    if (terminal < 0)
+        return NULL;
+    g_autofree char *question = make_question(label);
+    char *answer = ask(terminal, question, FALSE);
     close(terminal);
     return answer;
 }

@@ -12,3 +12,7 @@ gboolean ask_is_possible(void);
 
 /* A line for one question of our own; NULL as above. */
 char *ask_line(const char *question);
+
+/* A secret: asked for without echo when standard input is a terminal, else its next line. NULL
+ * as above. */
+char *ask_secret(const char *label);

@@ -81,13 +81,14 @@ static void append_ring(GString *text, const json_t *ring)
 {
     if (!json_is_object(ring))
         return;
-    g_string_append_printf(text,
-                           "ring: a token %d ms late is lost, %d were; %d messages sent again, "
-                           "members found anew %d times since corosync started\n",
-                           (int)wire_get_integer(ring, "token_timeout_ms", 0),
-                           (int)wire_get_integer(ring, "lost_tokens", 0),
-                           (int)wire_get_integer(ring, "retransmitted", 0),
-                           (int)wire_get_integer(ring, "gathers", 0));
+    g_string_append_printf(
+        text,
+        "ring: the token times out after %d ms; since corosync started, %d tokens were lost, "
+        "%d messages were sent again, and the ring formed anew %d times\n",
+        (int)wire_get_integer(ring, "token_timeout_ms", 0),
+        (int)wire_get_integer(ring, "lost_tokens", 0),
+        (int)wire_get_integer(ring, "retransmitted", 0),
+        (int)wire_get_integer(ring, "gathers", 0));
 }
 
 /* How far another node's clock is ahead of the asked one's: "+3 ms, to 12". */

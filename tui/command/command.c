@@ -1,11 +1,14 @@
 #include "tui/command/command.h"
 
 #include "backend/wire/error.h"
+#include "backend/wire/message.h"
 #include "config.h"
 #include "tui/command/act.h"
+#include "tui/command/ask.h"
 #include "tui/command/complete.h"
 #include "tui/command/help.h"
 #include "tui/command/output.h"
+#include "tui/model/parameter.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -136,6 +139,20 @@ static gboolean perform(const Act *act, char *const *words, GError **error)
     }
 }
 
+static gboolean ask_for_secrets(const WireMethod *method, json_t *params, GError **error)
+{
+    for (const WireParameter *row = method->parameters; row && row->name; row++) {
+        if (!row->secret || strcmp(wire_get_string(params, row->name, ""), PARAMETER_ASK) != 0)
+            continue;
+        g_autofree char *text = ask_secret(row->label ? row->label : row->name);
+        json_t *value = wire_parameter_from_text(row, text ? text : "", error);
+        if (!value)
+            return FALSE;
+        json_object_set_new(params, row->name, value);
+    }
+    return TRUE;
+}
+
 /* api takes its words as they are; the others by their method. */
 static gboolean parse(const Command *command, char *const *words, CommandOptions *options,
                       Arguments *arguments, GError **error)
@@ -146,7 +163,10 @@ static gboolean parse(const Command *command, char *const *words, CommandOptions
         return TRUE;
     }
     const WireMethod *method = command->kind != COMMAND_EVENTS ? command_method(command) : NULL;
-    return arguments_parse(method, words, options, arguments, error);
+    return arguments_parse(method, words, options, arguments, error) &&
+           (!method || arguments->help ||
+            (parameter_read_files(method, arguments->params, error) &&
+             ask_for_secrets(method, arguments->params, error)));
 }
 
 static int run(const Command *command, CommandOptions *options, char *const *words)

@@ -4,6 +4,7 @@
 #include "tui/command/arguments.h"
 #include "tui/command/table.h"
 #include "tui/connection/connection.h"
+#include "tui/model/parameter.h"
 #include "tui/screen/text.h"
 
 #include <stdio.h>
@@ -17,30 +18,57 @@ static void offer(const char *prefix, const char *word)
 
 /* ---- from the agent ---- */
 
+/* Who lists the objects that a parameter names. */
+typedef struct {
+    const char *method;
+    const char
+        *member; /* of the answer; NULL: the parameter's name, and the list has strings */
+    const char *keys[2]; /* of each object: the words that name it */
+    const char *type;    /* only objects of this type; may be NULL */
+} Source;
+
+static const Source sources[WIRE_NAMES_FILE + 1] = {
+    [WIRE_NAMES_GUEST] = {"guest.list", "guests", {"id", "name"}},
+    [WIRE_NAMES_TASK] = {"task.list", "tasks", {"id"}},
+    [WIRE_NAMES_NODE] = {"cluster.nodes", "nodes", {"name"}},
+    [WIRE_NAMES_STORAGE] = {"storage.list", "storages", {"id"}},
+    [WIRE_NAMES_BRIDGE] = {"link.list", "links", {"id"}, "bridge"},
+    [WIRE_NAMES_POOL] = {"pool.list", "pools", {"name"}},
+    [WIRE_NAMES_MEDIUM] = {"guest.media"},
+};
+
 typedef struct {
     Connection *connection;
     const char *prefix;
-    WireType type;
+    const WireParameter *parameter;
+    const Source *source;
     gboolean done;
 } Ask;
+
+/* Leaves out a word that a shell would take apart. */
+static void offer_value(const char *prefix, const json_t *value)
+{
+    g_autofree char *word = text_clean(json_is_string(value) ? json_string_value(value) : "");
+    if (*word && !strpbrk(word, " \t\n'\"\\$`;&|<>(){}*?!"))
+        offer(prefix, word);
+}
 
 static void on_list(const json_t *result, const GError *error, gpointer user)
 {
     Ask *ask = user;
-    ask->done = TRUE;
-    const json_t *list =
-        json_object_get(result, ask->type == WIRE_TYPE_GUEST ? "guests" : "tasks");
+    const Source *source = ask->source;
     size_t index;
-    json_t *object;
-    json_array_foreach(list, index, object)
+    const json_t *object;
+    ask->done = TRUE;
+    json_array_foreach(
+        json_object_get(result, source->member ? source->member : ask->parameter->name), index,
+        object)
     {
-        static const char *const keys[] = {"id", "name"};
-        for (int i = 0; i < (ask->type == WIRE_TYPE_GUEST ? 2 : 1); i++) {
-            g_autofree char *word = text_clean(wire_get_string(object, keys[i], ""));
-            /* What a shell would take apart is not offered. */
-            if (*word && !strpbrk(word, " \t\n'\"\\$`;&|<>(){}*?!"))
-                offer(ask->prefix, word);
-        }
+        if (source->type && strcmp(wire_get_string(object, "type", ""), source->type) != 0)
+            continue;
+        offer_value(ask->prefix, object);
+        for (size_t i = 0; i < G_N_ELEMENTS(source->keys) && source->keys[i]; i++)
+            offer_value(ask->prefix, json_object_get(object, source->keys[i]));
     }
 }
 
@@ -48,9 +76,8 @@ static void on_changed(Connection *connection, gpointer user)
 {
     Ask *ask = user;
     if (connection_state(connection) == CONNECTION_CONNECTED)
-        rpc_call(connection_rpc(connection),
-                 ask->type == WIRE_TYPE_GUEST ? "guest.list" : "task.list", NULL,
-                 COMPLETE_DEADLINE, on_list, ask);
+        rpc_call(connection_rpc(connection), ask->source->method, NULL, COMPLETE_DEADLINE,
+                 on_list, ask);
     else if (connection_state(connection) != CONNECTION_CONNECTING)
         ask->done = TRUE; /* not reached, or it would ask something */
 }
@@ -61,14 +88,17 @@ static gboolean on_late(gpointer user)
     return G_SOURCE_CONTINUE;
 }
 
-static void offer_objects(const CommandOptions *options, const char *prefix, WireType type)
+static void offer_objects(const CommandOptions *options, const char *prefix,
+                          const WireParameter *parameter)
 {
     static const ConnectionEvents events = {.changed = on_changed};
     const char *text = options->targets->len ? g_ptr_array_index(options->targets, 0) : "local";
     g_autoptr(Target) target = target_parse(text, NULL);
-    if (!target)
+    Ask ask = {.prefix = prefix,
+               .parameter = parameter,
+               .source = &sources[wire_parameter_names(parameter)]};
+    if (!target || !ask.source->method)
         return;
-    Ask ask = {.prefix = prefix, .type = type};
     guint timer = g_timeout_add(COMPLETE_DEADLINE, on_late, &ask);
     ask.connection =
         connection_new(target,
@@ -115,7 +145,8 @@ static void offer_options(const char *prefix, const WireMethod *method)
     offer(prefix, "--help");
 }
 
-static void offer_choices(const char *prefix, const WireParameter *p)
+static void offer_values(const CommandOptions *options, const char *prefix,
+                         const WireParameter *p)
 {
     static const char *const switches[] = {"on", "off"};
     for (size_t i = 0; p->type == WIRE_TYPE_BOOLEAN && i < G_N_ELEMENTS(switches); i++)
@@ -123,6 +154,10 @@ static void offer_choices(const char *prefix, const WireParameter *p)
     g_auto(GStrv) choices = g_strsplit(p->choices ? p->choices : "", "|", -1);
     for (char **choice = choices; *choice; choice++)
         offer(prefix, *choice);
+    g_autoptr(json_t) files = p->names == WIRE_NAMES_FILE ? parameter_find_files(prefix) : NULL;
+    for (size_t i = 0; i < json_array_size(files); i++)
+        offer_value(prefix, json_array_get(files, i));
+    offer_objects(options, prefix, p);
 }
 
 /* The parameter that the word after these would be, or NULL. */
@@ -135,7 +170,7 @@ static const WireParameter *next_parameter(const WireMethod *method, GPtrArray *
             p++;
         if (!p->name || i + 1 >= words->len)
             break;
-        if (((const char *)words->pdata[i])[0] != '-')
+        if (((const char *)words->pdata[i])[0] != '-' && p->type != WIRE_TYPE_STRINGS)
             p++;
     }
     return p && p->name ? p : NULL;
@@ -152,19 +187,22 @@ static void complete_command(const CommandOptions *options, GPtrArray *words)
         offer_options(prefix, method);
         return;
     }
-    const char *before = words->pdata[words->len - 2];
+    /* bash makes three words of --option=value, and two of --option= */
+    guint last = words->len - 1;
+    gboolean equals = g_str_equal(prefix, "=");
+    const char *before =
+        words->pdata[last - (g_str_equal(words->pdata[last - 1], "=") ? 2 : 1)];
     for (const WireParameter *p = method->parameters; p && p->name; p++) {
         g_autofree char *option = g_strconcat("--", p->name, NULL);
-        if (p->choices && strcmp(g_strdelimit(option, "_", '-'), before) == 0) {
-            offer_choices(prefix, p);
+        if (p->type != WIRE_TYPE_BOOLEAN &&
+            strcmp(g_strdelimit(option, "_", '-'), before) == 0) {
+            offer_values(options, equals ? "" : prefix, p);
             return;
         }
     }
     const WireParameter *p = next_parameter(method, words, 2);
-    if (p && (p->type == WIRE_TYPE_GUEST || p->type == WIRE_TYPE_TASK))
-        offer_objects(options, prefix, p->type);
-    else if (p)
-        offer_choices(prefix, p);
+    if (p)
+        offer_values(options, prefix, p);
 }
 
 int complete_run(char *const *words)

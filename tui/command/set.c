@@ -28,7 +28,7 @@ static void show_difference(const WireMethod *method, const json_t *before,
         g_autofree char *new = wire_parameter_to_text(row, json_object_get(params, row->name));
         g_autofree char *old = wire_parameter_to_text(row, json_object_get(before, row->name));
         g_autofree char *clean = text_clean(old ? old : "");
-        if (new && row->label)
+        if (new && row->label && g_strcmp0(new, old) != 0)
             fprintf(stderr, "%s: %s%s%s\n", row->name, clean, old ? " -> " : "",
                     row->secret ? "a new one" : new);
     }

@@ -99,8 +99,8 @@ static const CommandColumn job_columns[] = {
     {"name", "JOB", AS_TEXT},        {"when", "WHEN", AS_TEXT},
     {"guests", "GUESTS", AS_TEXT},   {"keeps", "KEEPS", AS_TEXT},
     {"storage", "STORAGE", AS_TEXT}, {"next", "NEXT", AS_WHEN},
-    {"last", "LAST", AS_WHEN},       {"state", "WENT", AS_TEXT},
-    {"error", "WHY", AS_TEXT},       END};
+    {"last", "LAST", AS_WHEN},       {"state", "RESULT", AS_TEXT},
+    {"error", "ERROR", AS_TEXT},     END};
 
 static const CommandColumn uncovered_columns[] = {{"id", "GUEST", AS_TEXT},
                                                   {"name", "NAME", AS_TEXT},
@@ -121,8 +121,8 @@ static const CommandColumn schedule_columns[] = {
     {"name", "SCHEDULE", AS_TEXT}, {"when", "WHEN", AS_TEXT},
     {"method", "STARTS", AS_TEXT}, {"node", "NODE", AS_TEXT},
     {"enabled", "ON", AS_YES},     {"next", "NEXT", AS_WHEN},
-    {"last", "LAST", AS_WHEN},     {"state", "WENT", AS_TEXT},
-    {"error", "WHY", AS_TEXT},     END};
+    {"last", "LAST", AS_WHEN},     {"state", "RESULT", AS_TEXT},
+    {"error", "ERROR", AS_TEXT},   END};
 
 static const CommandColumn link_columns[] = {{"id", "LINK", AS_TEXT},
                                              {"node", "NODE", AS_TEXT},
@@ -218,7 +218,8 @@ static const WireMethod device_method = {"cluster.device_add",
                                          "cluster and device"};
 
 static const WireParameter address_parameters[] = {
-    {"node", WIRE_TYPE_STRING, true, 1, 63, .help = "the node's name"},
+    {"node", WIRE_TYPE_STRING, true, 1, 63, .names = WIRE_NAMES_NODE,
+     .help = "the node's name"},
     {"link", WIRE_TYPE_INTEGER, true, 0, 7, .help = "the number of the link"},
     {"address", WIRE_TYPE_STRING, true, 1, 253,
      .help = "the new address, which the machine must have already"},
@@ -269,7 +270,8 @@ static const WireParameter image_put_parameters[] = {
     {"file", WIRE_TYPE_STRING, true, 1, 4096,
      .help = "a local file whose extension matches its format: .qcow2, .img, .raw, .iso, "
              ".tar.xz, .tar.gz or .tar.zst"},
-    {"storage", WIRE_TYPE_STRING, true, 1, 64, .help = "the storage for the image"},
+    {"storage", WIRE_TYPE_STRING, true, 1, 64, .names = WIRE_NAMES_STORAGE,
+     .help = "the storage for the image"},
     {.name = NULL}};
 
 static const WireMethod image_put_method = {
@@ -306,7 +308,7 @@ static const WireMethod console_settings_method = {
     "nothing"};
 
 static const WireParameter migrate_parameters[] = {
-    {"guests", WIRE_TYPE_STRINGS, true, 2, 256,
+    {"guests", WIRE_TYPE_STRINGS, true, 2, 256, .names = WIRE_NAMES_GUEST,
      .help = "the guests to migrate, followed by the target node"},
     {"live", WIRE_TYPE_BOOLEAN, false, .help = "migrate running VMs without stopping them"},
     {"offline", WIRE_TYPE_BOOLEAN, false, .help = "migrate stopped guests"},
@@ -317,7 +319,7 @@ static const WireParameter migrate_parameters[] = {
      .help = "bandwidth limit in MiB/s; default: the cluster setting"},
     {"link", WIRE_TYPE_INTEGER, false, 0, 7,
      .help = "the cluster link to use, if it is up; default: the cluster setting"},
-    {"storage", WIRE_TYPE_STRING, false, 1, 64,
+    {"storage", WIRE_TYPE_STRING, false, 1, 64, .names = WIRE_NAMES_STORAGE,
      .help = "the target storage for copied disks; default: the same paths"},
     {"plan", WIRE_TYPE_BOOLEAN, false,
      .help = "only show the plan: targets, modes, data to copy and obstacles"},
@@ -377,6 +379,7 @@ static const WireMethod notes_method = {
 #define DRAIN_NODE                                                                             \
     {                                                                                          \
         "node", WIRE_TYPE_STRING, true, 1, 63,                                                 \
+            .names = WIRE_NAMES_NODE,                                                          \
             .help = "a node in the cluster that you connect to with -H"                        \
     }
 #define DRAIN_OPTIONS                                                                           \
@@ -387,9 +390,13 @@ static const WireMethod notes_method = {
          .help = "which guests go first, by memory and disks to copy; default: the cluster "    \
                  "setting"},                                                                    \
         {"with_disks", WIRE_TYPE_BOOLEAN, false, .help = "copy disks that only one node has"},  \
-        {"storage", WIRE_TYPE_STRING,                                                           \
-         false,     1,                                                                          \
-         64,        .help = "the target storage for copied disks; default: the same paths"},    \
+        {"storage",                                                                             \
+         WIRE_TYPE_STRING,                                                                      \
+         false,                                                                                 \
+         1,                                                                                     \
+         64,                                                                                    \
+         .names = WIRE_NAMES_STORAGE,                                                           \
+         .help = "the target storage for copied disks; default: the same paths"},               \
         {"bandwidth",                                                                           \
          WIRE_TYPE_INTEGER,                                                                     \
          false,                                                                                 \
@@ -410,7 +417,7 @@ static const WireMethod notes_method = {
 
 static const WireParameter drain_parameters[] = {
     DRAIN_NODE,
-    {"targets", WIRE_TYPE_STRINGS, false, 1, 31,
+    {"targets", WIRE_TYPE_STRINGS, false, 1, 31, .names = WIRE_NAMES_NODE,
      .help = "the nodes that may receive guests; default: all other members"},
     DRAIN_OPTIONS};
 
@@ -592,7 +599,7 @@ static const Command commands[] = {
     {"alarm", "ls", COMMAND_LIST, "alarm.list", "alarms", alarm_columns, OBJECT_ALARM, NULL},
     {"token", "ls", COMMAND_SAME, "token.list", "tokens", token_columns, OBJECT_EVENT, NULL},
     {"role", "ls", COMMAND_SAME, "role.list", "roles", role_columns, OBJECT_EVENT, NULL},
-    {"audit", "ls", COMMAND_LIST, "audit.list", "entries", audit_columns, OBJECT_EVENT, NULL},
+    {"audit", "ls", COMMAND_SAME, "audit.list", "entries", audit_columns, OBJECT_EVENT, NULL},
     {"api", NULL, COMMAND_API, NULL, NULL, NULL, OBJECT_NODE,
      "calls METHOD with the parameters of a JSON object, and prints the result"},
     {"whoami", NULL, COMMAND_WHOAMI, NULL, NULL, NULL, OBJECT_NODE,

@@ -2,6 +2,7 @@ widget_deps = [model, screen]
 widget_lib = static_library('widget',
   'cell.c',
   'chart.c',
+  'choices.c',
   'form.c',
   'input.c',
   'method_form.c',

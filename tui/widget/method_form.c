@@ -2,41 +2,57 @@
 
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "tui/model/parameter.h"
 #include "tui/screen/text.h"
-#include "tui/widget/input.h"
+#include "tui/widget/choices.h"
 
 #include <string.h>
 
-enum { COLUMNS = 78, ROWS = 22, FOOT = 4, PAGES_MAX = 16 };
+/* Above the fields are the pages' names; below them are help, choices and keys. */
+enum { COLUMNS = 78, ROWS = 22, HEAD = 2, FOOT = 5, PAGES_MAX = 16, REMARK_ROWS = 4 };
 
 #define CHOSEN_DEVICE "(device)"
 
 typedef struct {
     const WireParameter *row;
-    char *choices; /* with | between; NULL: text is typed */
-    bool typed;    /* other text than the choices may be typed */
-    bool fixed;    /* it is given, and not asked for */
-    char *before;  /* what it has when nobody touches it */
-    char *waits;   /* says what holds until the next start; NULL: no change waits */
-    bool edited;
-    guint page;
     Input input;
+    Choices choices;
+    guint page;
+    bool fixed;   /* the value is given, and the form does not ask for it */
+    bool edited;  /* a key has gone to the field */
+    char *before; /* the text while nobody touches it */
+    char *waits;  /* says what holds until the next start; NULL: no change waits */
+    char *remark; /* what is wrong with the text, or NULL */
+    bool warns;   /* the remark is only a warning */
 } Field;
 
 typedef struct {
     Overlay overlay;
     MethodFormSetup setup;
-    char *title, *command, *problem;
+    char *title, *command;
+    char *problem; /* a refusal that names no field; it stands in the foot until the next key */
+    bool leaving;  /* the last key was Esc, and another Esc discards what was typed */
     GArray *fields; /* of Field */
     const char *pages[PAGES_MAX];
     guint page_count, page; /* page_count: the summary */
-    guint at;               /* the field with the cursor; of its page */
-    json_t *chosen;         /* texts of fields with choices, for `when` */
+    guint at;               /* the field with the cursor; the count of fields on the summary */
+    json_t *chosen;         /* facts, and the texts of fields with choices, for `when` */
+    json_t *now, *known;
 } MethodForm;
 
 static Field *field_at(const MethodForm *form, guint index)
 {
-    return &g_array_index(form->fields, Field, index);
+    return index < form->fields->len ? &g_array_index(form->fields, Field, index) : NULL;
+}
+
+static const char *text_of(const Field *field)
+{
+    return field->input.text->str;
+}
+
+static const char *label_of(const Field *field)
+{
+    return field->row->label ? field->row->label : field->row->name;
 }
 
 static bool is_switch(const WireParameter *row)
@@ -44,206 +60,321 @@ static bool is_switch(const WireParameter *row)
     return row->type == WIRE_TYPE_BOOLEAN;
 }
 
-/* What there is here to choose from; for one that may be left out "" is the first. */
-static char *choices_of(const WireParameter *row, const json_t *offers)
+static bool applies(const MethodForm *form, const Field *field)
 {
-    const json_t *words = json_object_get(offers, row->name);
-    size_t index;
-    const json_t *word;
-    if (is_switch(row))
-        return g_strdup("no|yes");
-    if (json_array_size(words) == 0)
-        return row->choices && !row->required && !row->initial
-                   ? g_strconcat("|", row->choices, NULL)
-                   : g_strdup(row->choices);
-    GString *text = g_string_new(row->required || row->initial ? NULL : "|");
-    json_array_foreach(words, index, word)
-        g_string_append_printf(text, "%s%s", index ? "|" : "", json_string_value(word));
-    return g_string_free(text, FALSE);
+    return wire_parameter_applies(field->row, form->chosen);
 }
 
-/* What a field has when nobody touches it, which may depend on the choices: on the device that
- * the form is about, or on the system of a new guest. */
+/* The initial text may depend on other fields: on the device that the form is about, or on the
+ * operating system of a new guest. */
 static char *initial_of(const MethodForm *form, const WireParameter *row)
 {
-    const json_t *now = form->setup.now;
     const json_t *of_device =
-        json_object_get(now, wire_get_string(form->chosen, CHOSEN_DEVICE, ""));
+        json_object_get(form->now, wire_get_string(form->chosen, CHOSEN_DEVICE, ""));
     const char *usual = wire_parameter_initial(row, form->chosen);
     char *text =
-        now ? wire_parameter_to_text(row,
-                                     json_object_get(of_device ? of_device : now, row->name))
+        form->now
+            ? wire_parameter_to_text(
+                  row, json_object_get(of_device ? of_device : form->now, row->name))
             : g_strdup(is_switch(row) ? g_strcmp0(usual, "true") == 0 ? "yes" : NULL : usual);
     return text ? text : g_strdup(is_switch(row) ? "no" : "");
 }
 
-static bool is_shown(const MethodForm *form, const Field *field)
+static bool names_device(const MethodForm *form, const Field *field)
 {
-    return !field->fixed && field->page == form->page &&
-           wire_parameter_applies(field->row, form->chosen);
+    return field->row->required && json_is_object(json_object_get(form->now, text_of(field)));
 }
 
+/* Fields that nobody has touched follow the choices. */
 static void note_choices(const MethodForm *form)
 {
     for (guint i = 0; i < form->fields->len; i++) {
         const Field *field = field_at(form, i);
         if (field->row->choices)
-            json_object_set_new(form->chosen, field->row->name,
-                                json_string(field->input.text->str));
-        if (field->row->required &&
-            json_is_object(json_object_get(form->setup.now, field->input.text->str)))
-            json_object_set_new(form->chosen, CHOSEN_DEVICE,
-                                json_string(field->input.text->str));
+            json_object_set_new(form->chosen, field->row->name, json_string(text_of(field)));
+        if (names_device(form, field))
+            json_object_set_new(form->chosen, CHOSEN_DEVICE, json_string(text_of(field)));
     }
     for (guint i = 0; i < form->fields->len; i++) {
         Field *field = field_at(form, i);
         g_autofree char *old = g_steal_pointer(&field->before);
         field->before = initial_of(form, field->row);
-        if (strcmp(old, field->before) != 0 && strcmp(old, field->input.text->str) == 0)
+        if (strcmp(old, field->before) != 0 && strcmp(old, text_of(field)) == 0)
             input_set(&field->input, field->before);
     }
 }
 
-/* ---- from page to page ---- */
+/* ---- what the fields say ---- */
 
-/* The next field that is shown, from one on; the count when there is none. */
-static guint next_shown(const MethodForm *form, guint from)
+/* Whether the field gives a parameter. */
+static bool counts(const MethodForm *form, const Field *field)
 {
-    while (from < form->fields->len && !is_shown(form, field_at(form, from)))
+    bool same = strcmp(text_of(field), field->before) == 0;
+    if (!applies(form, field) ||
+        (form->setup.assigns && g_strcmp0(field->row->name, form->setup.chooser) == 0))
+        return false;
+    if (field->row->required)
+        return true;
+    if (form->setup.assigns)
+        return !same || (!form->now && field->row->initial);
+    /* A person who empties a present setting wants to remove it. */
+    return !same && (*text_of(field) || form->now);
+}
+
+/* The values that fit their rows; a new object. */
+static json_t *read_fields(const MethodForm *form, bool with_fixed_options)
+{
+    json_t *params = json_object();
+    for (guint i = 0; i < form->fields->len; i++) {
+        const Field *field = field_at(form, i);
+        if (counts(form, field) &&
+            (with_fixed_options || !field->fixed || field->row->required))
+            (void)json_object_set_new(
+                params, field->row->name,
+                wire_parameter_from_text(field->row, text_of(field), NULL));
+    }
+    return params;
+}
+
+static json_t *read_typed(const MethodForm *form)
+{
+    json_t *typed = json_object();
+    for (guint i = 0; i < form->fields->len; i++) {
+        const Field *field = field_at(form, i);
+        if (field->edited && strcmp(text_of(field), field->before) != 0)
+            json_object_set_new(typed, field->row->name, wire_string(text_of(field)));
+    }
+    return typed;
+}
+
+/* Takes the text over. */
+static void set_remark(Field *field, char *text, bool warns)
+{
+    g_free(field->remark);
+    field->remark = text;
+    field->warns = warns;
+}
+
+static char *find_unknown(const MethodForm *form, const Field *field)
+{
+    const json_t *known = json_object_get(form->known, field->row->name);
+    g_auto(GStrv) words = g_strsplit(text_of(field), ",", field->choices.several ? -1 : 1);
+    for (char **word = words; known && *word; word++)
+        if (**word && !json_object_get(known, *word))
+            return g_strdup_printf("There is no %s '%s' here.",
+                                   wire_names_noun(wire_parameter_names(field->row)), *word);
+    return NULL;
+}
+
+/* FALSE when the field keeps the form from being submitted. An agent's remark stays until the
+ * text changes. */
+static bool check_field(const MethodForm *form, Field *field)
+{
+    if (!counts(form, field))
+        return true;
+    g_autoptr(json_t) value = wire_parameter_from_text(field->row, text_of(field), NULL);
+    g_autofree char *expected = wire_parameter_describe(field->row);
+    if (value && !field->remark)
+        set_remark(field, find_unknown(form, field), true);
+    else if (!value)
+        set_remark(field,
+                   *text_of(field) || !field->row->required
+                       ? g_strdup_printf("%s must be %s.", label_of(field), expected)
+                       : g_strdup_printf("%s is required.", label_of(field)),
+                   false);
+    return value != NULL;
+}
+
+/* ---- from field to field, and from page to page ---- */
+
+static bool is_on_page(const MethodForm *form, const Field *field, guint page)
+{
+    return !field->fixed && field->page == page && applies(form, field);
+}
+
+/* The first field of a page from that index on; the count of fields when there is none. */
+static guint next_on_page(const MethodForm *form, guint page, guint from)
+{
+    while (from < form->fields->len && !is_on_page(form, field_at(form, from), page))
         from++;
     return from;
 }
 
-static guint previous_shown(const MethodForm *form, guint from)
+static guint previous_on_page(const MethodForm *form, guint from)
 {
     for (guint i = from; i > 0; i--)
-        if (is_shown(form, field_at(form, i - 1)))
+        if (is_on_page(form, field_at(form, i - 1), form->page))
             return i - 1;
     return form->fields->len;
 }
 
-static bool page_has_fields(MethodForm *form, guint page)
+static bool page_is_shown(const MethodForm *form, guint page)
 {
-    guint before = form->page;
-    form->page = page;
-    bool has = next_shown(form, 0) < form->fields->len;
-    form->page = before;
-    return has;
+    return page == form->page_count || next_on_page(form, page, 0) < form->fields->len;
 }
 
-static void go_to_page(MethodForm *form, guint page)
+static void go_to_page(MethodForm *form, int page, int step)
 {
-    form->page = page;
-    form->at = next_shown(form, 0);
-}
-
-static void turn_page(MethodForm *form, int step)
-{
-    int page = (int)form->page + step;
-    while (page >= 0 && page < (int)form->page_count && !page_has_fields(form, (guint)page))
+    while (page >= 0 && page < (int)form->page_count && !page_is_shown(form, (guint)page))
         page += step;
-    if (page >= 0 && page <= (int)form->page_count)
-        go_to_page(form, (guint)page);
+    if (page < 0 || page > (int)form->page_count)
+        return;
+    form->page = (guint)page;
+    form->at = next_on_page(form, form->page, 0);
+    for (guint i = 0; form->page == form->page_count && i < form->fields->len; i++)
+        (void)check_field(form, field_at(form, i));
 }
 
-/* ---- what the fields say ---- */
-
-static bool is_untouched(const MethodForm *form, const Field *field)
+static void go_on(MethodForm *form)
 {
-    const char *text = field->input.text->str;
-    bool same = strcmp(text, field->before) == 0;
-    if (form->setup.assigns && g_strcmp0(field->row->name, form->setup.chooser) == 0)
-        return true;
-    if (form->setup.assigns && !field->row->required)
-        return same && (form->setup.now || !field->row->initial);
-    /* Who empties a setting that something has now wants it taken back. */
-    return !field->row->required && (same || (!*text && !form->setup.now));
+    guint next = next_on_page(form, form->page, form->at + 1);
+    if (next < form->fields->len)
+        form->at = next;
+    else
+        go_to_page(form, (int)form->page + 1, 1);
 }
 
-/* A new object; NULL with an error, and *wrong is the field at fault. */
-static json_t *read_fields(const MethodForm *form, guint *wrong, GError **error)
+static void go_back(MethodForm *form)
 {
-    g_autoptr(json_t) params = json_object();
-    for (guint i = 0; i < form->fields->len; i++) {
-        const Field *field = field_at(form, i);
-        if (!wire_parameter_applies(field->row, form->chosen) || is_untouched(form, field))
-            continue;
-        json_t *value = wire_parameter_from_text(field->row, field->input.text->str, error);
-        if (!value) {
-            *wrong = i;
-            return NULL;
-        }
-        json_object_set_new(params, field->row->name, value);
+    guint previous = previous_on_page(form, form->at), page = form->page;
+    if (previous < form->fields->len) {
+        form->at = previous;
+        return;
     }
-    return json_incref(params);
+    go_to_page(form, (int)page - 1, -1);
+    if (form->page != page)
+        form->at = previous_on_page(form, form->fields->len);
 }
 
-static void add_word(GString *line, const char *word)
+static void go_to_field(MethodForm *form, guint index)
 {
-    bool plain =
-        *word && !word[strspn(word, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-                                    "0123456789-_=./:,@+")];
-    g_autofree char *quoted = plain ? g_strdup(word) : g_shell_quote(word);
-    g_string_append_printf(line, " %s", quoted);
+    form->page = field_at(form, index)->page;
+    form->at = index;
 }
 
-static void add_option(GPtrArray *words, const WireParameter *row, const char *text,
-                       bool assigns)
+static void show_problem(MethodForm *form, const GError *problem)
 {
-    g_autofree char *option = g_strdelimit(g_strdup(row->name), "_", '-');
-    if (assigns)
-        g_ptr_array_add(words, g_strdup_printf("%s=%s", option, text));
-    else if (is_switch(row))
-        g_ptr_array_add(
-            words, g_strdup_printf("--%s%s", option, strcmp(text, "yes") == 0 ? "" : "=no"));
-    else
-        g_ptr_array_add(words, g_strdup_printf("--%s=%s", option, text));
-}
-
-/* Of a list that is assigned each value is a word. */
-static void add_words(GPtrArray *words, const WireParameter *row, const char *text,
-                      bool assigns)
-{
-    g_auto(GStrv) values = g_strsplit(text, ",", -1);
-    if (row->required)
-        g_ptr_array_add(words, g_strdup(text));
-    else if (!assigns || row->type != WIRE_TYPE_STRINGS || !*text)
-        add_option(words, row, text, assigns);
-    else
-        for (char **value = values; *value; value++)
-            if (**value)
-                add_option(words, row, *value, assigns);
-}
-
-GPtrArray *method_form_words(const WireMethod *method, const json_t *params, bool assigns)
-{
-    GPtrArray *words = g_ptr_array_new_with_free_func(g_free);
-    for (int needed = 1; needed >= 0; needed--)
-        for (const WireParameter *row = method->parameters; row->name; row++) {
-            g_autofree char *text =
-                wire_parameter_to_text(row, json_object_get(params, row->name));
-            if (text && row->required == (needed == 1))
-                add_words(words, row, text, assigns);
+    for (guint i = 0; i < form->fields->len; i++) {
+        Field *field = field_at(form, i);
+        if (g_strcmp0(wire_error_field(problem), field->row->name) == 0 &&
+            is_on_page(form, field, field->page)) {
+            set_remark(field, g_strdup(problem->message), false);
+            go_to_field(form, i);
+            return;
         }
-    return words;
+    }
+    form->problem = g_strdup(problem->message);
 }
 
-static char *command_line(const MethodForm *form)
+/* ---- drawing ---- */
+
+/* Returns the rows that the text needs. Draws those that are in the box, which may be none. */
+static int draw_lines(Screen *screen, Box box, int from, Role role, const char *text)
 {
-    g_autoptr(GPtrArray) words = g_ptr_array_new_with_free_func(g_free);
-    GString *line = g_string_new(form->command);
-    for (int needed = 1; needed >= 0; needed--)
-        for (guint i = 0; i < form->fields->len; i++) {
-            const Field *field = field_at(form, i);
-            const char *text = field->row->secret ? "..." : field->input.text->str;
-            if (field->row->required != (needed == 1) || is_untouched(form, field) ||
-                (field->fixed && !needed) || !wire_parameter_applies(field->row, form->chosen))
-                continue;
-            add_words(words, field->row, text, form->setup.assigns);
-        }
-    for (guint i = 0; i < words->len; i++)
-        add_word(line, words->pdata[i]);
-    return g_string_free(line, FALSE);
+    g_auto(GStrv) lines = text_wrap(text, MAX(box.columns, 1));
+    int count = (int)g_strv_length(lines);
+    for (int i = MAX(0, -from); i < count && from + i < box.rows; i++)
+        draw_text(screen, box.row + from + i, box.column, box.columns, role, lines[i]);
+    return count;
+}
+
+static const char *page_name(const MethodForm *form, guint page)
+{
+    return page == form->page_count ? "Summary" : form->pages[page];
+}
+
+/* On a narrow screen the names begin so late that the current page is among them. */
+static void draw_pages(const MethodForm *form, Screen *screen, Box box)
+{
+    guint first = form->page;
+    for (int width = (int)strlen(page_name(form, first)); first > 0; first--) {
+        width +=
+            page_is_shown(form, first - 1) ? (int)strlen(page_name(form, first - 1)) + 2 : 0;
+        if (width > box.columns)
+            break;
+    }
+    int used = 0;
+    for (guint i = first; i <= form->page_count && used < box.columns; i++)
+        if (page_is_shown(form, i))
+            used +=
+                2 + draw_text(screen, box.row, box.column + used, box.columns - used,
+                              i == form->page ? ROLE_SELECTED : ROLE_DIM, page_name(form, i));
+}
+
+/* An empty field shows what the help says after "default: ". */
+static void draw_default(const Field *field, Screen *screen, Box box)
+{
+    const char *said = field->row->help ? strstr(field->row->help, "default: ") : NULL;
+    if (said && !*text_of(field) && !*field->before)
+        draw_printf(screen, box.row, box.column + 1, box.columns - 1, ROLE_DIM, "(%.*s)",
+                    (int)strcspn(said, ";"), said);
+}
+
+static void draw_value(const Field *field, bool current, Screen *screen, Box box)
+{
+    const char *beside = field->waits ? field->waits : field->row->unit;
+    if (beside) {
+        int width = field->waits ? box.columns / 2 : (int)strlen(beside) + 1;
+        box.columns -= width;
+        draw_text(screen, box.row, box.column + box.columns + 1, width - 1,
+                  field->waits ? ROLE_WARNING : ROLE_DIM, beside);
+    }
+    if (field->choices.closed) {
+        draw_printf(screen, box.row, box.column, box.columns,
+                    current ? ROLE_SELECTED : ROLE_TEXT, current ? "< %s >" : "%s",
+                    *text_of(field) ? text_of(field) : "default");
+        return;
+    }
+    input_draw(&field->input, screen, box.row, box.column, box.columns);
+    draw_default(field, screen, box);
+}
+
+/* Draws a field at a row of the box, as far as it is in the box. Returns the rows that it
+ * needs. */
+static int draw_one(const Field *field, bool current, Screen *screen, Box box, int row,
+                    int label)
+{
+    Role role = field->warns ? ROLE_WARNING : ROLE_ERROR;
+    Box value = {box.row + row, box.column + label + 1, 1, box.columns - label - 2};
+    if (row >= 0 && row < box.rows) {
+        draw_field(screen, value.row, box.column, label, current ? ROLE_ACCENT : ROLE_TEXT,
+                   ALIGN_LEFT, label_of(field));
+        draw_value(field, current, screen, value);
+    }
+    if (!field->remark)
+        return 1;
+    if (row + 1 >= 0 && row + 1 < box.rows)
+        draw_glyph(screen, value.row + 1, value.column, role, GLYPH_ATTENTION);
+    Box below = {box.row, value.column + 2, MIN(box.rows, row + 1 + REMARK_ROWS),
+                 value.columns - 2};
+    int rows = draw_lines(screen, below, row + 1, role, field->remark);
+    return 1 + MIN(rows, REMARK_ROWS);
+}
+
+/* A page that is longer than the box scrolls. The current field is drawn last, so that the
+ * terminal's cursor stays in it. */
+static void draw_fields(const MethodForm *form, Screen *screen, Box box)
+{
+    const guint first = next_on_page(form, form->page, 0), end = form->fields->len;
+    Box nowhere = {box.row, box.column, 0, box.columns};
+    int label = 0, top = 0, row = 0, current = 0;
+    for (guint i = first; i < end; i = next_on_page(form, form->page, i + 1))
+        label = MAX(label, text_columns(label_of(field_at(form, i)), true));
+    for (guint i = first; i <= form->at; i = next_on_page(form, form->page, i + 1)) {
+        current = row;
+        row += draw_one(field_at(form, i), false, screen, nowhere, 0, label);
+        top = CLAMP(row - box.rows, 0, current);
+    }
+    row = -top;
+    for (guint i = first; i < end; i = next_on_page(form, form->page, i + 1))
+        row += draw_one(field_at(form, i), false, screen, i == form->at ? nowhere : box, row,
+                        label);
+    (void)draw_one(field_at(form, form->at), true, screen, box, current - top, label);
+    if (top > 0)
+        draw_glyph(screen, box.row, box.column + box.columns - 1, ROLE_ACCENT, GLYPH_UP);
+    if (row > box.rows)
+        draw_glyph(screen, box.row + box.rows - 1, box.column + box.columns - 1, ROLE_ACCENT,
+                   GLYPH_DOWN);
 }
 
 /* "Memory: 2G -> 4G", a line each. */
@@ -252,328 +383,256 @@ static char *list_changes(const MethodForm *form)
     GString *text = g_string_new(NULL);
     for (guint i = 0; i < form->fields->len; i++) {
         const Field *field = field_at(form, i);
-        bool device = field->row->required &&
-                      json_is_object(json_object_get(form->setup.now, field->input.text->str));
-        if (!field->fixed && !device && !is_untouched(form, field) &&
-            wire_parameter_applies(field->row, form->chosen))
-            g_string_append_printf(text, "%s: %s -> %s\n", field->row->label,
+        if (!field->fixed && !names_device(form, field) && counts(form, field))
+            g_string_append_printf(text, "%s: %s -> %s\n", label_of(field),
                                    *field->before ? field->before : "nothing",
-                                   field->row->secret        ? "a new one"
-                                   : *field->input.text->str ? field->input.text->str
-                                                             : "nothing");
+                                   field->row->secret ? "a new one"
+                                   : *text_of(field)  ? text_of(field)
+                                                      : "nothing");
     }
-    if (!text->len)
-        g_string_append(text, "Nothing is changed yet.");
-    return g_string_free(text, FALSE);
+    return g_string_free(text->len ? text : g_string_append(text, "Nothing is changed yet."),
+                         FALSE);
 }
 
-/* ---- drawing ---- */
-
-static void draw_pages(MethodForm *form, Screen *screen, Box inside)
+static void draw_summary(const MethodForm *form, Screen *screen, Box box)
 {
-    int column = inside.column + 1, end = inside.column + inside.columns - 1;
-    for (guint i = 0; i <= form->page_count; i++) {
-        const char *name = i == form->page_count ? "Summary" : form->pages[i];
-        if (i < form->page_count && !page_has_fields(form, i))
+    g_autoptr(json_t) params = read_fields(form, false);
+    g_autofree char *line =
+        parameter_command_line(form->command, form->setup.method, params, form->setup.assigns);
+    g_autofree char *changes = form->now ? list_changes(form) : NULL;
+    int row = 0;
+    for (guint i = 0; i < form->fields->len; i++) {
+        const Field *field = field_at(form, i);
+        if (!field->remark || !applies(form, field))
             continue;
-        column += draw_text(screen, inside.row, column, end - column,
-                            i == form->page ? ROLE_SELECTED : ROLE_DIM, name);
-        column += 2;
+        g_autofree char *text = g_strdup_printf("%s, %s: %s", form->pages[field->page],
+                                                label_of(field), field->remark);
+        row += draw_lines(screen, box, row, field->warns ? ROLE_WARNING : ROLE_ERROR, text);
     }
-}
-
-static void draw_one(const Field *field, bool current, Screen *screen, int row, Box inside,
-                     int label)
-{
-    const char *name = field->row->label ? field->row->label : field->row->name;
-    int column = inside.column + label + 2, columns = inside.columns - label - 4;
-    draw_field(screen, row, inside.column + 1, label, current ? ROLE_ACCENT : ROLE_TEXT,
-               ALIGN_LEFT, name);
-    if (field->waits) {
-        columns /= 2;
-        draw_text(screen, row, column + columns + 1, columns - 1, ROLE_WARNING, field->waits);
-    }
-    if (field->choices && !field->typed)
-        draw_printf(screen, row, column, columns, current ? ROLE_SELECTED : ROLE_TEXT,
-                    current ? "< %s >" : "%s", field->input.text->str);
-    else
-        input_draw(&field->input, screen, row, column, columns);
-}
-
-static void draw_lines(Screen *screen, Box box, Role role, const char *text)
-{
-    g_auto(GStrv) lines = text_wrap(text, box.columns);
-    for (int i = 0; lines[i] && i < box.rows; i++)
-        draw_text(screen, box.row + i, box.column, box.columns, role, lines[i]);
-}
-
-/* The page scrolls when it is longer than the box; the field at hand is drawn last, so that the
- * terminal's cursor is in it. */
-static void draw_fields(const MethodForm *form, Screen *screen, Box inside)
-{
-    int label = 0, rows = inside.rows - FOOT - 2, place = 0, at = 0;
-    for (guint i = next_shown(form, 0); i < form->fields->len; i = next_shown(form, i + 1)) {
-        const WireParameter *row = field_at(form, i)->row;
-        label = MAX(label, text_columns(row->label ? row->label : row->name, true));
-        at = i == form->at ? place : at;
-        place++;
-    }
-    int top = MAX(0, at - rows + 1), current = -1;
-    place = 0;
-    for (guint i = next_shown(form, 0); i < form->fields->len; i = next_shown(form, i + 1)) {
-        int row = place++ - top;
-        if (i == form->at)
-            current = row;
-        else if (row >= 0 && row < rows)
-            draw_one(field_at(form, i), false, screen, inside.row + 2 + row, inside, label);
-    }
-    if (current >= 0)
-        draw_one(field_at(form, form->at), true, screen, inside.row + 2 + current, inside,
-                 label);
-}
-
-static void draw_summary(const MethodForm *form, Screen *screen, Box inside)
-{
-    g_autofree char *line = command_line(form);
-    g_autofree char *changes = form->setup.now ? list_changes(form) : NULL;
-    Box box = {inside.row + 2, inside.column + 1, inside.rows - FOOT - 2, inside.columns - 2};
-    draw_lines(screen, box, ROLE_TEXT,
-               "Enter does this. The same as a command, for a script or for many:");
-    box.row += 2;
-    box.rows -= 2;
-    draw_lines(screen, box, ROLE_ACCENT, line);
-    box.row += 4;
-    box.rows -= 4;
+    row += row > 0;
+    row += 1 + draw_lines(screen, box, row, ROLE_TEXT, "Enter does the same as this command:");
+    row += 1 + draw_lines(screen, box, row, ROLE_ACCENT, line);
     if (changes)
-        draw_lines(screen, box, ROLE_TEXT, changes);
+        (void)draw_lines(screen, box, row, ROLE_TEXT, changes);
 }
 
-static void draw_help(const Field *field, Screen *screen, Box box)
+static const char *keys_of(const MethodForm *form, const Field *field)
 {
-    if (!field->typed || !field->choices) {
-        draw_lines(screen, box, ROLE_DIM, field->row->help);
-        return;
-    }
-    g_auto(GStrv) words = g_strsplit(field->choices, "|", -1);
-    g_autofree char *list = g_strjoinv("  ", words);
-    g_autofree char *text =
-        g_strdup_printf("%s. There: %s", field->row->help, g_strstrip(list));
-    draw_lines(screen, box, ROLE_DIM, text);
+    if (form->leaving)
+        return "Esc again discards what you typed; any other key keeps it";
+    if (!field)
+        return "Enter do it  PgUp back  Esc leave";
+    if (!field->choices.words)
+        return "Tab next  PgDn next page  Esc leave";
+    return field->choices.several
+               ? "Tab next  Left Right choose  Space tick  PgDn next page  Esc leave"
+               : "Tab next  Left Right choose  PgDn next page  Esc leave";
 }
 
-static void draw_foot(const MethodForm *form, Screen *screen, Box inside)
+static void draw_foot(const MethodForm *form, Screen *screen, Box box)
 {
-    Box box = {inside.row + inside.rows - FOOT, inside.column + 1, FOOT - 1,
-               inside.columns - 2};
+    const Field *field = field_at(form, form->at);
+    bool offers = field && field->choices.words && !is_switch(field->row) && !form->problem;
+    Box help = {box.row, box.column, offers ? 2 : FOOT - 1, box.columns};
     if (form->problem)
-        draw_lines(screen, box, ROLE_ERROR, form->problem);
-    else if (form->at < form->fields->len)
-        draw_help(field_at(form, form->at), screen, box);
-    draw_text(screen, box.row + FOOT - 1, box.column, box.columns, ROLE_TEXT,
-              form->page == form->page_count
-                  ? "Enter do it  PgUp back  Esc leave"
-                  : "Tab next  Left Right choose  PgDn next page  Esc leave");
+        (void)draw_lines(screen, help, 0, ROLE_ERROR, form->problem);
+    else if (field)
+        (void)draw_lines(screen, help, 0, ROLE_DIM, field->row->help);
+    if (offers)
+        choices_draw(&field->choices, &field->input, screen,
+                     (Box){box.row + 2, box.column, 2, box.columns});
+    draw_text(screen, box.row + FOOT - 1, box.column, box.columns,
+              form->leaving ? ROLE_WARNING : ROLE_TEXT, keys_of(form, field));
 }
 
 static void form_draw(Overlay *overlay, Screen *screen)
 {
-    MethodForm *form = (MethodForm *)overlay;
-    Box inside =
-        draw_frame(screen, draw_centre(screen, ROWS, COLUMNS), ROLE_BORDER, form->title);
-    draw_pages(form, screen, inside);
+    const MethodForm *form = (MethodForm *)overlay;
+    Box box = draw_frame(screen, draw_centre(screen, ROWS, COLUMNS), ROLE_BORDER, form->title);
+    box.column++;
+    box.columns -= 2;
+    Box body = {box.row + HEAD, box.column, box.rows - HEAD - FOOT, box.columns};
+    draw_pages(form, screen, box);
     if (form->page < form->page_count)
-        draw_fields(form, screen, inside);
+        draw_fields(form, screen, body);
     else
-        draw_summary(form, screen, inside);
-    draw_foot(form, screen, inside);
+        draw_summary(form, screen, body);
+    draw_foot(form, screen, (Box){body.row + body.rows, box.column, FOOT, box.columns});
 }
 
 /* ---- keys ---- */
 
-static void choose(const MethodForm *form, Field *field, int step)
+static void offer_files(Field *field)
 {
-    g_auto(GStrv) words = g_strsplit(field->choices, "|", -1);
-    int count = (int)g_strv_length(words), at = 0;
-    while (at < count && strcmp(words[at], field->input.text->str) != 0)
-        at++;
-    at = at == count ? 0 : (at + count + step) % count;
-    input_set(&field->input, words[at]);
-    note_choices(form);
+    g_autoptr(json_t) files =
+        parameter_find_files(field->choices.typed ? field->choices.typed : "");
+    choices_set(&field->choices, files, true);
 }
 
-static void go_on(MethodForm *form)
+static void look_up(MethodForm *form)
 {
-    guint next = next_shown(form, form->at + 1);
-    if (next < form->fields->len)
-        form->at = next;
-    else
-        turn_page(form, 1);
-}
-
-static void go_back(MethodForm *form)
-{
-    guint previous = previous_shown(form, MIN(form->at, form->fields->len));
-    if (previous < form->fields->len) {
-        form->at = previous;
+    Field *field = field_at(form, form->at);
+    const WireMethod *method =
+        field && field->row->offers ? wire_method_find(field->row->offers) : NULL;
+    if (field && field->row->names == WIRE_NAMES_FILE)
+        offer_files(field);
+    if (!method || !form->setup.look_up)
         return;
-    }
-    guint page = form->page;
-    turn_page(form, -1);
-    if (form->page != page)
-        form->at = previous_shown(form, form->fields->len);
+    g_autoptr(json_t) said = read_fields(form, true);
+    json_t *params = json_object();
+    for (const WireParameter *row = method->parameters; row && row->name; row++)
+        (void)json_object_set(params, row->name, json_object_get(said, row->name));
+    form->setup.look_up(&form->overlay, method->name, params, form->setup.user);
 }
 
-static void set_problem(MethodForm *form, const char *text)
+/* TRUE when the form was submitted. Otherwise the cursor is in the first field at fault. */
+static bool submit(MethodForm *form)
 {
-    g_free(form->problem);
-    form->problem = g_strdup(text);
-}
-
-/* TRUE when it was given. Else the field at fault has the cursor. */
-static bool give(MethodForm *form)
-{
-    guint wrong = 0;
     g_autoptr(GError) error = NULL;
-    json_t *params = read_fields(form, &wrong, &error);
-    if (params) {
-        form->setup.answer(params, form->setup.user);
-        return true;
+    for (guint i = 0; i < form->fields->len; i++)
+        if (!check_field(form, field_at(form, i))) {
+            go_to_field(form, i);
+            return false;
+        }
+    g_autoptr(json_t) params = read_fields(form, true);
+    if (!parameter_read_files(form->setup.method, params, &error)) {
+        show_problem(form, error);
+        return false;
     }
-    set_problem(form, error->message);
-    form->page = field_at(form, wrong)->page;
-    form->at = wrong;
-    return false;
+    form->setup.answer(g_steal_pointer(&params), read_typed(form), form->setup.user);
+    return true;
 }
 
-static bool field_key(MethodForm *form, Key key)
+static void field_key(const MethodForm *form, Field *field, Key key)
 {
-    Field *field = form->at < form->fields->len ? field_at(form, form->at) : NULL;
-    if (!field)
-        return false;
+    g_autofree char *before = g_strdup(text_of(field));
     /* Nobody means 2G512 or 18 cores: a first digit begins another number. */
     bool number = field->row->type == WIRE_TYPE_BYTES || field->row->type == WIRE_TYPE_INTEGER;
     if (number && !field->edited && key >= '0' && key <= '9')
         input_set(&field->input, "");
     field->edited = true;
-    if (!field->choices)
-        return input_key(&field->input, key);
-    if (field->typed && key != K_LEFT && key != K_RIGHT)
-        return input_key(&field->input, key);
-    if (key == K_LEFT || key == K_RIGHT || key == K_SPACE)
-        choose(form, field, key == K_LEFT ? -1 : 1);
-    return key == K_LEFT || key == K_RIGHT || key == K_SPACE;
+    choices_key(&field->choices, &field->input, key);
+    if (strcmp(before, text_of(field)) == 0)
+        return;
+    set_remark(field, NULL, false);
+    if (field->row->names == WIRE_NAMES_FILE)
+        offer_files(field);
+    note_choices(form);
 }
 
-/* What was said so far, as far as that method wants to know it. */
-static json_t *said_for(const MethodForm *form, const WireMethod *method)
+static void move(MethodForm *form, Key key)
 {
-    json_t *params = json_object();
-    for (const WireParameter *row = method->parameters; row && row->name; row++)
-        for (guint i = 0; i < form->fields->len; i++) {
-            const Field *field = field_at(form, i);
-            if (strcmp(field->row->name, row->name) != 0 || is_untouched(form, field) ||
-                !wire_parameter_applies(field->row, form->chosen))
-                continue;
-            json_t *value = wire_parameter_from_text(row, field->input.text->str, NULL);
-            if (value)
-                json_object_set_new(params, row->name, value);
-        }
-    return params;
+    Field *field = field_at(form, form->at);
+    if (field) {
+        choices_leave(&field->choices, &field->input,
+                      json_object_get(form->known, field->row->name) != NULL);
+        if (field->edited)
+            (void)check_field(form, field);
+    }
+    if (key == K_PAGE_DOWN)
+        go_to_page(form, (int)form->page + 1, 1);
+    else if (key == K_PAGE_UP)
+        go_to_page(form, (int)form->page - 1, -1);
+    else if (key == K_BACK_TAB || key == K_UP)
+        go_back(form);
+    else
+        go_on(form);
+    if (field_at(form, form->at) != field)
+        look_up(form);
 }
 
-static void look_up(MethodForm *form)
+/* Returns whether the form stays. */
+static bool leave(MethodForm *form, bool at_once)
 {
-    const Field *field = form->at < form->fields->len ? field_at(form, form->at) : NULL;
-    const WireMethod *method =
-        field && field->row->offers ? wire_method_find(field->row->offers) : NULL;
-    if (method && form->setup.look_up)
-        form->setup.look_up(&form->overlay, method->name, said_for(form, method),
-                            form->setup.user);
+    g_autoptr(json_t) typed = read_typed(form);
+    form->leaving = !at_once && json_object_size(typed) > 0;
+    if (!form->leaving)
+        form->setup.answer(NULL, NULL, form->setup.user);
+    return form->leaving;
 }
-
-static bool handle_key(MethodForm *form, Key key);
 
 static bool form_key(Overlay *overlay, Key key)
 {
     MethodForm *form = (MethodForm *)overlay;
-    guint before = form->at;
-    bool stays = handle_key(form, key);
-    if (stays && form->at != before)
-        look_up(form);
-    return stays;
-}
-
-static bool handle_key(MethodForm *form, Key key)
-{
-    if (key == K_ESC || key == K_CTRL('c')) {
-        form->setup.answer(NULL, form->setup.user);
-        return false;
-    }
-    if (key == K_ENTER && form->page == form->page_count)
-        return !give(form);
-    set_problem(form, NULL);
-    if (key == K_PAGE_DOWN)
-        turn_page(form, 1);
-    else if (key == K_PAGE_UP)
-        turn_page(form, -1);
-    else if (key == K_TAB || key == K_DOWN || key == K_ENTER)
-        go_on(form);
-    else if (key == K_BACK_TAB || key == K_UP)
-        go_back(form);
-    else
-        (void)field_key(form, key);
+    Field *field = field_at(form, form->at);
+    if (key == K_ESC || key == K_CTRL('c'))
+        return leave(form, form->leaving || key != K_ESC);
+    form->leaving = false;
+    g_clear_pointer(&form->problem, g_free);
+    if (key == K_ENTER && !field)
+        return !submit(form);
+    if (key == K_PAGE_DOWN || key == K_PAGE_UP || key == K_TAB || key == K_BACK_TAB ||
+        key == K_DOWN || key == K_UP || key == K_ENTER)
+        move(form, key);
+    else if (field)
+        field_key(form, field, key);
     return true;
 }
 
-/* ---- its life ---- */
+/* ---- making and freeing ---- */
 
 static void form_free(Overlay *overlay)
 {
     MethodForm *form = (MethodForm *)overlay;
     for (guint i = 0; i < form->fields->len; i++) {
-        input_clear(&field_at(form, i)->input);
-        g_free(field_at(form, i)->choices);
-        g_free(field_at(form, i)->before);
-        g_free(field_at(form, i)->waits);
+        Field *field = field_at(form, i);
+        input_clear(&field->input);
+        choices_clear(&field->choices);
+        g_free(field->before);
+        g_free(field->waits);
+        g_free(field->remark);
     }
     if (form->setup.free_user)
         form->setup.free_user(form->setup.user);
     g_array_unref(form->fields);
     json_decref(form->chosen);
-    json_decref((json_t *)(gintptr)form->setup.now);
+    json_decref(form->now);
+    json_decref(form->known);
     g_free(form->title);
     g_free(form->command);
     g_free(form->problem);
     g_free(form);
 }
 
-static void add_fields(MethodForm *form, const json_t *given)
+static bool has_default(const WireParameter *row)
 {
-    for (const WireParameter *row = form->setup.method->parameters; row && row->name; row++) {
-        bool turns = !form->page_count ||
-                     (row->page && strcmp(row->page, form->pages[form->page_count - 1]) != 0);
-        if (turns && form->page_count < PAGES_MAX)
-            form->pages[form->page_count++] = row->page ? row->page : "Fields";
-        g_autofree char *text = wire_parameter_to_text(row, json_object_get(given, row->name));
-        Field field = {.row = row,
-                       .choices = choices_of(row, form->setup.offers),
-                       .before = initial_of(form, row),
-                       .typed = !row->choices && !is_switch(row),
-                       .fixed = text && !row->label,
-                       .page = form->page_count - 1};
-        const json_t *running = json_object_get(form->setup.running, row->name);
-        g_autofree char *old =
-            json_is_null(running) ? NULL : wire_parameter_to_text(row, running);
-        if (running)
-            field.waits = g_strdup_printf("pending, now %s", old ? old : "unset");
-        input_init(&field.input, text ? text : field.before);
-        field.input.hidden = row->secret;
-        if (field.choices && row->required && !*field.input.text->str) {
-            g_auto(GStrv) words = g_strsplit(field.choices, "|", -1);
-            input_set(&field.input, words[0]);
-        }
-        g_array_append_val(form->fields, field);
-    }
+    return !row->required && !row->initial && !is_switch(row);
+}
+
+static void set_choices(Field *field, const json_t *offers)
+{
+    const WireParameter *row = field->row;
+    const char *fixed = is_switch(row) ? "no|yes" : row->choices;
+    g_auto(GStrv) words = g_strsplit(fixed ? fixed : "", "|", -1);
+    g_autoptr(json_t) own = json_array();
+    for (char **word = words; *word; word++)
+        json_array_append_new(own, json_string(*word));
+    field->choices.several = row->type == WIRE_TYPE_STRINGS;
+    field->choices.closed = fixed && !field->choices.several;
+    choices_set(&field->choices, fixed ? own : json_object_get(offers, row->name),
+                has_default(row));
+}
+
+static void add_field(MethodForm *form, const WireParameter *row, const MethodFormSetup *setup)
+{
+    g_autofree char *given =
+        wire_parameter_to_text(row, json_object_get(setup->given, row->name));
+    const char *typed = wire_get_string(setup->typed, row->name, NULL);
+    const json_t *running = json_object_get(setup->running, row->name);
+    g_autofree char *old = json_is_null(running) ? NULL : wire_parameter_to_text(row, running);
+    Field field = {.row = row,
+                   .page = form->page_count - 1,
+                   .fixed = given && !row->label,
+                   .edited = typed != NULL,
+                   .before = initial_of(form, row),
+                   .waits = running ? g_strdup_printf("pending, now %s", old ? old : "unset")
+                                    : NULL};
+    set_choices(&field, setup->offers);
+    input_init(&field.input, typed ? typed : given ? given : field.before);
+    field.input.hidden = row->secret;
+    if (field.choices.words && !field.choices.several && row->required && !*text_of(&field))
+        input_set(&field.input, field.choices.words->pdata[0]);
+    g_array_append_val(form->fields, field);
 }
 
 Overlay *method_form_new(const MethodFormSetup *setup)
@@ -584,33 +643,32 @@ Overlay *method_form_new(const MethodFormSetup *setup)
     form->setup = *setup;
     form->title = g_strdup(setup->title);
     form->command = g_strdup(setup->command);
-    form->problem = g_strdup(setup->problem);
     form->fields = g_array_new(FALSE, TRUE, sizeof(Field));
-    form->chosen = json_object();
-    if (json_object_get(setup->now, "type"))
-        json_object_set(form->chosen, "type", json_object_get(setup->now, "type"));
-    form->setup.now = json_incref((json_t *)(gintptr)setup->now);
-    add_fields(form, setup->given);
+    form->now = json_deep_copy(setup->now);
+    form->known = json_deep_copy(setup->known);
+    form->chosen = setup->facts ? json_deep_copy(setup->facts) : json_object();
+    (void)json_object_set(form->chosen, "type", json_object_get(form->now, "type"));
+    for (const WireParameter *row = setup->method->parameters; row && row->name; row++) {
+        bool turns = !form->page_count ||
+                     (row->page && strcmp(row->page, form->pages[form->page_count - 1]) != 0);
+        if (turns && form->page_count < PAGES_MAX)
+            form->pages[form->page_count++] = row->page ? row->page : "General";
+        add_field(form, row, setup);
+    }
     note_choices(form);
-    go_to_page(form, setup->problem ? form->page_count : 0);
-    while (form->page < form->page_count && !page_has_fields(form, form->page))
-        go_to_page(form, form->page + 1);
+    go_to_page(form, 0, 1);
+    if (setup->problem)
+        show_problem(form, setup->problem);
     look_up(form);
     return &form->overlay;
 }
 
 void method_form_offer(Overlay *overlay, const json_t *offers)
 {
-    MethodForm *form = (MethodForm *)overlay;
-    if (overlay->class->draw != form_draw)
-        return;
-    for (guint i = 0; i < form->fields->len; i++) {
-        Field *field = &g_array_index(form->fields, Field, i);
-        const json_t *words = json_object_get(offers, field->row->name);
-        if (!field->row->offers || !words)
-            continue;
-        g_free(field->choices);
-        field->choices = json_array_size(words) ? choices_of(field->row, offers) : NULL;
-        field->typed = true;
+    const MethodForm *form = (MethodForm *)overlay;
+    for (guint i = 0; overlay->class->draw == form_draw && i < form->fields->len; i++) {
+        Field *field = field_at(form, i);
+        if (field->row->offers && json_object_get(offers, field->row->name))
+            set_choices(field, offers);
     }
 }

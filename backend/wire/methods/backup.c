@@ -4,7 +4,7 @@
 #define STORAGE                                                                                \
     {                                                                                          \
         "storage", WIRE_TYPE_STRING, false, 1, 256,                                            \
-            .label = "Backup storage",                                                         \
+            .label = "Backup storage", .names = WIRE_NAMES_STORAGE,                            \
             .help =                                                                            \
                 "the storage with the backups; default: the backup storage, or the only one"   \
     }
@@ -54,6 +54,7 @@ static const WireParameter run_parameters[] = {
      0,                                                                                        \
      1000,                                                                                     \
      .label = "Only these guests",                                                             \
+     .names = WIRE_NAMES_GUEST,                                                                \
      .help = "vm/100, 100 or names; default: all guests, including future ones"},              \
         {"except",                                                                             \
          WIRE_TYPE_STRINGS,                                                                    \
@@ -61,20 +62,23 @@ static const WireParameter run_parameters[] = {
          0,                                                                                    \
          1000,                                                                                 \
          .label = "But not these",                                                             \
+         .names = WIRE_NAMES_GUEST,                                                            \
          .help = "guests that are left out"},                                                  \
         {"tags",                                                                               \
          WIRE_TYPE_STRINGS,                                                                    \
          false,                                                                                \
          0,                                                                                    \
          100,                                                                                  \
-         .label = "Only with a tag of",                                                        \
+         .label = "Only these tags",                                                           \
+         .names = WIRE_NAMES_TAG,                                                              \
          .help = "only guests that have one of these tags"},                                   \
         {"pools",                                                                              \
          WIRE_TYPE_STRINGS,                                                                    \
          false,                                                                                \
          0,                                                                                    \
          100,                                                                                  \
-         .label = "Only in a pool of",                                                         \
+         .label = "Only these pools",                                                          \
+         .names = WIRE_NAMES_POOL,                                                             \
          .help = "only guests that are in one of these pools"},                                \
         {"storage",                                                                            \
          WIRE_TYPE_STRING,                                                                     \
@@ -82,6 +86,7 @@ static const WireParameter run_parameters[] = {
          0,                                                                                    \
          256,                                                                                  \
          .label = "Storage",                                                                   \
+         .names = WIRE_NAMES_STORAGE,                                                          \
          .help = "where the backups go; default: the backup storage, or the only one"},        \
         NAMESPACE,                                                                             \
         {"parallel",                                                                           \
@@ -89,7 +94,7 @@ static const WireParameter run_parameters[] = {
          false,                                                                                \
          0,                                                                                    \
          16,                                                                                   \
-         .label = "At once",                                                                   \
+         .label = "Guests at once",                                                            \
          .help = "how many guests a node backs up at once; default: 1"},                       \
         CHUNKS,                                                                                \
     {                                                                                          \
@@ -129,7 +134,7 @@ static const WireParameter job_set_parameters[] = {
     RETENTION,      END_OF_PARAMETERS};
 
 static const WireParameter list_parameters[] = {
-    {"of", WIRE_TYPE_STRING, false, 1, 256,
+    {"of", WIRE_TYPE_STRING, false, 1, 256, .names = WIRE_NAMES_GUEST,
      .help = "only this guest's backups: vm/100, 100 or its name"},
     STORAGE,
     END_OF_PARAMETERS};
@@ -142,7 +147,7 @@ static const WireParameter restore_parameters[] = {
      .help = "the new guest's number; default: the lowest free one"},
     {"over", WIRE_TYPE_GUEST, false, .label = "In the place of",
      .help = "a stopped guest to restore into; its old disks are kept, unused"},
-    {"to", WIRE_TYPE_STRING, false, 1, 256, .label = "Disks go to",
+    {"to", WIRE_TYPE_STRING, false, 1, 256, .label = "Disks go to", .names = WIRE_NAMES_STORAGE,
      .help = "any storage for the restored disks; default: their original storage"},
     {"disks", WIRE_TYPE_STRINGS, false, 1, 64, .label = "Only the disks",
      .help = "restore only these disks of a VM, e.g. vda,vdb"},
@@ -174,7 +179,7 @@ static const WireParameter prune_parameters[] = {
      .help = "also keep the newest backup of each of N months"},
     {"yearly", WIRE_TYPE_INTEGER, false, 0, 1000,
      .help = "also keep the newest backup of each of N years"},
-    {"of", WIRE_TYPE_STRING, false, 1, 256,
+    {"of", WIRE_TYPE_STRING, false, 1, 256, .names = WIRE_NAMES_GUEST,
      .help = "only this guest's backups: vm/100, 100 or its name"},
     {"preview", WIRE_TYPE_BOOLEAN, false, .help = "only show what would be deleted"},
     STORAGE,

@@ -1,9 +1,10 @@
 /* Methods: the cluster, what is set for it, changes of its configuration. */
 #include "backend/wire/methods/table.h"
 
-static const WireParameter cluster_guests_parameters[] = {
-    {"node", WIRE_TYPE_STRING, false, 1, 63, .help = "only this node's guests"},
-    END_OF_PARAMETERS};
+static const WireParameter cluster_guests_parameters[] = {{"node", WIRE_TYPE_STRING, false, 1,
+                                                           63, .names = WIRE_NAMES_NODE,
+                                                           .help = "only this node's guests"},
+                                                          END_OF_PARAMETERS};
 
 #define LINK_PARAMETERS                                                                        \
     {"link0",                                                                                  \
@@ -34,7 +35,8 @@ static const WireParameter cluster_accept_parameters[] = {
     END_OF_PARAMETERS};
 
 static const WireParameter cluster_remove_parameters[] = {
-    {"node", WIRE_TYPE_STRING, true, 1, 63, .help = "the node's name"},
+    {"node", WIRE_TYPE_STRING, true, 1, 63, .names = WIRE_NAMES_NODE,
+     .help = "the node's name"},
     {"confirm", WIRE_TYPE_STRING, true, 1, 63, .help = "the node's name, to be sure"},
     END_OF_PARAMETERS};
 
@@ -91,7 +93,8 @@ static const WireParameter device_remove_parameters[] = {
     END_OF_PARAMETERS};
 
 static const WireParameter cluster_address_parameters[] = {
-    {"node", WIRE_TYPE_STRING, true, 1, 63, .help = "the node's name"},
+    {"node", WIRE_TYPE_STRING, true, 1, 63, .names = WIRE_NAMES_NODE,
+     .help = "the node's name"},
     {"link", WIRE_TYPE_INTEGER, true, 0, 7, .help = "the number of the link"},
     {"address", WIRE_TYPE_STRING, true, 1, 253, .help = "the node's new address on that link"},
     {"also", WIRE_TYPE_STRINGS, false, 1, 31,

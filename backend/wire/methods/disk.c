@@ -12,19 +12,19 @@
 #define BUS                                                                                    \
     {                                                                                          \
         "bus", WIRE_TYPE_STRING, false,                                                        \
-            .choices = "scsi|virtio|sata", .label = "Bus",                                     \
+            .choices = "scsi|virtio|sata", .label = "Bus", .when = "type=vm",                  \
             .help = "a VM's disk bus; default: the first disk's; sata applies at next start"   \
     }
 #define PATH                                                                                   \
     {                                                                                          \
         "path", WIRE_TYPE_STRING, false, 2, 1024,                                              \
-            .label = "Mount point",                                                            \
+            .label = "Mount point", .when = "type=ct",                                         \
             .help = "where the disk is mounted in a container, e.g. /srv"                      \
     }
 #define FORMAT                                                                                 \
     {                                                                                          \
         "format", WIRE_TYPE_STRING, false,                                                     \
-            .choices = "qcow2|raw", .label = "Format",                                         \
+            .choices = "qcow2|raw", .label = "Format", .when = "type=vm",                      \
             .help = "only qcow2 files have snapshots; default: what suits the storage"         \
     }
 #define LABEL                                                                                  \
@@ -46,7 +46,7 @@ static const WireParameter add_parameters[] = {
     GUEST,
     {"size", WIRE_TYPE_BYTES, true, MIB, 64 * TIB, .label = "Size",
      .help = "e.g. 20G; not every storage enforces the size for a container"},
-    {"storage", WIRE_TYPE_STRING, false, 1, 64, .label = "Storage",
+    {"storage", WIRE_TYPE_STRING, false, 1, 64, .label = "Storage", .names = WIRE_NAMES_STORAGE,
      .help = "the storage for the disk; default: the first that may hold it"},
     FORMAT,
     BUS,
@@ -57,20 +57,20 @@ static const WireParameter add_parameters[] = {
 static const WireParameter import_parameters[] = {
     GUEST,
     {"image", WIRE_TYPE_STRING, true, 1, 1024, .label = "Disk image",
-     .help = "the image to copy, as STORAGE:VOLUME"},
-    {"storage", WIRE_TYPE_STRING, false, 1, 64, .label = "Storage",
+     .names = WIRE_NAMES_MEDIUM, .help = "the image to copy, as STORAGE:VOLUME"},
+    {"storage", WIRE_TYPE_STRING, false, 1, 64, .label = "Storage", .names = WIRE_NAMES_STORAGE,
      .help = "the storage for the disk; default: the first that may hold it"},
     FORMAT,
     BUS,
     LABEL,
     END_OF_PARAMETERS};
 
-static const WireParameter drive_parameters[] = {GUEST,
-                                                 {"iso", WIRE_TYPE_STRING, false, 1, 1024,
-                                                  .label = "ISO image",
-                                                  .help = "the ISO to insert; default: none"},
-                                                 LABEL,
-                                                 END_OF_PARAMETERS};
+static const WireParameter drive_parameters[] = {
+    GUEST,
+    {"iso", WIRE_TYPE_STRING, false, 1, 1024, .label = "ISO image", .names = WIRE_NAMES_MEDIUM,
+     .help = "the ISO to insert; default: none"},
+    LABEL,
+    END_OF_PARAMETERS};
 
 static const WireParameter attach_parameters[] = {
     GUEST,
@@ -93,7 +93,7 @@ static const WireParameter resize_parameters[] = {
 static const WireParameter move_parameters[] = {
     GUEST,
     DISK,
-    {"storage", WIRE_TYPE_STRING, true, 1, 64, .label = "Storage",
+    {"storage", WIRE_TYPE_STRING, true, 1, 64, .label = "Storage", .names = WIRE_NAMES_STORAGE,
      .help = "the target storage"},
     FORMAT,
     {"keep", WIRE_TYPE_BOOLEAN, false, .label = "Keep the old one",
@@ -102,7 +102,7 @@ static const WireParameter move_parameters[] = {
 
 static const WireParameter insert_parameters[] = {
     GUEST,
-    {"iso", WIRE_TYPE_STRING, true, 1, 1024, .label = "ISO image",
+    {"iso", WIRE_TYPE_STRING, true, 1, 1024, .label = "ISO image", .names = WIRE_NAMES_MEDIUM,
      .help = "the ISO, as STORAGE:VOLUME or just its name"},
     DRIVE,
     END_OF_PARAMETERS};

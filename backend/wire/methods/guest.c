@@ -55,7 +55,7 @@ static const WireParameter autostart_parameters[] = {
      .help = "whether the guest starts when the node boots"},
     {"order", WIRE_TYPE_INTEGER, false, 0, 100000, .label = "Order",
      .help = "place in the start order of all guests; lowest first"},
-    {"delay", WIRE_TYPE_INTEGER, false, 0, SECONDS_MAX, .label = "Delay",
+    {"delay", WIRE_TYPE_INTEGER, false, 0, SECONDS_MAX, .label = "Delay", .unit = "s",
      .help = "seconds to wait before starting the next guest"},
     END_OF_PARAMETERS};
 
@@ -87,8 +87,8 @@ static const WireParameter sendkey_parameters[] = {
 static const WireParameter snapshot_parameters[] = {
     GUEST,
     {"name", WIRE_TYPE_STRING, true, 1, 40, .label = "Name",
-     .help = "the snapshot's name: letters, digits, '-', '_' and '.'"},
-    {"memory", WIRE_TYPE_BOOLEAN, false, .label = "Include memory",
+     .help = "the snapshot's name: a letter, then letters, digits, '-', '_' and '.'"},
+    {"memory", WIRE_TYPE_BOOLEAN, false, .label = "Include memory", .when = "running=vm",
      .help = "include a running VM's memory, so that a rollback resumes it"},
     {"description", WIRE_TYPE_STRING, false, 0, 1024, .label = "Description",
      .help = "a note about the snapshot"},
@@ -116,7 +116,8 @@ static const WireParameter set_parameters[] = {
     {"notes", WIRE_TYPE_STRING, false, 0, WIRE_STRING_MAX, .help = "free text; or notes=TEXT"},
     {"description", WIRE_TYPE_STRING, false, 0, 256,
      .help = "a one-line description; or description=TEXT"},
-    {"pool", WIRE_TYPE_STRING, false, 0, 64, .help = "the guest's pool; empty for none"},
+    {"pool", WIRE_TYPE_STRING, false, 0, 64, .names = WIRE_NAMES_POOL,
+     .help = "the guest's pool; empty for none"},
     REVISION,
     END_OF_PARAMETERS};
 

@@ -13,10 +13,11 @@ static const WireParameter add_parameters[] = {
 
 static const WireParameter guest_parameters[] = {GUEST, END_OF_PARAMETERS};
 
-static const WireParameter move_parameters[] = {
-    GUEST,
-    {"node", WIRE_TYPE_STRING, true, 1, 63, .help = "the target node"},
-    END_OF_PARAMETERS};
+static const WireParameter move_parameters[] = {GUEST,
+                                                {"node", WIRE_TYPE_STRING, true, 1, 63,
+                                                 .names = WIRE_NAMES_NODE,
+                                                 .help = "the target node"},
+                                                END_OF_PARAMETERS};
 
 static const WireParameter maintain_parameters[] = {
     {"on", WIRE_TYPE_BOOLEAN, true,

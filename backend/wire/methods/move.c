@@ -8,15 +8,25 @@
     }
 
 #define MIGRATE_PARAMETERS                                                                     \
-    GUEST, {"node", WIRE_TYPE_STRING, true, 1, 63, .help = "the target node"},                 \
+    GUEST, {"node",                                                                            \
+            WIRE_TYPE_STRING,                                                                  \
+            true,                                                                              \
+            1,                                                                                 \
+            63,                                                                                \
+            .names = WIRE_NAMES_NODE,                                                          \
+            .help = "the target node"},                                                        \
         {"mode", WIRE_TYPE_STRING, false, .choices = "live|offline|restart",                   \
          .help = "migrate running, stopped, or with a restart on the target; default: by the " \
                  "guest's state"},                                                             \
         {"with_disks", WIRE_TYPE_BOOLEAN, false,                                               \
          .help = "copy the disks that only this node has"},                                    \
-        {"storage", WIRE_TYPE_STRING,                                                          \
-         false,     1,                                                                         \
-         64,        .help = "the target storage for copied disks; default: the same paths"},   \
+        {"storage",                                                                            \
+         WIRE_TYPE_STRING,                                                                     \
+         false,                                                                                \
+         1,                                                                                    \
+         64,                                                                                   \
+         .names = WIRE_NAMES_STORAGE,                                                          \
+         .help = "the target storage for copied disks; default: the same paths"},              \
         {"bandwidth", WIRE_TYPE_INTEGER,                                                       \
          false,       1,                                                                       \
          1048576,     .help = "bandwidth limit in MiB/s; default: the cluster setting"},       \
@@ -41,9 +51,13 @@ static const WireParameter send_parameters[] = {
      8,          .help = "how many guests migrate at once; default: the cluster setting"},     \
         {"with_disks", WIRE_TYPE_BOOLEAN, false,                                               \
          .help = "copy the disks that only one node has"},                                     \
-        {"storage", WIRE_TYPE_STRING,                                                          \
-         false,     1,                                                                         \
-         64,        .help = "the target storage for copied disks; default: the same paths"},   \
+        {"storage",                                                                            \
+         WIRE_TYPE_STRING,                                                                     \
+         false,                                                                                \
+         1,                                                                                    \
+         64,                                                                                   \
+         .names = WIRE_NAMES_STORAGE,                                                          \
+         .help = "the target storage for copied disks; default: the same paths"},              \
         {"bandwidth",                                                                          \
          WIRE_TYPE_INTEGER,                                                                    \
          false,                                                                                \
@@ -78,13 +92,14 @@ static const WireParameter outcome_parameters[] = {
 static const WireParameter task_parameters[] = {TASK, END_OF_PARAMETERS};
 
 static const WireParameter recover_parameters[] = {
-    {"node", WIRE_TYPE_STRING, true, 1, 63, .help = "the node that was lost"},
+    {"node", WIRE_TYPE_STRING, true, 1, 63, .names = WIRE_NAMES_NODE,
+     .help = "the node that was lost"},
     {"confirm", WIRE_TYPE_STRING, true, 1, 63,
      .help = "the node's name again, to confirm that the machine is off"},
     END_OF_PARAMETERS};
 
 static const WireParameter look_parameters[] = {
-    {"node", WIRE_TYPE_STRING, true, 1, 63,
+    {"node", WIRE_TYPE_STRING, true, 1, 63, .names = WIRE_NAMES_NODE,
      .help = "the node that was lost, or whose loss is being planned for"},
     {"managed", WIRE_TYPE_BOOLEAN, false,
      .help = "list only the guests under high availability"},

@@ -28,7 +28,9 @@ static const WireParameter time_parameters[] = {
 
 static const WireParameter key_add_parameters[] = {
     {"key", WIRE_TYPE_STRING, true, 1, WIRE_STRING_MAX, .label = "Key",
-     .help = "a line as in id_ed25519.pub, or a URL with keys: https://github.com/anna.keys"},
+     .names = WIRE_NAMES_FILE,
+     .help =
+         "a public key, a file with keys, or a URL with keys: https://github.com/anna.keys"},
     END_OF_PARAMETERS};
 
 static const WireParameter key_remove_parameters[] = {

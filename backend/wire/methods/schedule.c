@@ -3,7 +3,8 @@
 
 #define WITH(text)                                                                             \
     {                                                                                          \
-        "with", WIRE_TYPE_STRINGS, false, 0, 64, .label = "Its parameters", .help = (text)     \
+        "with", WIRE_TYPE_STRINGS, false, 0, 64, .assigns = true, .label = "Its parameters",   \
+                                                 .help = (text)                                \
     }
 
 static const WireParameter add_parameters[] = {

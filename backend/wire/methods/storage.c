@@ -4,22 +4,22 @@
 
 #define STORAGE                                                                                \
     {                                                                                          \
-        "storage", WIRE_TYPE_STRING, true, 1, 64, .help = "the storage's name"                 \
+        "storage", WIRE_TYPE_STRING, true, 1, 64, .names = WIRE_NAMES_STORAGE,                 \
+                                                  .help = "the storage's name"                 \
     }
 
 static const WireParameter storage_parameters[] = {STORAGE, END_OF_PARAMETERS};
 
 /* Each begins with its separator; the parameter leaves the first one out. */
 #define CHOICE(name, ...)       "|" #name
-#define WORDS(name, words, ...) "; " words
+#define WORDS(name, words, ...) "; " #name ": " words
 static const char kind_choices[] = WIRE_STORAGE_KINDS(CHOICE);
 static const char kind_words[] = WIRE_STORAGE_KINDS(WORDS);
 
 /* Which of these a kind takes, and which it needs, is in its driver (backend/storage/driver.h);
  * the driver tells what is there to choose from, too. */
 static const WireParameter storage_add_parameters[] = {
-    {"storage", WIRE_TYPE_STRING, true, 1, 64, .label = "Name", .fresh = true,
-     .help = "the storage's name"},
+    {"storage", WIRE_TYPE_STRING, true, 1, 64, .label = "Name", .help = "the storage's name"},
     {"kind", WIRE_TYPE_STRING, true, .choices = kind_choices + 1, .label = "Kind",
      .help = kind_words + 2},
     {"path", WIRE_TYPE_STRING, false, 2, 1024, .when = "kind=dir|btrfs", .label = "Directory",
@@ -47,13 +47,14 @@ static const WireParameter storage_add_parameters[] = {
      .help = "Ceph's configuration on the nodes; default: /etc/ceph/ceph.conf"},
     {"user", WIRE_TYPE_STRING, false, 1, 64, .when = "kind=rbd", .label = "User",
      .help = "the Ceph user, whose keyring QEMU must be able to read; default: admin"},
-    {"content", WIRE_TYPE_STRINGS, false, 1, 6, .label = "Content",
-     .help = "allowed content: images, rootdir, iso, template, import, backup; default: all "
-             "that the kind supports"},
-    {"limit", WIRE_TYPE_BYTES, false, 64 << 10, G_GINT64_CONSTANT(1) << 40, .label = "Limit",
+    {"content", WIRE_TYPE_STRINGS, false, 1, 6, "images|rootdir|iso|template|import|backup",
+     .label = "Content",
+     .help = "what the storage may hold; default: all that the kind supports"},
+    {"limit", WIRE_TYPE_BYTES, false, 64 << 10, G_GINT64_CONSTANT(1) << 40,
+     .label = "Write limit", .unit = "per second",
      .help = "bytes per second that copies, moves and downloads may write to the storage; "
              "default: no limit"},
-    {"nodes", WIRE_TYPE_STRINGS, false, 1, 32, .label = "Nodes",
+    {"nodes", WIRE_TYPE_STRINGS, false, 1, 32, .label = "Nodes", .names = WIRE_NAMES_NODE,
      .help = "the nodes that have the storage; default: all"},
     END_OF_PARAMETERS};
 
@@ -65,7 +66,7 @@ static const WireParameter storage_remove_parameters[] = {
 static const WireParameter image_get_parameters[] = {
     {"image", WIRE_TYPE_STRING, true, 1, 128,
      .help = "a name from 'gantry image ls'; with url, the name to save the image as"},
-    {"storage", WIRE_TYPE_STRING, false, 1, 64,
+    {"storage", WIRE_TYPE_STRING, false, 1, 64, .names = WIRE_NAMES_STORAGE,
      .help = "the storage for the image; default: the first that may hold it"},
     {"url", WIRE_TYPE_STRING, false, 8, 2048, .help = "the URL of an image that is not listed"},
     {"checksum", WIRE_TYPE_STRING, false, 64, 128,
@@ -80,7 +81,8 @@ static const WireParameter image_probe_parameters[] = {
 static const WireParameter image_put_parameters[] = {
     {"image", WIRE_TYPE_STRING, true, 1, 128,
      .help = "the image's file name, with its extension"},
-    {"storage", WIRE_TYPE_STRING, true, 1, 64, .help = "the storage for the image"},
+    {"storage", WIRE_TYPE_STRING, true, 1, 64, .names = WIRE_NAMES_STORAGE,
+     .help = "the storage for the image"},
     {"size", WIRE_TYPE_BYTES, true, 1, G_GINT64_CONSTANT(1) << 50, .help = "the image's size"},
     {"checksum", WIRE_TYPE_STRING, false, 64, 128,
      .help = "SHA-256 or SHA-512 checksum; without it, an interrupted upload starts over"},

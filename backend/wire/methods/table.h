@@ -41,20 +41,21 @@ enum { SECONDS_MAX = 86400 };
     }
 #define SCHEDULE_NODE(text)                                                                    \
     {                                                                                          \
-        "node", WIRE_TYPE_STRING, false, 1, 64, .label = "Node", .help = (text)                \
+        "node", WIRE_TYPE_STRING, false, 1, 64, .label = "Node", .names = WIRE_NAMES_NODE,     \
+                                                .help = (text)                                 \
     }
 #define SCHEDULE_ENABLED(value)                                                                \
     {                                                                                          \
         "enabled", WIRE_TYPE_BOOLEAN, false, .label = "Switched on", .initial = (value),       \
-                                             .help = "no: the schedule starts nothing"         \
+                                             .help = "whether the schedule starts its task"    \
     }
 
 /* See agent/cluster/document.h. */
 #define REVISION                                                                               \
     {                                                                                          \
         "revision", WIRE_TYPE_INTEGER, false, 0, G_MAXINT64,                                   \
-            .help = "only if it has not changed since it was read at this revision (0: was "   \
-                    "not there)"                                                               \
+            .help =                                                                            \
+                "apply only if the document still has this revision; 0: it must not exist yet" \
     }
 
 #define PEER     WIRE_ROLE_PEER

@@ -26,19 +26,21 @@
     }
 
 static const WireParameter create_parameters[] = {
-    {"storage", WIRE_TYPE_STRING, true, 1, 64, .help = "the storage for the volume"},
+    {"storage", WIRE_TYPE_STRING, true, 1, 64, .names = WIRE_NAMES_STORAGE,
+     .help = "the storage for the volume"},
     NAME,
     {"size", WIRE_TYPE_BYTES, true, MIB, 1024 * TIB,
      .help = "the volume's size, as a guest sees it"},
     FORMAT,
     END_OF_PARAMETERS};
 
-static const WireParameter copy_parameters[] = {
-    VOLUME,
-    {"storage", WIRE_TYPE_STRING, true, 1, 64, .help = "the storage for the copy"},
-    NAME,
-    FORMAT,
-    END_OF_PARAMETERS};
+static const WireParameter copy_parameters[] = {VOLUME,
+                                                {"storage", WIRE_TYPE_STRING, true, 1, 64,
+                                                 .names = WIRE_NAMES_STORAGE,
+                                                 .help = "the storage for the copy"},
+                                                NAME,
+                                                FORMAT,
+                                                END_OF_PARAMETERS};
 
 static const WireParameter resize_parameters[] = {
     VOLUME,
@@ -54,7 +56,8 @@ static const WireParameter delete_parameters[] = {
     END_OF_PARAMETERS};
 
 static const WireParameter list_parameters[] = {
-    {"storage", WIRE_TYPE_STRING, false, 1, 64, .help = "only this storage's volumes"},
+    {"storage", WIRE_TYPE_STRING, false, 1, 64, .names = WIRE_NAMES_STORAGE,
+     .help = "only this storage's volumes"},
     {"unused", WIRE_TYPE_BOOLEAN, false,
      .help = "only guest volumes that no guest in the cluster needs; these can be deleted"},
     END_OF_PARAMETERS};

@@ -1,0 +1,129 @@
+#!/usr/bin/env python3
+"""The console's forms, which come from the methods' rows, at 80x24: choices, errors, and that nothing typed is lost."""
+import re
+
+import lib
+from lib import check, holds, proves, same
+from making import media
+from terminal import Terminal
+
+PAGE = "PageDown"
+
+
+def to_summary(console, *patterns):
+    return console.go([PAGE] * 7, "Enter does the same", *patterns)
+
+
+def mistakes(console):
+    with proves("a mistake stands below its field as soon as the cursor leaves it"):
+        console.go("+", "Create a guest", r"Number +\(default: the lowest free one\)")
+        console.go(["Tab", "web", PAGE, PAGE, "Tab", "Tab", "Tab"], "CPU limit +0 +CPUs")
+        console.go(["Tab", "Tab", "4096", "Tab"], r"Memory +4096 .*\n.*Memory must be a size from 16")
+    with proves("the summary lists it, and Enter goes back to the field"):
+        to_summary(console, "CPU and memory, Memory: Memory must be")
+        console.go("Enter", "the guest's memory size")
+        console.go(["C-u", "64M"], "Memory +64M")
+        console.lacks("must be")
+    with proves("defaults follow the operating system, but what was typed stays"):
+        console.go(["PageUp"] * 2 + ["Tab"] * 5 + ["Right"], "< win11 >", "Choices: l26  win11  win10  other")
+        console.go([PAGE, PAGE], "Cores +2", "Memory +64M")
+        console.go(["PageUp"] * 2 + ["Tab"] * 5 + ["Left", PAGE, PAGE], "Cores +1")
+    with proves("a name that no object has gets a warning, and a begun name is completed"):
+        console.go([PAGE, PAGE, "C-u", "vmbr9", "Tab"], r"vmbr9 .*\n.*There is no bridge 'vmbr9' here")
+        console.go(["Up", "C-u", "vm", "Tab"], "Bridge +vmbr0")
+    with proves("the agent's refusal stands at its field"):
+        console.go(["PageUp"] * 4 + ["Tab", " 1"], "Name +web 1")
+        to_summary(console)
+        console.go("Enter", r"Name +web 1 .*\n.*can't be a guest's name")
+        console.go(["BSpace", "BSpace"], "Name +web ")
+    with proves("a task that fails brings the form back, with all that was typed"):
+        console.go([PAGE, "nothing"], "No choice matches")
+        to_summary(console)
+        console.go("Enter", r"Disk image +nothing .*\n.*no volume 'nothing'")
+    with proves("typing narrows the choices, and Right takes one"):
+        console.go(["C-u", "tin"], r"Choices: local:\S*tiny.qcow2 +│")
+        console.go("Right", r"Disk image +local:\S*tiny.qcow2")
+
+
+def secrets_and_files(lab, console):
+    home = f"{lib.LAB_DIRECTORY}/ws/home"
+    with proves("a password is hidden, and a private key never leaves the workstation"):
+        console.go([PAGE] * 4 + ["Tab", "s3cret", "Tab"], r"Password +\*{6} ", r"Choices: \[ \] ~/.ssh/id_ed25519.pub")
+        console.type("~/.ssh/id_ed25519")
+        to_summary(console, "--password=-")
+        console.go("Enter", "holds a private")
+        console.go(["C-u", "Space"], r"\[x\] ~/.ssh/id_ed25519.pub")
+    with proves("the summary has the command, and Enter does the same"):
+        screen = to_summary(console, "guest create vm web")
+        console.go("Enter", "web created")
+    command = " ".join(re.search(r"(gantry -H node1 guest create.*?)\n[^\w-]*\n", screen, re.S)[1].replace("│", " ").split())
+    check("the secret is not in it", "s3cret" not in screen, screen)
+    lib.succeeds("the command runs, and reads the password",
+                 lab.command("ws", "sh", "-c", f"{lib.BUILD}/tui/" + command.replace(" web ", " twin "), input="s3cret\n"))
+    rpc = lab.rpc()
+    made, twin = ({**rpc.call("guest.fields", guest=name)["fields"], "mac": None} for name in ("web", "twin"))
+    same("both guests have the same fields", made, twin)
+    with open(f"{home}/.ssh/id_ed25519.pub", encoding="ascii") as file:
+        same("with the key from the file", [file.read().strip()], made.get("sshkeys"))
+
+
+def lists(console):
+    with proves("several guests are ticked in a list"):
+        console.go("b", "^ Backup jobs")
+        console.go(["n", "night", "Tab", "02:00", "Tab"], r"\[ \] web +\[ \] twin")
+        console.go(["Space", "tw"], r"Choices: \[ \] twin +│")
+        console.go("Space", "Only these guests +web,twin", r"\[x\] web +\[x\] twin")
+        console.go(["Left", "Space"], "Only these guests +twin", r"\[ \] web +\[x\] twin")
+    with proves("one Esc does not discard what was typed"):
+        console.go("Escape", "Esc again discards")
+        console.go("Tab", "Only these guests +twin", "Esc leave")
+    with proves("a page that is too long scrolls, and says so"):
+        console.resize(60, 16)
+        console.shows("↓ │")
+        console.go(["Tab"] * 8, "↑ │", "Node ")
+        to_summary(console, "Summary", "--guests=twin")
+        console.resize(80, 24)
+        console.go("Enter", "night +02:00 +twin")
+
+
+def fields_that_apply(lab, console):
+    with proves("a VM's new disk has no mount point, and a stopped VM's snapshot no memory"):
+        console.go("2", "^ Guests", "twin")
+        console.go(["a", "A"], "Add a disk", "Bus")
+        console.lacks("Mount point")
+        console.escape()
+        console.go(["a", "v"], "Take a snapshot", "Description")
+        console.lacks("Include memory")
+    with proves("a form whose task fails while the person is elsewhere comes back when it is opened again"):
+        lab.fault("stop", "launcher")
+        console.go(["snap 1", PAGE], "guest snapshot")
+        console.go("Enter", "snapshot snap 1")
+        console.go("3", "^ Nodes")
+        lab.fault("cont", "launcher")
+        console.shows("Can't take a snapshot")
+        lib.until(lambda: lab.rpc().call("task.list")["tasks"][0]["state"] == "failed", "the task fails")
+        console.go("2", "^ Guests")
+        console.go(["a", "v"], "Name +snap 1", "begins with")
+
+
+def completion(lab):
+    def offered(*words):
+        return lab.run("gantry", "__complete", *words).split()
+    same("the shell completes a storage", ["local"], offered("guest", "clone", "web", "x", "--storage", ""))
+    same("a bridge, also behind =", ["vmbr0"], offered("guest", "set", "web", "--bridge", "=", "v"))
+    same("a guest of a list", ["twin"], offered("backup", "job-add", "j", "daily", "--guests", "tw"))
+    holds("and an image", "tiny.qcow2", offered("guest", "create", "vm", "x", "--image", "local"))
+
+
+def test(lab):
+    media(lab)
+    with Terminal("node1") as console:
+        console.shows("1/1 node")
+        mistakes(console)
+        secrets_and_files(lab, console)
+        lists(console)
+        fields_that_apply(lab, console)
+    completion(lab)
+
+
+lib.run(test)

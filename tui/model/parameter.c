@@ -1,0 +1,165 @@
+#include "tui/model/parameter.h"
+
+#include "backend/wire/error.h"
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <glob.h>
+#include <string.h>
+#include <sys/stat.h>
+
+enum { FILES_MAX = 200 };
+
+/* ---- the words of a command ---- */
+
+static void add_option(GPtrArray *words, const WireParameter *row, const char *text,
+                       bool assigns)
+{
+    g_autofree char *option = g_strdelimit(g_strdup(row->name), "_", '-');
+    if (assigns)
+        g_ptr_array_add(words, g_strdup_printf("%s=%s", option, text));
+    else if (row->type == WIRE_TYPE_BOOLEAN)
+        g_ptr_array_add(
+            words, g_strdup_printf("--%s%s", option, strcmp(text, "yes") == 0 ? "" : "=no"));
+    else
+        g_ptr_array_add(words, g_strdup_printf("--%s=%s", option, text));
+}
+
+/* Each value of an assigned list is a word of its own. */
+static void add_words(GPtrArray *words, const WireParameter *row, const char *text,
+                      bool assigns)
+{
+    g_auto(GStrv) values = g_strsplit(text, ",", -1);
+    if (row->required)
+        g_ptr_array_add(words, g_strdup(text));
+    else if (!assigns || row->type != WIRE_TYPE_STRINGS || !*text)
+        add_option(words, row, text, assigns);
+    else
+        for (char **value = values; *value; value++)
+            if (**value)
+                add_option(words, row, *value, assigns);
+}
+
+GPtrArray *parameter_words(const WireMethod *method, const json_t *params, bool assigns)
+{
+    GPtrArray *words = g_ptr_array_new_with_free_func(g_free);
+    for (int needed = 1; needed >= 0; needed--)
+        for (const WireParameter *row = method->parameters; row->name; row++) {
+            g_autofree char *text =
+                wire_parameter_to_text(row, json_object_get(params, row->name));
+            if (text && row->required == (needed == 1))
+                add_words(words, row, row->secret ? PARAMETER_ASK : text, assigns);
+        }
+    return words;
+}
+
+char *parameter_command_line(const char *command, const WireMethod *method,
+                             const json_t *params, bool assigns)
+{
+    static const char plain[] = G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "-_=./:,@+";
+    g_autoptr(GPtrArray) words = parameter_words(method, params, assigns);
+    GString *line = g_string_new(command);
+    for (guint i = 0; i < words->len; i++) {
+        const char *word = words->pdata[i];
+        g_autofree char *quoted = g_shell_quote(word);
+        g_string_append_printf(line, " %s",
+                               *word && !word[strspn(word, plain)] ? word : quoted);
+    }
+    return g_string_free(line, FALSE);
+}
+
+/* ---- files on this machine ---- */
+
+static bool is_path(const char *word)
+{
+    return *word == '/' || g_str_has_prefix(word, "./") || g_str_has_prefix(word, "~/");
+}
+
+static char *expand_home(const char *path)
+{
+    return *path == '~' ? g_strconcat(g_get_home_dir(), path + 1, NULL) : g_strdup(path);
+}
+
+/* Returns what is wrong with the file, or NULL. */
+static const char *read_text(const char *path, char **text)
+{
+    struct stat status;
+    gsize size = 0;
+    g_autofree char *whole = expand_home(path);
+    if (stat(whole, &status) < 0)
+        return g_strerror(errno);
+    if (!S_ISREG(status.st_mode) || status.st_size > WIRE_STRING_MAX)
+        return "it is not a small text file";
+    if (!g_file_get_contents(whole, text, &size, NULL))
+        return "it can't be read";
+    if (!g_utf8_validate(*text, (gssize)size, NULL))
+        return "it is not a text file";
+    return strstr(*text, "PRIVATE KEY") || strstr(*text, "Private-Lines")
+               ? "it holds a private key; give the public one, whose name ends with .pub"
+               : NULL;
+}
+
+static gboolean add_lines(json_t *lines, const WireParameter *row, const char *word,
+                          GError **error)
+{
+    g_autofree char *text = NULL;
+    if (!is_path(word)) {
+        json_array_append_new(lines, wire_string(word));
+        return TRUE;
+    }
+    const char *trouble = read_text(word, &text);
+    size_t before = json_array_size(lines);
+    g_auto(GStrv) found = trouble ? NULL : g_strsplit(text, "\n", -1);
+    for (char **line = found; line && *line; line++)
+        if (*g_strstrip(*line) && **line != '#')
+            json_array_append_new(lines, wire_string(*line));
+    if (json_array_size(lines) > before)
+        return TRUE;
+    wire_error_set_field(error, WIRE_ERROR_PARAMS, row->name, "%s on this machine: %s", word,
+                         trouble ? trouble : "the file is empty");
+    return FALSE;
+}
+
+static json_t *join_lines(const json_t *lines)
+{
+    g_autoptr(GString) text = g_string_new(NULL);
+    for (size_t i = 0; i < json_array_size(lines); i++)
+        g_string_append_printf(text, "%s%s", i ? "\n" : "",
+                               json_string_value(json_array_get(lines, i)));
+    return wire_string(text->str);
+}
+
+gboolean parameter_read_files(const WireMethod *method, json_t *params, GError **error)
+{
+    for (const WireParameter *row = method->parameters; row && row->name; row++) {
+        json_t *value = json_object_get(params, row->name);
+        if (row->names != WIRE_NAMES_FILE || !value)
+            continue;
+        g_autoptr(json_t) words =
+            json_is_array(value) ? json_incref(value) : json_pack("[O]", value);
+        g_autoptr(json_t) lines = json_array();
+        for (size_t i = 0; i < json_array_size(words); i++)
+            if (!add_lines(lines, row, json_string_value(json_array_get(words, i)), error))
+                return FALSE;
+        json_object_set_new(params, row->name,
+                            json_is_array(value) ? json_incref(lines) : join_lines(lines));
+    }
+    return TRUE;
+}
+
+json_t *parameter_find_files(const char *typed)
+{
+    json_t *paths = json_array();
+    glob_t found = {0};
+    g_autofree char *wanted = *typed ? g_strconcat(typed, "*", NULL) : g_strdup("~/.ssh/*.pub");
+    g_autofree char *pattern = expand_home(wanted);
+    size_t home = *wanted == '~' ? strlen(g_get_home_dir()) : 0;
+    if (is_path(wanted) && glob(pattern, GLOB_MARK, NULL, &found) == 0)
+        for (size_t i = 0; i < found.gl_pathc && i < FILES_MAX; i++) {
+            g_autofree char *path =
+                g_strconcat(home ? "~" : "", found.gl_pathv[i] + home, NULL);
+            json_array_append_new(paths, wire_string(path));
+        }
+    globfree(&found);
+    return paths;
+}

@@ -1,0 +1,23 @@
+/* model/parameter - a method's parameters as people write them, in a form or in a command. */
+#pragma once
+
+#include "backend/wire/method.h"
+
+/* In a command, this value of a secret parameter means that the command asks for the secret. */
+#define PARAMETER_ASK "-"
+
+/* The words of the command that gives these params, after its verb: the required ones, then the
+ * options. With assigns, the options are NAME=VALUE. No secret is among the words. The caller
+ * unrefs the array. */
+GPtrArray *parameter_words(const WireMethod *method, const json_t *params, bool assigns);
+/* The same words behind `command`, quoted for a shell. The caller frees the text. */
+char *parameter_command_line(const char *command, const WireMethod *method,
+                             const json_t *params, bool assigns);
+
+/* For parameters that name a file (WIRE_NAMES_FILE): replaces each value that begins with "/",
+ * "./" or "~/" with the lines of that file on this machine. The error names the parameter. A
+ * private key is refused, since the lines go to the node and into its audit log. */
+gboolean parameter_read_files(const WireMethod *method, json_t *params, GError **error);
+/* The paths on this machine that begin as `typed` does, sorted; directories end with "/". With
+ * nothing typed, they are the person's public SSH keys. A new array. */
+json_t *parameter_find_files(const char *typed);

@@ -1,0 +1,185 @@
+#include "tui/widget/choices.h"
+
+#include "tui/screen/text.h"
+
+#include <string.h>
+
+#define HEADING "Choices: "
+
+void choices_clear(Choices *choices)
+{
+    g_clear_pointer(&choices->words, g_ptr_array_unref);
+    g_clear_pointer(&choices->typed, g_free);
+}
+
+void choices_set(Choices *choices, const json_t *words, bool with_default)
+{
+    g_clear_pointer(&choices->words, g_ptr_array_unref);
+    if (json_array_size(words) == 0)
+        return;
+    choices->words = g_ptr_array_new_with_free_func(g_free);
+    if (with_default && !choices->several)
+        g_ptr_array_add(choices->words, g_strdup(""));
+    for (size_t i = 0; i < json_array_size(words); i++)
+        if (json_is_string(json_array_get(words, i)))
+            g_ptr_array_add(choices->words,
+                            g_strdup(json_string_value(json_array_get(words, i))));
+}
+
+/* The array borrows the words. */
+static GPtrArray *find_matches(const Choices *choices)
+{
+    GPtrArray *matches = g_ptr_array_new();
+    for (guint i = 0; choices->words && i < choices->words->len; i++)
+        if (!choices->typed || strcasestr(choices->words->pdata[i], choices->typed))
+            g_ptr_array_add(matches, choices->words->pdata[i]);
+    return matches;
+}
+
+static char *last_word(const Choices *choices, const Input *input)
+{
+    char *comma = choices->several ? strrchr(input->text->str, ',') : NULL;
+    return comma ? comma + 1 : input->text->str;
+}
+
+static bool is_listed(const Input *input, const char *word)
+{
+    g_auto(GStrv) listed = g_strsplit(input->text->str, ",", -1);
+    return g_strv_contains((const char *const *)listed, word);
+}
+
+/* Writes the list again without empty words and without `out`, and with `in` at its end. Both
+ * may be NULL. */
+static void rewrite_list(Input *input, const char *out, const char *in)
+{
+    g_auto(GStrv) listed = g_strsplit(input->text->str, ",", -1);
+    g_autoptr(GString) text = g_string_new(NULL);
+    for (char **word = listed; *word; word++)
+        if (**word && g_strcmp0(*word, out) != 0 && g_strcmp0(*word, in) != 0)
+            g_string_append_printf(text, "%s%s", text->len ? "," : "", *word);
+    if (in)
+        g_string_append_printf(text, "%s%s", text->len ? "," : "", in);
+    input_set(input, text->str);
+}
+
+static void toggle(Choices *choices, Input *input, const char *word)
+{
+    if (choices->typed)
+        rewrite_list(input, choices->typed, word);
+    else if (is_listed(input, word))
+        rewrite_list(input, word, NULL);
+    else
+        rewrite_list(input, NULL, word);
+    g_clear_pointer(&choices->typed, g_free);
+    (void)g_ptr_array_find(choices->words, word, &choices->highlight);
+}
+
+static void step(Choices *choices, Input *input, GPtrArray *matches, bool forward)
+{
+    guint at = choices->highlight, count = matches->len;
+    bool there = choices->several ||
+                 g_ptr_array_find_with_equal_func(matches, input->text->str, g_str_equal, &at);
+    at = there ? (at + (forward ? 1 : count - 1)) % count : 0;
+    if (choices->several)
+        choices->highlight = at;
+    else
+        input_set(input, matches->pdata[at]);
+}
+
+static void type(Choices *choices, Input *input, Key key)
+{
+    g_autofree char *before = g_strdup(input->text->str);
+    bool letter = key > ' ' && key <= '~' && key != ',';
+    /* The last word is a whole one, so a letter begins the next. */
+    if (choices->several && choices->words && !choices->typed && letter &&
+        input->cursor == input->text->len && *last_word(choices, input))
+        (void)input_key(input, ',');
+    (void)input_key(input, key);
+    if (strcmp(before, input->text->str) == 0)
+        return;
+    g_free(choices->typed);
+    choices->typed = *last_word(choices, input) ? g_strdup(last_word(choices, input)) : NULL;
+    choices->highlight = 0;
+}
+
+void choices_key(Choices *choices, Input *input, Key key)
+{
+    g_autoptr(GPtrArray) matches = find_matches(choices);
+    bool space = key == K_SPACE;
+    if (matches->len && space && choices->several)
+        toggle(choices, input, matches->pdata[MIN(choices->highlight, matches->len - 1)]);
+    else if (matches->len && (key == K_LEFT || key == K_RIGHT || (space && choices->closed)))
+        step(choices, input, matches, key != K_LEFT);
+    else if (!choices->closed)
+        type(choices, input, key);
+}
+
+void choices_leave(Choices *choices, Input *input, bool complete)
+{
+    g_autofree char *typed = g_steal_pointer(&choices->typed);
+    const char *only = NULL;
+    guint count = 0;
+    for (guint i = 0; complete && typed && choices->words && i < choices->words->len; i++)
+        if (g_str_has_prefix(choices->words->pdata[i], typed) && count++ == 0)
+            only = choices->words->pdata[i];
+    choices->highlight = 0;
+    if (count != 1 || g_strcmp0(typed, last_word(choices, input)) != 0)
+        return;
+    if (choices->several)
+        rewrite_list(input, typed, only);
+    else
+        input_set(input, only);
+}
+
+/* ---- drawing ---- */
+
+static char *word_shown(const Choices *choices, const Input *input, const char *word)
+{
+    if (choices->several)
+        return g_strdup_printf("[%c] %s", is_listed(input, word) ? 'x' : ' ', word);
+    return g_strdup(*word ? word : "default");
+}
+
+/* Lays the matches out from `first` on, and draws them if there is a screen. Returns the index
+ * of the first one that has no room. */
+static guint lay_out(const Choices *choices, const Input *input, const GPtrArray *matches,
+                     guint first, guint current, Screen *screen, Box box)
+{
+    int row = 0, column = 0;
+    guint i = first;
+    for (; i < matches->len; i++) {
+        g_autofree char *text = word_shown(choices, input, matches->pdata[i]);
+        int width = MIN(text_columns(text, true), box.columns);
+        if (column + width > box.columns) {
+            row++;
+            column = 0;
+        }
+        if (row == box.rows)
+            break;
+        if (screen)
+            draw_text(screen, box.row + row, box.column + column, width,
+                      i == current ? ROLE_SELECTED : ROLE_TEXT, text);
+        column += width + 2;
+    }
+    return i;
+}
+
+void choices_draw(const Choices *choices, const Input *input, Screen *screen, Box box)
+{
+    g_autoptr(GPtrArray) matches = find_matches(choices);
+    guint current = choices->highlight, first = 0, next = 0;
+    if (!choices->several &&
+        !g_ptr_array_find_with_equal_func(matches, input->text->str, g_str_equal, &current))
+        current = G_MAXUINT;
+    int heading = draw_text(screen, box.row, box.column, box.columns, ROLE_DIM,
+                            matches->len ? HEADING : "No choice matches.");
+    Box room = {box.row, box.column + heading, box.rows, box.columns - heading - 2};
+    if (room.columns < 1)
+        return;
+    while (current < matches->len &&
+           (next = lay_out(choices, input, matches, first, current, NULL, room)) <= current)
+        first = next;
+    if (lay_out(choices, input, matches, first, current, screen, room) < matches->len)
+        draw_glyph(screen, box.row + box.rows - 1, box.column + box.columns - 1, ROLE_DIM,
+                   GLYPH_MORE);
+}

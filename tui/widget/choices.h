@@ -1,0 +1,35 @@
+/* widget/choices - the values that a field of a form offers, and the keys that pick among them.
+ *
+ * The field's text is the value; the choices only help to write it. Typing narrows the choices
+ * to those that contain the typed text. Left and Right put one after the other into the field.
+ *
+ * The text of a list has commas between its words, and typing narrows by the last word. There
+ * Left and Right move a highlight, and Space adds the highlighted choice to the list or takes
+ * it out.
+ */
+#pragma once
+
+#include "tui/widget/input.h"
+
+#include <jansson.h>
+
+typedef struct {
+    GPtrArray *words; /* char *; NULL: the field offers nothing. "" stands for the default. */
+    bool several;     /* the field is a list */
+    bool closed;      /* no other text can be typed */
+    char *typed;      /* what narrows the words; NULL: nothing does */
+    guint highlight;  /* in a list: the index among the words that match */
+} Choices;
+
+void choices_clear(Choices *choices);
+/* Replaces the words with an array of strings; with_default puts "" before them. */
+void choices_set(Choices *choices, const json_t *words, bool with_default);
+
+/* Handles any key that is meant for the field. */
+void choices_key(Choices *choices, Input *input, Key key);
+/* The cursor leaves the field. With complete, a typed word that only one choice begins with
+ * becomes that choice. */
+void choices_leave(Choices *choices, Input *input, bool complete);
+
+/* Draws the words that match, scrolled so that the current one is in the box. */
+void choices_draw(const Choices *choices, const Input *input, Screen *screen, Box box);
