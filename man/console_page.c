@@ -142,7 +142,18 @@ static void print_menu_of(unsigned where)
 
 static void print_menu(void)
 {
-    print_menu_of((1u << OBJECT_KIND_COUNT) - 1);
+    static const struct {
+        const char *title;
+        unsigned where;
+    } menus[] = {{"guests", ON_GUEST},
+                 {"nodes", ON_NODE},
+                 {"storages", ON_STORAGE},
+                 {"networks", ON_LINK},
+                 {"tasks", ON_TASK}};
+    for (size_t i = 0; i < G_N_ELEMENTS(menus); i++) {
+        printf("%sFor %s:\n", i ? ".Pp\n" : "", menus[i].title);
+        print_menu_of(menus[i].where);
+    }
 }
 
 static void print_cluster_menu(void)

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# plain: libfaketime and the sanitizers exclude each other
 """test_cluster_links.py - links, addresses and the name of a cluster that runs, changed and taken back."""
 import os
 
