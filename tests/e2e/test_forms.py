@@ -74,6 +74,12 @@ def lists(console):
         console.go(["Space", "tw"], r"Choices: \[ \] twin +│")
         console.go("Space", "Only these guests +web,twin", r"\[x\] web +\[x\] twin")
         console.go(["Left", "Space"], "Only these guests +twin", r"\[ \] web +\[x\] twin")
+    with proves("a blank behind a comma ticks nothing, and neither does a pasted one"):
+        console.go(["Tab", "twin,", "Space", "Tab"], "But not these +twin, +│")
+        console.type("Up", "C-u")
+        console.paste(" twin")
+        console.shows("But not these  +twin +│")
+        console.type("C-u", "Up")
     with proves("one Esc does not discard what was typed"):
         console.go("Escape", "Esc again discards")
         console.go("Tab", "Only these guests +twin", "Esc leave")
@@ -84,6 +90,28 @@ def lists(console):
         to_summary(console, "Summary", "--guests=twin")
         console.resize(80, 24)
         console.go("Enter", "night +02:00 +twin")
+
+
+def changes(lab, console):
+    lab.run("gantry", "guest", "set", "web", "mtu=1400", "disconnect=yes")
+    with proves("a form comes back with the guest as somebody else has changed it, and with what was typed"):
+        console.go("2", "^ Guests", "twin")
+        console.go("e", "Change its settings: vm/100 web")
+        console.go([PAGE] * 2 + ["Tab"] * 4 + ["C-u", "Tab", "Tab", "Right"], "Disconnect +< no >")
+        lab.run("gantry", "guest", "set", "web", "cpuunits=200")
+        to_summary(console, "--disconnect=no --unset=mtu")
+        console.go("Enter", "somebody has changed")
+        to_summary(console, "--disconnect=no --unset=mtu")
+        console.go("Enter", "change its settings: done")
+    fields = lab.rpc().call("guest.fields", guest="web")["fields"]
+    same("an emptied setting is removed, and the other's change stays", (None, 200), (fields.get("mtu"), fields["cpuunits"]))
+    with proves("a typed value that is another system's default comes back too"):
+        console.go("+", "Create a guest")
+        console.go(["Tab", "a b", "Tab", "Tab", "Tab", "Tab", "Right", PAGE, PAGE, "Tab", "1"], "Cores +1")
+        to_summary(console, "--cores=1")
+        console.go("Enter", "can't be a guest's name")
+        to_summary(console, "--cores=1")
+        console.go("C-c", "nothing was done")
 
 
 def fields_that_apply(lab, console):
@@ -100,8 +128,7 @@ def fields_that_apply(lab, console):
         console.go("Enter", "snapshot snap 1")
         console.go("3", "^ Nodes")
         lab.fault("cont", "launcher")
-        console.shows("Can't take a snapshot")
-        lib.until(lambda: lab.rpc().call("task.list")["tasks"][0]["state"] == "failed", "the task fails")
+        console.shows("Can't take a snapshot", r"kept\s+what\s+you\s+typed")
         console.go("2", "^ Guests")
         console.go(["a", "v"], "Name +snap 1", "begins with")
 
@@ -122,6 +149,7 @@ def test(lab):
         mistakes(console)
         secrets_and_files(lab, console)
         lists(console)
+        changes(lab, console)
         fields_that_apply(lab, console)
     completion(lab)
 

@@ -31,7 +31,7 @@ def in_console():
         console.shows("3/3 nodes")
         console.go("V", r"db +node1 +running +running +5")
         console.type(":", "end high", "Enter")
-        console.shows("stays off when its node")
+        console.shows("no longer fails over")
         console.go("y", "No guest is under high availability")
         console.go("2", "^ Guests")
         console.go("H", "Priority")

@@ -49,6 +49,7 @@ void console_drop_draft(Console *console)
 }
 
 static void show_form(Asking *asking);
+static gboolean ask_source(Asking *asking, guint node);
 
 /* What is asked for. */
 static const WireMethod *form_of(const Asking *asking)
@@ -68,12 +69,25 @@ static int find_node(const Model *model, const char *name)
     return -1;
 }
 
-/* Takes the problem over. */
+/* Takes the problem over. A form that came back under somebody's fingers would take keys that
+ * are meant for something else, so it then becomes the draft. */
 static void come_back(Asking *asking, GError *problem)
 {
+    Console *console = asking->console;
+    int node = find_node(console_model(console), asking->node);
     g_clear_error(&asking->problem);
     asking->problem = problem;
-    show_form(asking);
+    if (console->last_key > asking->submitted || console->overlays->len > 0) {
+        console_say(console, ROLE_ERROR,
+                    "Can't %s: %s. Open the form again; it has kept what you typed",
+                    asking->action->label, problem->message);
+        console_drop_draft(console);
+        console->draft = asking;
+    } else if (node >= 0 && json_object_del(asking->given, "digest") == 0) {
+        (void)ask_source(asking, (guint)node); /* the guest may have changed meanwhile */
+    } else {
+        show_form(asking);
+    }
 }
 
 static void on_task_end(const json_t *task, const GError *error, gpointer user)
@@ -81,20 +95,19 @@ static void on_task_end(const json_t *task, const GError *error, gpointer user)
     Asking *asking = user;
     Console *console = asking->console;
     GError *problem = NULL;
-    if (!console->screen || strcmp(wire_get_string(task, "state", ""), "failed") != 0) {
-        asking_free(asking);
-        return;
-    }
-    wire_error_set_field(&problem, WIRE_ERROR_FAILED, wire_get_string(task, "field", NULL),
-                         "%s", wire_get_string(task, "error", "the task failed"));
-    if (console->last_key <= asking->submitted && console->overlays->len == 0) {
+    if (console->screen && error) { /* the task may still end well, so the form stays away */
+        wire_error_set(
+            &asking->problem, WIRE_ERROR_FAILED,
+            "the connection was lost while the task ran: see whether the task has failed");
+        console_drop_draft(console);
+        console->draft = asking;
+    } else if (console->screen && strcmp(wire_get_string(task, "state", ""), "failed") == 0) {
+        wire_error_set_field(&problem, WIRE_ERROR_FAILED, wire_get_string(task, "field", NULL),
+                             "%s", wire_get_string(task, "error", "the task failed"));
         come_back(asking, problem);
-        return;
+    } else {
+        asking_free(asking);
     }
-    g_clear_error(&asking->problem);
-    asking->problem = problem;
-    console_drop_draft(console);
-    console->draft = asking;
 }
 
 /* Whether the asking goes on. If it does not, it is freed or its form is back. */
@@ -106,6 +119,8 @@ static bool is_accepted(Asking *asking, const GError *error)
         asking_free(asking);
     else if (error)
         come_back(asking, g_error_copy(error));
+    else
+        g_clear_error(&asking->problem);
     return console->screen && !error;
 }
 
@@ -369,6 +384,9 @@ static void take_fields(Asking *asking, const json_t *result)
     if (!fields)
         return;
     json_object_set(fields, "type", json_object_get(result, "type"));
+    json_decref(asking->now);
+    json_decref(asking->running);
+    json_object_del(asking->offers, "revert");
     asking->now = json_incref(fields);
     asking->running = json_incref(json_object_get(result, "pending"));
     const char *name;
@@ -402,10 +420,10 @@ static void take_devices(Asking *asking, const json_t *result)
 
 static void take_snapshots(Asking *asking, const json_t *result)
 {
-    size_t index;
-    const json_t *one;
-    json_array_foreach(json_object_get(result, "snapshots"), index, one)
-        offer(asking->offers, "snapshot", wire_get_string(one, "name", ""));
+    const json_t *snapshots = json_object_get(result, "snapshots");
+    for (size_t i = json_array_size(snapshots); i > 0; i--) /* the newest first */
+        offer(asking->offers, "snapshot",
+              wire_get_string(json_array_get(snapshots, i - 1), "name", ""));
 }
 
 static void take_network(Asking *asking, const json_t *result)

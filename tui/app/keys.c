@@ -390,6 +390,7 @@ void console_key(Console *console, Key key)
     }
     if (console->overlays->len) {
         Overlay *overlay = console->overlays->pdata[console->overlays->len - 1];
+        overlay->pasted = console->pasting;
         if (!overlay->class->key(overlay, key))
             console_remove(console, overlay);
         return;

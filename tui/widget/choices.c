@@ -99,13 +99,20 @@ static void type(Choices *choices, Input *input, Key key)
         return;
     g_free(choices->typed);
     choices->typed = *last_word(choices, input) ? g_strdup(last_word(choices, input)) : NULL;
-    choices->highlight = 0;
+    g_autoptr(GPtrArray) matches = find_matches(choices);
+    if (!choices->typed || !g_ptr_array_find_with_equal_func(matches, choices->typed,
+                                                             g_str_equal, &choices->highlight))
+        choices->highlight = 0;
 }
 
-void choices_key(Choices *choices, Input *input, Key key)
+void choices_key(Choices *choices, Input *input, Key key, bool pasted)
 {
-    g_autoptr(GPtrArray) matches = find_matches(choices);
+    g_autoptr(GPtrArray) matches = pasted ? g_ptr_array_new() : find_matches(choices);
     bool space = key == K_SPACE;
+    /* People write "web, db". */
+    if (space && choices->several && choices->after_comma)
+        return;
+    choices->after_comma = key == ',';
     if (matches->len && space && choices->several)
         toggle(choices, input, matches->pdata[MIN(choices->highlight, matches->len - 1)]);
     else if (matches->len && (key == K_LEFT || key == K_RIGHT || (space && choices->closed)))
@@ -123,6 +130,7 @@ void choices_leave(Choices *choices, Input *input, bool complete)
         if (g_str_has_prefix(choices->words->pdata[i], typed) && count++ == 0)
             only = choices->words->pdata[i];
     choices->highlight = 0;
+    choices->after_comma = false;
     if (count != 1 || g_strcmp0(typed, last_word(choices, input)) != 0)
         return;
     if (choices->several)

@@ -17,6 +17,7 @@ typedef struct {
     GPtrArray *words; /* char *; NULL: the field offers nothing. "" stands for the default. */
     bool several;     /* the field is a list */
     bool closed;      /* no other text can be typed */
+    bool after_comma; /* the last key has typed a comma */
     char *typed;      /* what narrows the words; NULL: nothing does */
     guint highlight;  /* in a list: the index among the words that match */
 } Choices;
@@ -25,8 +26,9 @@ void choices_clear(Choices *choices);
 /* Replaces the words with an array of strings; with_default puts "" before them. */
 void choices_set(Choices *choices, const json_t *words, bool with_default);
 
-/* Handles any key that is meant for the field. */
-void choices_key(Choices *choices, Input *input, Key key);
+/* Handles any key that is meant for the field. A pasted key is only text, and chooses nothing.
+ */
+void choices_key(Choices *choices, Input *input, Key key, bool pasted);
 /* The cursor leaves the field. With complete, a typed word that only one choice begins with
  * becomes that choice. */
 void choices_leave(Choices *choices, Input *input, bool complete);

@@ -121,18 +121,40 @@ static bool counts(const MethodForm *form, const Field *field)
     return !same && (*text_of(field) || form->now);
 }
 
+/* An emptied number that may be 0 is 0. A new reference, or NULL when the text does not fit. */
+static json_t *value_of(const Field *field)
+{
+    bool zero =
+        !*text_of(field) && !field->row->required && field->row->type == WIRE_TYPE_INTEGER;
+    return wire_parameter_from_text(field->row, zero ? "0" : text_of(field), NULL);
+}
+
+/* A method with the parameter `unset` removes an emptied setting by that. */
+static bool is_unset(const MethodForm *form, const Field *field)
+{
+    return !*text_of(field) && !field->row->required &&
+           wire_parameter_find(form->setup.method, "unset");
+}
+
 /* The values that fit their rows; a new object. */
 static json_t *read_fields(const MethodForm *form, bool with_fixed_options)
 {
     json_t *params = json_object();
+    g_autoptr(json_t) unset = json_array();
     for (guint i = 0; i < form->fields->len; i++) {
         const Field *field = field_at(form, i);
-        if (counts(form, field) &&
-            (with_fixed_options || !field->fixed || field->row->required))
-            (void)json_object_set_new(
-                params, field->row->name,
-                wire_parameter_from_text(field->row, text_of(field), NULL));
+        if (!counts(form, field) ||
+            (field->fixed && !field->row->required && !with_fixed_options))
+            continue;
+        json_t *value = value_of(field);
+        if (value)
+            json_object_set_new(params, field->row->name, value);
+        else if (is_unset(form, field))
+            json_array_append_new(unset, json_string(field->row->name));
     }
+    (void)json_array_extend(unset, json_object_get(params, "unset"));
+    if (json_array_size(unset) > 0)
+        json_object_set(params, "unset", unset);
     return params;
 }
 
@@ -170,9 +192,9 @@ static char *find_unknown(const MethodForm *form, const Field *field)
  * text changes. */
 static bool check_field(const MethodForm *form, Field *field)
 {
-    if (!counts(form, field))
+    if (!counts(form, field) || is_unset(form, field))
         return true;
-    g_autoptr(json_t) value = wire_parameter_from_text(field->row, text_of(field), NULL);
+    g_autoptr(json_t) value = value_of(field);
     g_autofree char *expected = wire_parameter_describe(field->row);
     if (value && !field->remark)
         set_remark(field, find_unknown(form, field), true);
@@ -511,7 +533,7 @@ static void field_key(const MethodForm *form, Field *field, Key key)
     if (number && !field->edited && key >= '0' && key <= '9')
         input_set(&field->input, "");
     field->edited = true;
-    choices_key(&field->choices, &field->input, key);
+    choices_key(&field->choices, &field->input, key, form->overlay.pasted);
     if (strcmp(before, text_of(field)) == 0)
         return;
     set_remark(field, NULL, false);
@@ -617,22 +639,32 @@ static void add_field(MethodForm *form, const WireParameter *row, const MethodFo
 {
     g_autofree char *given =
         wire_parameter_to_text(row, json_object_get(setup->given, row->name));
-    const char *typed = wire_get_string(setup->typed, row->name, NULL);
     const json_t *running = json_object_get(setup->running, row->name);
     g_autofree char *old = json_is_null(running) ? NULL : wire_parameter_to_text(row, running);
     Field field = {.row = row,
                    .page = form->page_count - 1,
                    .fixed = given && !row->label,
-                   .edited = typed != NULL,
                    .before = initial_of(form, row),
                    .waits = running ? g_strdup_printf("pending, now %s", old ? old : "unset")
                                     : NULL};
     set_choices(&field, setup->offers);
-    input_init(&field.input, typed ? typed : given ? given : field.before);
+    input_init(&field.input, given ? given : field.before);
     field.input.hidden = row->secret;
     if (field.choices.words && !field.choices.several && row->required && !*text_of(&field))
         input_set(&field.input, field.choices.words->pdata[0]);
     g_array_append_val(form->fields, field);
+}
+
+static void restore_typed(const MethodForm *form, const json_t *typed)
+{
+    for (guint i = 0; i < form->fields->len; i++) {
+        Field *field = field_at(form, i);
+        const char *text = wire_get_string(typed, field->row->name, NULL);
+        field->edited = text != NULL;
+        if (text)
+            input_set(&field->input, text);
+    }
+    note_choices(form);
 }
 
 Overlay *method_form_new(const MethodFormSetup *setup)
@@ -655,7 +687,10 @@ Overlay *method_form_new(const MethodFormSetup *setup)
             form->pages[form->page_count++] = row->page ? row->page : "General";
         add_field(form, row, setup);
     }
-    note_choices(form);
+    /* The first time settles the initial values, which may replace a text that equals an old
+     * one. */
+    restore_typed(form, setup->typed);
+    restore_typed(form, setup->typed);
     go_to_page(form, 0, 1);
     if (setup->problem)
         show_problem(form, setup->problem);

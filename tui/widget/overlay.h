@@ -22,4 +22,5 @@ typedef struct {
 /* The first member of every overlay. */
 struct Overlay {
     const OverlayClass *class;
+    bool pasted; /* the key at hand is part of a pasted text */
 };
