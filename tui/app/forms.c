@@ -17,6 +17,8 @@
 
 enum { DEADLINE = 30000 };
 
+#define KEPT ". The form has kept what you typed"
+
 typedef struct Asking {
     Console *console;
     const Action *action;
@@ -78,9 +80,6 @@ static void come_back(Asking *asking, GError *problem)
     g_clear_error(&asking->problem);
     asking->problem = problem;
     if (console->last_key > asking->submitted || console->overlays->len > 0) {
-        console_say(console, ROLE_ERROR,
-                    "Can't %s: %s. Open the form again; it has kept what you typed",
-                    asking->action->label, problem->message);
         console_drop_draft(console);
         console->draft = asking;
     } else if (node >= 0 && json_object_del(asking->given, "digest") == 0) {
@@ -117,10 +116,15 @@ static bool is_accepted(Asking *asking, const GError *error)
     console->pending -= console->pending > 0;
     if (!console->screen) /* the console is going down */
         asking_free(asking);
-    else if (error)
-        come_back(asking, g_error_copy(error));
     else
         g_clear_error(&asking->problem);
+    if (console->screen && error) {
+        const Action *action = asking->action;
+        come_back(asking, g_error_copy(error));
+        if (console->draft == asking)
+            console_say(console, ROLE_ERROR, "Can't %s: %s" KEPT, action->label,
+                        error->message);
+    }
     return console->screen && !error;
 }
 
@@ -135,6 +139,8 @@ static void on_reply(const json_t *result, const GError *error, gpointer user)
     Result *outcome =
         result_new(console, asking->action->method, asking->action->label, 1, name);
     int node = find_node(console_model(console), asking->node);
+    if (json_object_size(asking->typed) > 0)
+        result_advise(outcome, KEPT);
     if (task && node >= 0)
         result_follow(outcome, (guint)node, task);
     else

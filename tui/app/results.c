@@ -12,6 +12,7 @@ struct Result {
     char *method, *label, *name;
     guint count, done, failed;
     GString *errors;
+    const char *advice;
     Subject task; /* the first that failed, else the last */
 };
 
@@ -73,8 +74,9 @@ static char *say_end(const Result *result)
     const WireVerb *verb = verb_of(result->method);
     const char *name = result->name ? result->name : "";
     if (result->count == 1 && result->failed)
-        return g_strdup_printf("Can't %s%s%s: %s", verb->plain ? verb->plain : result->label,
-                               *name ? " " : "", name, result->errors->str);
+        return g_strdup_printf("Can't %s%s%s: %s%s", verb->plain ? verb->plain : result->label,
+                               *name ? " " : "", name, result->errors->str,
+                               result->advice ? result->advice : "");
     if (result->count == 1)
         return verb->done && *name ? g_strdup_printf("%s %s", name, verb->done)
                                    : g_strdup_printf("%s: done", result->label);
@@ -115,6 +117,11 @@ Result *result_new(Console *console, const char *method, const char *label, guin
     return result;
 }
 
+void result_advise(Result *result, const char *advice)
+{
+    result->advice = advice;
+}
+
 void result_end(Result *result, const char *name, const char *error)
 {
     if (!error) {
@@ -132,6 +139,8 @@ static void end_with(Result *result, const ModelTask *task)
     bool failed = g_strcmp0(task->state, "done") != 0;
     if (failed && !result->failed)
         subject_set(&result->task, &task->base);
+    if (g_strcmp0(task->state, "failed") != 0)
+        result->advice = NULL;
     result_end(result,
                task->name     ? task->name
                : task->object ? task->object

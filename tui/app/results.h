@@ -13,6 +13,8 @@ typedef struct Result Result;
 /* name: of the only object; NULL when there are several. */
 Result *result_new(Console *console, const char *method, const char *label, guint count,
                    const char *name);
+/* A static text that follows the reason when the only object's task fails. */
+void result_advise(Result *result, const char *advice);
 /* The object's task, on that node. */
 void result_follow(Result *result, guint node, const char *task);
 /* error: why it was not done, or NULL. */
