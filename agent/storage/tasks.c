@@ -97,7 +97,7 @@ static gboolean make(const TaskRequest *request, const Job *job, const StorageAd
         return FALSE;
     }
     *result = json_pack("{s:o}", "volume", json_sprintf("%s:%s", place.name, volume));
-    return job_note(job, NULL, error);
+    return TRUE; /* the note stays until the result is written, so that a kill finds either */
 }
 
 static gboolean run_create(const TaskRequest *request, const Job *job, json_t **result,
@@ -199,8 +199,10 @@ static gboolean change(const TaskRequest *request, const Job *job, GError **erro
                                 error) ||
         !guest_volumes_allow(request, &subject.address, error) || !job_note(job, note, error))
         return FALSE;
-    gboolean done = variant->run(request, &subject, error);
-    return job_note(job, NULL, done ? error : NULL) && done;
+    if (variant->run(request, &subject, error))
+        return TRUE;
+    (void)job_note(job, NULL, NULL);
+    return FALSE;
 }
 
 static gboolean run_change(const TaskRequest *request, const Job *job, json_t **result,
