@@ -58,7 +58,7 @@ def set_up(lab, screen):
         screen.go("Enter", "SSH keys +lab.*, anna")
         if lab(*into) != "in":
             raise Failed("the key opens nothing")
-        screen.go(["Down", "Enter"], "┌ Remove an SSH key", "^ │ SHA256:.* anna")
+        screen.go(["Down", "Enter"], "┌ Remove an SSH key", "SHA256:.* anna")
         screen.type(lab.run("ssh-keygen", "-lf", "/tmp/anna").split()[1], "Enter")
         screen.type("Enter")
         screen.lacks("SSH keys .*anna", "┌")

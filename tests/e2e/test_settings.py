@@ -94,7 +94,7 @@ def for_consoles(lab, nodes):
         console.shows(r"Node\S* +kernel +target")
         check("a console that runs shows it at once, in the table that is open", True)
         console.go("B", "^ Guests")
-        console.go("?", r"^ +B +guests +all guests")
+        console.go("?", r"^ +B +guests +list all guests")
         check("and has its keys", True)
         works("it is taken away", gantry(lab, "-H", "node1", "cluster", "console-settings", "remove"))
         becomes("and is there no more", None, lambda: nodes[2].rpc.call("cluster.console")["text"])

@@ -541,7 +541,7 @@ void console_fill_in(Console *console, const Action *action, const GPtrArray *ta
     bool guest = (action->where & ON_GUEST) != 0, link = (action->needs & RUN_ON_LINK) != 0;
     const ModelObject *about = guest || link ? object : node ? &node->base : NULL;
     g_autofree char *refusal = action_refusal(action, model, about, console->options->readonly);
-    if (refusal || !node || ((guest || link) && targets->len > 1)) {
+    if (refusal || !node || ((guest || link) && (!object || targets->len > 1))) {
         console_refuse(console, action, NULL,
                        refusal ? refusal
                        : node  ? "one at a time"
@@ -554,7 +554,7 @@ void console_fill_in(Console *console, const Action *action, const GPtrArray *ta
                    guest  ? g_strdup_printf("%s %s", id, model_object_name(model, object))
                    : link ? g_strdup_printf("%s of %s", id, node->name)
                           : g_strdup(node->name));
-    if (id)
+    if (guest || link)
         json_object_set_new(asking->given, guest ? "guest" : "network",
                             wire_string(model_object_id(object)));
     if (guest) {
