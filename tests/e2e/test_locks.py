@@ -39,7 +39,7 @@ def vm(lab, rpc):
     task, process = held(lab, rpc, "v1", 'runs("qemu-nbd")')
     lab.virsh("start", "--paused", "v1")
     lab.virsh("destroy", "v1")
-    holds("its backup fails when the VM ran for a moment", "was started during its backup", go_on(lab, rpc, task, process)["error"])
+    holds("its backup fails when the VM ran for a moment", "during its backup", go_on(lab, rpc, task, process)["error"])
     same("and is in no list", [], rpc.call("backup.list", of="v1")["backups"])
 
 

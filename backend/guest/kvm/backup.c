@@ -329,10 +329,18 @@ static int on_lifecycle(virConnectPtr connection, virDomainPtr domain, int event
 }
 
 /* Nothing keeps QEMU from the disks while they are read. libvirt's events tell of a start even
- * when the VM is off again in the end. */
-static gboolean save_stopped(GuestBackup *backup, KvmConnection *connection, KvmDomain *domain,
-                             const json_t *archives, GError **error)
+ * when the VM is off again in the end. The events get a connection of their own: libvirtd hangs
+ * up on one with an event loop when it is silent for 30 s, which must not end a running VM's
+ * backup. */
+static gboolean save_stopped(const GuestSettings *settings, const char *native,
+                             GuestBackup *backup, const json_t *archives, GError **error)
 {
+    (void)kvm_events_start();
+    g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
+    g_autoptr(KvmDomain) domain =
+        connection ? kvm_domain_find(connection, native, error) : NULL;
+    if (!domain)
+        return FALSE;
     gint started = 0;
     int callback = virConnectDomainEventRegisterAny(
         connection, domain, VIR_DOMAIN_EVENT_ID_LIFECYCLE,
@@ -362,7 +370,6 @@ static gboolean save_stopped(GuestBackup *backup, KvmConnection *connection, Kvm
 static gboolean kvm_backup(const GuestSettings *settings, const char *native,
                            GuestBackup *backup, GError **error)
 {
-    (void)kvm_events_start();
     g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
     g_autoptr(KvmDomain) domain =
         connection ? kvm_domain_find(connection, native, error) : NULL;
@@ -371,7 +378,7 @@ static gboolean kvm_backup(const GuestSettings *settings, const char *native,
         return FALSE;
     json_object_set(backup->words, "disks", archives);
     if (virDomainIsActive(domain) != 1)
-        return save_stopped(backup, connection, domain, archives, error);
+        return save_stopped(settings, native, backup, archives, error);
     return save_resting(backup, connection, domain, TRUE, archives, error) &&
            save_running(backup, domain, archives, error);
 }
