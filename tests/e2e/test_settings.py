@@ -99,7 +99,7 @@ def for_consoles(lab, nodes):
         works("it is taken away", gantry(lab, "-H", "node1", "cluster", "console-settings", "remove"))
         becomes("and is there no more", None, lambda: nodes[2].rpc.call("cluster.console")["text"])
         console.escape()
-        console.go("?", r"^ +2 +guests +all guests")
+        console.go("?", r"^ +2 +guests +list all guests")
         check("the keys are the usual ones again", True)
     works("it is set again", set_for_consoles(lab, "columns: {nodes: [name, kernel], guests: [id, node]}\n"))
     home = tempfile.mkdtemp(prefix="gantry-console.")
