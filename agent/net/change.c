@@ -208,14 +208,14 @@ static gboolean recover(const TaskRequest *request, const json_t *note, const Jo
                         char **outcome, GError **error)
 {
     gboolean undone = FALSE;
-    if (net_trial_is_confirmed(state_of(request), request->id)) {
-        *outcome = g_strdup("the new network was confirmed, and stays");
-        return TRUE;
-    }
-    if (!undo(request, job, &undone, error))
+    if (!net_trial_is_confirmed(state_of(request), request->id) &&
+        !undo(request, job, &undone, error))
         return FALSE;
-    *outcome =
-        g_strdup(undone ? "the earlier network was put back" : "the network is as it was");
+    /* A confirmation may have come just before the undoing. */
+    *outcome = g_strdup(net_trial_is_confirmed(state_of(request), request->id)
+                            ? "the new network was confirmed, and stays"
+                        : undone ? "the earlier network was put back"
+                                 : "the network is as it was");
     return TRUE;
 }
 
