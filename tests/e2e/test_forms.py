@@ -139,6 +139,8 @@ def completion(lab):
     same("the shell completes a storage", ["local"], offered("guest", "clone", "web", "x", "--storage", ""))
     same("a bridge, also behind =", ["vmbr0"], offered("guest", "set", "web", "--bridge", "=", "v"))
     same("a guest of a list", ["twin"], offered("backup", "job-add", "j", "daily", "--guests", "tw"))
+    lab.run("gantry", "pool", "add", "shop")
+    same("a pool", ["shop"], offered("guest", "set", "web", "--pool", ""))
     holds("and an image", "tiny.qcow2", offered("guest", "create", "vm", "x", "--image", "local"))
 
 

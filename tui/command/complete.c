@@ -33,7 +33,7 @@ static const Source sources[WIRE_NAMES_FILE + 1] = {
     [WIRE_NAMES_NODE] = {"cluster.nodes", "nodes", {"name"}},
     [WIRE_NAMES_STORAGE] = {"storage.list", "storages", {"id"}},
     [WIRE_NAMES_BRIDGE] = {"link.list", "links", {"id"}, "bridge"},
-    [WIRE_NAMES_POOL] = {"pool.list", "pools", {"name"}},
+    [WIRE_NAMES_POOL] = {"pool.list", "pools", {"pool"}},
     [WIRE_NAMES_MEDIUM] = {"guest.media"},
 };
 
