@@ -174,8 +174,9 @@ static void on_written(guint64 revision, const GError *error, gpointer user)
     GuestOwner *owner = guest_owner_find(documents, writing->number);
     WireErrorCode code = error ? wire_error_code(error) : WIRE_ERROR_FAILED;
     /* It was forgotten while its claim was under way. */
-    if (!owner && g_hash_table_contains(documents->doomed, GINT_TO_POINTER(writing->number)))
-        guest_documents_settle(documents);
+    if (!owner && code != WIRE_ERROR_CANCELLED &&
+        g_hash_table_contains(documents->doomed, GINT_TO_POINTER(writing->number)))
+        guest_documents_forget(documents, writing->number);
     if (!owner || !g_str_equal(owner->native, writing->native) ||
         (error && code == WIRE_ERROR_CANCELLED)) {
         writing_free(writing);

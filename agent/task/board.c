@@ -7,6 +7,7 @@
 #include "agent/guest/tasks.h"
 #include "agent/storage/catalog.h"
 #include "agent/task/kinds.h"
+#include "backend/store/store.h"
 #include "backend/wire/error.h"
 
 #include <string.h>
@@ -29,7 +30,7 @@ typedef struct {
     guint deadline;
 } Waiter;
 
-enum { TRIM_EVERY = 3600 };
+enum { TRIM_EVERY = 3600, STORE_PATIENCE = 20 }; /* seconds */
 
 /* ---- waiting for an end ---- */
 
@@ -136,6 +137,13 @@ typedef struct {
     char *id;
 } Ending;
 
+static Ending *ending_new(TaskBoard *board, const char *id)
+{
+    Ending *ending = g_new(Ending, 1);
+    *ending = (Ending){board, g_strdup(id)};
+    return ending;
+}
+
 static void ending_free(gpointer data)
 {
     Ending *ending = data;
@@ -143,25 +151,43 @@ static void ending_free(gpointer data)
     g_free(ending);
 }
 
+static const TaskInfo *ending_find_task(const Ending *ending)
+{
+    return ending->board->engine ? task_engine_find(ending->board->engine, ending->id) : NULL;
+}
+
+static void ending_tell(gpointer user)
+{
+    Ending *ending = user;
+    const TaskInfo *info = ending_find_task(ending);
+    g_hash_table_remove(ending->board->ending, ending->id);
+    if (info) {
+        tell_end(ending->board, info);
+        show(ending->board, info);
+    }
+    ending_free(ending);
+}
+
+/* What a kind writes to the store at its end belongs to the task: a script that has deleted a
+ * guest must not find that guest in the cluster's list, or its number taken. */
 static void on_guest_seen(gpointer user)
 {
-    const Ending *ending = user;
-    TaskBoard *board = ending->board;
-    g_hash_table_remove(board->ending, ending->id);
-    const TaskInfo *info = board->engine ? task_engine_find(board->engine, ending->id) : NULL;
-    if (!info)
+    const Ending *seen = user;
+    Agent *agent = seen->board->agent;
+    const TaskInfo *info = ending_find_task(seen);
+    const TaskKind *kind = info ? task_kind_find(info->method) : NULL;
+    Ending *ending = ending_new(seen->board, seen->id);
+    if (!kind || !kind->ended) {
+        ending_tell(ending);
         return;
-    const TaskKind *kind = task_kind_find(info->method);
-    if (kind && kind->ended)
-        kind->ended(board->agent, info);
-    tell_end(board, info);
-    show(board, info);
+    }
+    kind->ended(agent, info);
+    store_flush(agent->store, STORE_PATIENCE, ending_tell, ending);
 }
 
 static void end_task(TaskBoard *board, const TaskInfo *info)
 {
-    Ending *ending = g_new(Ending, 1);
-    *ending = (Ending){board, g_strdup(info->id)};
+    Ending *ending = ending_new(board, info->id);
     g_hash_table_add(board->ending, g_strdup(info->id));
     if (guest_table_look_then(board->agent->guests, info->object, on_guest_seen, ending,
                               ending_free))

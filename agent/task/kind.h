@@ -86,7 +86,8 @@ typedef struct TaskKind {
 
     /* The task is new, began or went on. May be NULL. */
     void (*changed)(struct Agent *agent, const TaskInfo *info);
-    /* It has ended, and its guest was looked at since. May be NULL. */
+    /* The task has ended, and the agent has looked at its guest since. Clients hear of the end
+     * when the store has what this function commits. May be NULL. */
     void (*ended)(struct Agent *agent, const TaskInfo *info);
 } TaskKind;
 

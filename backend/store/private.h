@@ -59,6 +59,7 @@ struct Store {
     gsize pending_size;
     GQueue rejected; /* of StorePending: wrong in themselves, to be answered soon */
     GSource *rejected_source;
+    GQueue flushes; /* who waits in store_flush() */
 
     Replica *replica; /* NULL: not read yet, or cannot be used */
     ReplicaHealth health;

@@ -19,6 +19,65 @@ static void watch_free(gpointer data)
     g_free(watch);
 }
 
+/* ---- flushes ---- */
+
+typedef struct {
+    Store *store;
+    guint64 ticket; /* the last one that the flush waits for */
+    GSource *deadline;
+    void (*flushed)(gpointer user);
+    gpointer user;
+} Flush;
+
+static gboolean flush_end(gpointer data)
+{
+    g_autofree Flush *flush = data;
+    g_queue_remove(&flush->store->flushes, flush);
+    g_source_destroy(flush->deadline);
+    g_source_unref(flush->deadline);
+    flush->flushed(flush->user);
+    return G_SOURCE_REMOVE;
+}
+
+static gboolean is_covered(gpointer ticket, gpointer pending, gpointer data)
+{
+    const Flush *flush = data;
+    return *(const guint64 *)ticket <= flush->ticket;
+}
+
+/* The flushes stand in the order of their tickets, so the first one ends first. */
+static void flushes_end_due(Store *store)
+{
+    Flush *first;
+    while ((first = g_queue_peek_head(&store->flushes)) &&
+           !g_hash_table_find(store->pending, is_covered, first))
+        (void)flush_end(first);
+}
+
+/* The callback of this ticket has committed more, which continues what the ticket began. */
+static void flushes_extend(Store *store, guint64 ticket)
+{
+    for (GList *node = store->flushes.head; node; node = node->next) {
+        Flush *flush = node->data;
+        if (flush->ticket >= ticket)
+            flush->ticket = store->last_ticket;
+    }
+}
+
+void store_flush(Store *store, guint seconds, void (*flushed)(gpointer user), gpointer user)
+{
+    if (store->closing || store_pending(store) == 0) {
+        flushed(user);
+        return;
+    }
+    Flush *flush = g_new(Flush, 1);
+    *flush = (Flush){store, store->last_ticket, g_timeout_source_new_seconds(seconds), flushed,
+                     user};
+    g_source_set_callback(flush->deadline, flush_end, flush, NULL);
+    g_source_attach(flush->deadline, g_main_context_get_thread_default());
+    g_queue_push_tail(&store->flushes, flush);
+}
+
 /* ---- answers ---- */
 
 static void pending_free(gpointer data)
@@ -36,9 +95,13 @@ void store_answer(Store *store, guint64 ticket, guint64 revision, GError *error)
         return;
     g_hash_table_remove(store->pending, &ticket);
     store->pending_size -= pending->size;
+    guint64 last_before = store->last_ticket;
     if (pending->done)
         pending->done(owned ? 0 : revision, owned, pending->user);
     pending_free(pending);
+    if (store->last_ticket != last_before)
+        flushes_extend(store, ticket);
+    flushes_end_due(store);
 }
 
 static int compare_tickets(gconstpointer a, gconstpointer b)
@@ -301,6 +364,8 @@ void store_finish(Store *store)
     if (store->rejected_source)
         g_source_destroy(store->rejected_source);
     (void)answer_rejected(store);
+    while (!g_queue_is_empty(&store->flushes))
+        (void)flush_end(g_queue_peek_head(&store->flushes));
     store_machine_close(store);
 }
 

@@ -133,6 +133,12 @@ typedef void (*StoreDone)(guint64 revision, const GError *error, gpointer user);
 /* Takes the transaction. done may be NULL; it is never called from within. */
 void store_commit(Store *store, StoreTransaction *transaction, StoreDone done, gpointer user);
 
+/* For a caller who must read what others on this node have just committed. The store calls
+ * flushed() once it has answered the transactions that are pending now, and those that their
+ * callbacks commit in turn. It does not wait longer than so many seconds, nor beyond
+ * store_finish(). With nothing pending, the call comes from within. */
+void store_flush(Store *store, guint seconds, void (*flushed)(gpointer user), gpointer user);
+
 /* document is NULL when it was deleted. */
 typedef void (*StoreChanged)(const char *path, const StoreDocument *document, guint64 revision,
                              gpointer user);

@@ -173,6 +173,36 @@ static void test_order_in_a_group(Fixture *fixture, gconstpointer data)
     g_assert_cmpuint(store_revision(fixture->store), ==, 1);
 }
 
+static void put_sequel(guint64 revision, const GError *error, gpointer user)
+{
+    queue_put(user, "sequel", "b");
+}
+
+static void on_flushed(gpointer user)
+{
+    Fixture *fixture = user;
+    g_string_append(fixture->changes, store_get(fixture->store, "sequel") ? "whole " : "half ");
+}
+
+static void test_flush(Fixture *fixture, gconstpointer data)
+{
+    store_flush(fixture->store, 600, on_flushed, fixture);
+    g_assert_cmpstr(fixture->changes->str, ==, "half ");
+    g_string_truncate(fixture->changes, 0);
+
+    StoreTransaction *first = store_transaction_new();
+    store_transaction_put(first, "first", "a", 1);
+    store_commit(fixture->store, first, put_sequel, fixture);
+    store_flush(fixture->store, 600, on_flushed, fixture);
+    WAIT_FOR(fixture->changes->len > 0);
+    g_assert_cmpstr(fixture->changes->str, ==, "whole ");
+
+    queue_put(fixture, "last", "c");
+    store_flush(fixture->store, 600, on_flushed, fixture);
+    store_finish(fixture->store);
+    g_assert_cmpstr(fixture->changes->str, ==, "whole whole ");
+}
+
 static void on_changed(const char *path, const StoreDocument *document, guint64 revision,
                        gpointer user)
 {
@@ -490,6 +520,7 @@ int main(int argc, char **argv)
     g_test_add("/store/" name, Fixture, NULL, set_up, function, tear_down)
     ADD("conditions", test_conditions);
     ADD("order-in-a-group", test_order_in_a_group);
+    ADD("flush", test_flush);
     ADD("watches-and-prefixes", test_watches_and_prefixes);
     ADD("reopen", test_reopen);
     ADD("close-with-work", test_close_with_work);
