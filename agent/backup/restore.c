@@ -203,6 +203,7 @@ const TaskKind backup_restore_task_kinds[] = {
     {.method = "backup.restore",
      .lane = TASK_LANE_BULK,
      .check = check,
+     .locks = guest_name_locks,
      .run = run,
      .recover = recover,
      .ended = ended},

@@ -29,6 +29,7 @@ static void add_source(const GuestVolume *volume, gpointer user)
 void guest_clone_locks(const TaskInfo *info, GPtrArray *objects)
 {
     g_ptr_array_add(objects, g_strdup(wire_get_string(info->params, "guest", "")));
+    guest_name_locks(info, objects);
 }
 
 /* The fields in which the copy differs: its addresses. A new object. */

@@ -30,6 +30,9 @@ void guest_create_ended(struct Agent *agent, const TaskInfo *info);
 gboolean guest_clone_run(const TaskRequest *request, const Job *job, json_t **result,
                          GError **error);
 void guest_clone_locks(const TaskInfo *info, GPtrArray *objects);
+/* For a kind that gives a guest the name in its parameters: no other task can give that name.
+ */
+void guest_name_locks(const TaskInfo *info, GPtrArray *objects);
 
 gboolean guest_create_run(const TaskRequest *request, const Job *job, json_t **result,
                           GError **error);

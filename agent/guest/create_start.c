@@ -207,6 +207,14 @@ void guest_clone_serve(Request *request)
     begin(request, json_copy(request->params), decide_clone);
 }
 
+/* libvirt and LXC know the name only when the task is nearly over. */
+void guest_name_locks(const TaskInfo *info, GPtrArray *objects)
+{
+    g_ptr_array_add(
+        objects,
+        g_strdup_printf("the name %s", wire_get_string(info->params, "name", info->name)));
+}
+
 void guest_create_ended(Agent *agent, const TaskInfo *info)
 {
     if (info->state != TASK_DONE && !guest_table_find(agent->guests, info->object))

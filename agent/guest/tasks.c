@@ -274,6 +274,7 @@ static const char *const patient[] = {"guest.shutdown", "guest.reboot", NULL};
 const TaskKind guest_task_kinds[] = {
     {.method = "guest.create",
      .lane = TASK_LANE_BULK,
+     .locks = guest_name_locks,
      .run = guest_create_run,
      .recover = guest_create_recover,
      .ended = guest_create_ended},
@@ -320,7 +321,8 @@ const TaskKind guest_task_kinds[] = {
     ACT("nmi", POWER, .power = TRUE),
     ACT("pause", POWER, .power = TRUE, .helps = TRUE),
     ACT("reboot", PATIENT, .power = TRUE),
-    ACT("rename", POWER, .changed = expect_new_name, .ended = end_rename),
+    ACT("rename", POWER, .locks = guest_name_locks, .changed = expect_new_name,
+        .ended = end_rename),
     ACT("reset", POWER, .power = TRUE),
     ACT("resume", POWER, .power = TRUE, .helps = TRUE),
     ACT("save", BULK, ),

@@ -48,6 +48,8 @@ json_t *storage_catalog_documents(const Agent *agent)
     if (agent->store)
         store_each(agent->store, STORAGE_CATALOG_PATH, add_document,
                    &(Reading){agent, catalog});
+    if (agent->storages)
+        storage_table_add_held(agent->storages, catalog);
     return catalog;
 }
 

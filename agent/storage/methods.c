@@ -10,7 +10,6 @@
 #include "agent/storage/storages.h"
 #include "agent/storage/upload.h"
 #include "agent/storage/volumes.h"
-#include "agent/task/board.h"
 #include "backend/storage/driver.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
@@ -140,28 +139,11 @@ static StoreTransaction *build_add(const Store *store, gpointer user, GError **e
     return document_replace(store, path, document);
 }
 
-/* A task of this node that has not ended, and whose parameters name the storage; or NULL. */
-static const TaskInfo *find_user(const Agent *agent, const char *storage)
-{
-    g_autoptr(GPtrArray) tasks = task_engine_list(task_board_engine(agent->tasks), G_MAXUINT);
-    for (guint i = 0; i < tasks->len; i++) {
-        const TaskInfo *task = tasks->pdata[i];
-        const WireMethod *method =
-            task_info_ended(task) ? NULL : wire_method_find(task->method);
-        for (const WireParameter *row = method ? method->parameters : NULL; row && row->name;
-             row++)
-            if (row->names == WIRE_NAMES_STORAGE &&
-                g_str_equal(wire_get_string(task->params, row->name, ""), storage))
-                return task;
-    }
-    return NULL;
-}
-
 static StoreTransaction *build_remove(const Store *store, gpointer user, GError **error)
 {
     const Request *request = user;
     g_autofree char *path = g_strdup_printf(STORAGE_CATALOG_PATH "/%s", asked(request));
-    const TaskInfo *task = find_user(request->agent, asked(request));
+    const TaskInfo *task = storage_find_user(request->agent, asked(request));
     if (!g_str_equal(asked(request), wire_get_string(request->params, "confirm", "")))
         wire_error_set_field(error, WIRE_ERROR_PARAMS, "confirm",
                              "the storage is named %s: it stays", asked(request));

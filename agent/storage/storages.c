@@ -363,11 +363,92 @@ static void read_pools(StorageTable *table)
     submit(table, "libvirt's pools", DEADLINE, work, run_pools, release_array, on_pools);
 }
 
+/* ---- storages that tasks hold ---- */
+
+static gboolean names_storage(const WireParameter *row, const json_t *params,
+                              const char *storage)
+{
+    const char *text = wire_get_string(params, row->name, "");
+    if (!g_str_has_prefix(text, storage))
+        return FALSE;
+    char next = text[strlen(storage)];
+    if (row->names == WIRE_NAMES_STORAGE)
+        return next == '\0';
+    return next == ':' && (row->names == WIRE_NAMES_MEDIUM || g_str_equal(row->name, "volume"));
+}
+
+const TaskInfo *storage_find_user(const Agent *agent, const char *storage)
+{
+    const TaskEngine *engine = agent->tasks ? task_board_engine(agent->tasks) : NULL;
+    g_autoptr(GPtrArray) tasks = engine ? task_engine_list(engine, G_MAXUINT) : NULL;
+    for (guint i = 0; tasks && i < tasks->len; i++) {
+        const TaskInfo *task = tasks->pdata[i];
+        const WireMethod *method =
+            task_info_ended(task) ? NULL : wire_method_find(task->method);
+        for (const WireParameter *row = method ? method->parameters : NULL; row && row->name;
+             row++)
+            if (names_storage(row, task->params, storage))
+                return task;
+    }
+    return NULL;
+}
+
+void storage_table_add_held(const StorageTable *table, json_t *catalog)
+{
+    GHashTableIter iterator;
+    gpointer value;
+    g_hash_table_iter_init(&iterator, table->entries);
+    while (g_hash_table_iter_next(&iterator, NULL, &value)) {
+        const Entry *entry = value;
+        if (!is_pool(entry) && !json_object_get(catalog, entry->name) &&
+            storage_find_user(table->agent, entry->name))
+            json_object_set(catalog, entry->name, entry->document);
+    }
+}
+
 /* ---- the table ---- */
 
-static gboolean on_round(gpointer user)
+static gpointer run_leave(gpointer data, GError **error)
 {
-    StorageTable *table = user;
+    const Work *work = data;
+    g_autoptr(json_t) catalog = json_pack("{s:O}", work->name, work->document);
+    return storage_ask("leave", work->name, catalog, LIST_SECONDS, error);
+}
+
+static void forget(StorageTable *table, const Entry *entry)
+{
+    static const char *const alarms[] = {"silent", "storage", "full"};
+    for (size_t i = 0; i < G_N_ELEMENTS(alarms); i++) {
+        g_autofree char *key = g_strdup_printf("%s/%s", alarms[i], entry->name);
+        alarms_clear(table->agent->alarms, key);
+    }
+    inventory_remove(table->agent->inventory, OBJECT_STORAGE, entry->name);
+    Work *work = g_new0(Work, 1);
+    work->name = g_strdup(entry->name);
+    work->document = json_incref(entry->document);
+    submit(table, entry->name, VOLUMES_DEADLINE, work, run_leave, wire_json_free, NULL);
+}
+
+/* Forgets the storages that the last round did not find in the catalog; FALSE: there were none.
+ */
+static gboolean forget_removed(StorageTable *table)
+{
+    GHashTableIter iterator;
+    gpointer value;
+    guint before = g_hash_table_size(table->entries);
+    g_hash_table_iter_init(&iterator, table->entries);
+    while (g_hash_table_iter_next(&iterator, NULL, &value)) {
+        const Entry *entry = value;
+        if (is_pool(entry) || entry->round == table->round)
+            continue;
+        forget(table, entry);
+        g_hash_table_iter_remove(&iterator);
+    }
+    return g_hash_table_size(table->entries) < before;
+}
+
+void storage_table_reload(StorageTable *table)
+{
     g_autoptr(json_t) catalog = storage_catalog_documents(table->agent);
     const char *name;
     json_t *document;
@@ -378,6 +459,13 @@ static gboolean on_round(gpointer user)
     {
         measure(table, entry_of(table, name, document));
     }
+    if (forget_removed(table))
+        task_board_reload(table->agent->tasks);
+}
+
+static gboolean on_round(gpointer user)
+{
+    storage_table_reload(user);
     return G_SOURCE_CONTINUE;
 }
 
@@ -387,7 +475,7 @@ StorageTable *storage_table_new(Agent *agent)
     table->agent = agent;
     table->entries = g_hash_table_new_full(g_str_hash, g_str_equal, NULL, entry_free);
     table->timer = g_timeout_add_seconds(STORAGE_EVERY, on_round, table);
-    (void)on_round(table);
+    storage_table_reload(table);
     return table;
 }
 
@@ -421,42 +509,6 @@ void storage_table_follow(StorageTable *table)
     table->watch =
         store_watch(table->agent->store, STORAGE_CATALOG_PATH, on_documents, table, NULL);
     on_documents(NULL, NULL, 0, table);
-}
-
-static gpointer run_leave(gpointer data, GError **error)
-{
-    const Work *work = data;
-    g_autoptr(json_t) catalog = json_pack("{s:O}", work->name, work->document);
-    return storage_ask("leave", work->name, catalog, LIST_SECONDS, error);
-}
-
-static void forget(StorageTable *table, const Entry *entry)
-{
-    static const char *const alarms[] = {"silent", "storage", "full"};
-    for (size_t i = 0; i < G_N_ELEMENTS(alarms); i++) {
-        g_autofree char *key = g_strdup_printf("%s/%s", alarms[i], entry->name);
-        alarms_clear(table->agent->alarms, key);
-    }
-    inventory_remove(table->agent->inventory, OBJECT_STORAGE, entry->name);
-    Work *work = g_new0(Work, 1);
-    work->name = g_strdup(entry->name);
-    work->document = json_incref(entry->document);
-    submit(table, entry->name, VOLUMES_DEADLINE, work, run_leave, wire_json_free, NULL);
-}
-
-void storage_table_reload(StorageTable *table)
-{
-    GHashTableIter iterator;
-    gpointer value;
-    (void)on_round(table);
-    g_hash_table_iter_init(&iterator, table->entries);
-    while (g_hash_table_iter_next(&iterator, NULL, &value)) {
-        const Entry *entry = value;
-        if (is_pool(entry) || entry->round == table->round)
-            continue;
-        forget(table, entry);
-        g_hash_table_iter_remove(&iterator);
-    }
 }
 
 /* ---- volumes ---- */

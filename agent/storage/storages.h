@@ -8,10 +8,16 @@
  * That a storage is shared is proved: it holds a marker (driver.h), which the first node that
  * finds it writes into the storage's document, and a node that finds another one does not use
  * it.
+ *
+ * A task holds the storages that its parameters name, and any number of tasks may hold one. The
+ * task's own node refuses to remove such a storage. When another node removes it, this node
+ * keeps the storage until its last task has ended, so that no task loses a mount or its
+ * recovery.
  */
 #pragma once
 
 #include "agent/agent.h"
+#include "agent/local/task_info.h"
 #include "agent/rpc/request.h"
 
 #define STORAGE_EVERY 10
@@ -24,6 +30,11 @@ void storage_table_free(StorageTable *table);
 void storage_table_follow(StorageTable *table);
 /* The catalog may have changed. */
 void storage_table_reload(StorageTable *table);
+
+/* A task of this node that holds the storage, or NULL. Borrowed from the engine. */
+const TaskInfo *storage_find_user(const Agent *agent, const char *storage);
+/* Adds the documents of storages that are removed, and that tasks still hold. */
+void storage_table_add_held(const StorageTable *table, json_t *catalog);
 
 /* Why nobody is to touch the storage now, in words: it does not answer, or is not the one that
  * the other nodes have. NULL: nothing is known against it. */

@@ -63,7 +63,8 @@ void locks_drop(Task *task)
 }
 
 const Task *locks_find_conflict(const TaskEngine *engine, const TaskKind *kind,
-                                const GPtrArray *objects, GPtrArray *overruled)
+                                const GPtrArray *objects, GPtrArray *overruled,
+                                const char **contested)
 {
     for (guint i = 0; i < objects->len; i++) {
         const GPtrArray *holders = g_hash_table_lookup(engine->holders, objects->pdata[i]);
@@ -71,9 +72,10 @@ const Task *locks_find_conflict(const TaskEngine *engine, const TaskKind *kind,
             Task *holder = holders->pdata[j];
             if (!is_in_way(holder->kind, kind) || overtakes(kind, holder))
                 continue;
+            *contested = objects->pdata[i];
             if (!overrules(kind, holder->info->method))
                 return holder;
-            if (overruled && !g_ptr_array_find(overruled, holder, NULL))
+            if (!g_ptr_array_find(overruled, holder, NULL))
                 g_ptr_array_add(overruled, holder);
         }
     }

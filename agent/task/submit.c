@@ -55,7 +55,8 @@ static gboolean check_submission(const TaskEngine *engine, const TaskInfo *info,
     const GError *reason = local_reason(engine->local);
     const TaskKind *kind = engine->find(info->method);
     g_autoptr(GPtrArray) wanted = locks_wanted(kind, info);
-    const Task *other = locks_find_conflict(engine, kind, wanted, overruled);
+    const char *contested = NULL;
+    const Task *other = locks_find_conflict(engine, kind, wanted, overruled, &contested);
     if (!engine->is_loaded)
         wire_error_set(error, reason ? WIRE_ERROR_STORAGE : WIRE_ERROR_UNAVAILABLE,
                        "tasks can't be started yet: %s",
@@ -66,8 +67,8 @@ static gboolean check_submission(const TaskEngine *engine, const TaskInfo *info,
                        TASK_QUEUE_MAX);
     else if (other)
         wire_error_set(error, WIRE_ERROR_BUSY,
-                       "%s is busy: %s of %s (%s) is %s; wait for it or cancel it",
-                       info->object, other->info->method, other->info->owner, other->info->id,
+                       "%s is busy: %s of %s (%s) is %s; wait for it or cancel it", contested,
+                       other->info->method, other->info->owner, other->info->id,
                        task_state_name(other->info->state));
     else
         return TRUE;

@@ -10,6 +10,10 @@
  * at any moment: a volume is there as a whole or not at all, and a second call after a crash
  * finishes what the first began.
  *
+ * The table has no functions that export or import a stream. locate() gives an address that
+ * qemu-img, qemu-nbd and tar can read and write, so migration and backup stream the volumes of
+ * every kind through the same code, and clone() takes an address of any other kind.
+ *
  * What a kind can do with a format depends on whether the guest runs: StorageAbility says it,
  * one row a format. Menus, checks and the manual page read that table, so a driver never
  * refuses at the last moment what its table promised.

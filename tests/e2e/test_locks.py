@@ -44,10 +44,11 @@ def vm(lab, rpc):
 
 
 def queue(lab, rpc):
-    lab.sh("printf 'tasks:\\n  bulk: 1\\n' >> /etc/gantry/gantryd.yaml && mkdir /srv/local/other")
+    lab.sh("printf 'tasks:\\n  bulk: 1\\n' >> /etc/gantry/gantryd.yaml && mkdir /srv/local/other /srv/local/source")
     lab.fault("hup", "gantryd")
     lib.eventually(lambda: "configuration reloaded" in lab.sh("cat /var/log/gantryd.log"))
     rpc.call("storage.add", storage="other", kind="dir", path="/srv/local/other", content=["images", "rootdir"])
+    done("a VM is made", rpc, "guest.create", type="vm", name="v3", disk=0)
     lab.ct("c3", "--start")
     becomes("another container runs", "running", lambda: rpc.state("c3"))
     lab.sh("touch /var/lib/lxc/c1/rootfs/m/large")
@@ -58,7 +59,16 @@ def queue(lab, rpc):
     same("which still waits", "queued", rpc.call("task.show", task=snapshot)["state"])
     refused("a storage that a task names can't be removed", "busy", "guest.clone", rpc, "storage.remove", storage="other",
             confirm="other")
-    for waiting in (snapshot, clone):
+    refused("nor can a second guest get the name that a task will give", "busy", "the name v2 is busy", rpc,
+            "guest.create", type="vm", name="v2")
+    refused("not by a rename either", "busy", "the name v2 is busy", rpc, "guest.rename", guest="v3", name="v2")
+    rpc.call("storage.add", storage="source", kind="dir", path="/srv/local/source")
+    copy = rpc.call("volume.copy", volume="source:import/a.raw", storage="local", name="vm-900-disk-0")["task"]
+    refused("a task holds the storage that it reads from too", "busy", "volume.copy", rpc, "storage.remove",
+            storage="source", confirm="source")
+    refused("a busy volume is named", "busy", "source:import/a.raw is busy", rpc, "volume.resize",
+            volume="source:import/a.raw", size=8 << 20)
+    for waiting in (snapshot, clone, copy):
         rpc.call("task.cancel", task=waiting)
     rpc.call("task.cancel", task=task)
     go_on(lab, rpc, task, process)

@@ -247,6 +247,22 @@ def limited(lab, rpc):
     lab.sh("rm /srv/local/plain/import/source.raw")
 
 
+def removed_elsewhere(lab, rpc, other):
+    def listed():
+        return "held" in [one["id"] for one in rpc.call("storage.list")["storages"]]
+    lab.sh("mkdir -p /srv/local/held")
+    rpc.call("storage.add", storage="held", kind="dir", path="/srv/local/held", nodes=["node1"])
+    lib.until(lambda: state(rpc, "held"), "the storage is there")
+    lab.fault("stop", "launcher")
+    task = rpc.call("volume.create", storage="held", name="vm-900-disk-0", size=MIB)["task"]
+    lib.until(lambda: not other.refusal("storage.remove", storage="held", confirm="held"), "node2 removes the storage")
+    lib.until(lambda: rpc.refusal("storage.remove", storage="held", confirm="held").code != "busy", "node1 hears of it")
+    check("a node keeps a storage that another removes, while its task holds it", listed())
+    lab.fault("cont", "launcher")
+    same("the task ends well", "done", rpc.call("task.wait", task=task)["state"])
+    becomes("and then the storage goes", False, listed)
+
+
 def hanging(lab, rpc):
     """A disk that never answers, as a dead NFS server's: nobody waits for it but who asks for it."""
     program = os.path.join(os.environ["BUILD"], "fuse-hang")
@@ -332,6 +348,7 @@ def test(lab):
     rpc = died(lab, rpc, other)
     refusals(lab, rpc)
     limited(lab, rpc)
+    removed_elsewhere(lab, rpc, other)
     hanging(lab, rpc)
     offline(lab, rpc)
 
