@@ -33,6 +33,25 @@ static gboolean hash_password(json_t *params, GError **error)
 }
 
 /* Tools send back the stars that they have read, and some send a hash already. */
+/* A wrong key shows only when the guest lets nobody in. The message does not repeat the line,
+ * which may be part of a private key. For the format see sshd(8), AUTHORIZED_KEYS FILE FORMAT.
+ */
+static gboolean check_keys(const json_t *keys, GError **error)
+{
+    static const char line[] = "^\\s*(#|$)|(^|\\s)(ssh|ecdsa|sk)-[\\w@.-]+\\s+AAAA";
+    for (size_t i = 0; i < json_array_size(keys); i++) {
+        if (g_regex_match_simple(line, json_string_value(json_array_get(keys, i)), 0, 0))
+            continue;
+        wire_error_set_field(
+            error, WIRE_ERROR_PARAMS, "sshkeys",
+            "SSH key %zu is no public key: give a line such as 'ssh-ed25519 "
+            "AAAA...', or the path of a .pub file that begins with /, ./ or ~/",
+            i + 1);
+        return FALSE;
+    }
+    return TRUE;
+}
+
 gboolean guest_configure_prepare(json_t *params, GError **error)
 {
     const char *password = wire_get_string(params, "password", "");
@@ -41,6 +60,7 @@ gboolean guest_configure_prepare(json_t *params, GError **error)
     if (strcmp(password, GUEST_PASSWORD_HIDDEN) == 0)
         (void)json_object_del(params, "password");
     return guest_fields_check_addresses(params, error) &&
+           check_keys(json_object_get(params, "sshkeys"), error) &&
            (hashed || hash_password(params, error));
 }
 

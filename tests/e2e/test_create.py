@@ -108,6 +108,8 @@ def refusals(lab, rpc):
             name="none", image="nothing")
     refused("what a container lacks is said", "params", "only for type=vm", rpc, "guest.create", type="ct", name="x",
             template="busybox", bios="ovmf")
+    refused("so is a key that is none", "params", "SSH key 2 is no public key", rpc, "guest.create", type="vm", name="x",
+            sshkeys=[KEY, "id_ed25519.pub"])
     refused("a network that is not there is said by libvirt at the start", "failed", "vmbr9", rpc, "guest.create",
             type="vm", name="lost", disk=MIB, bridge="vmbr9", start=True)
     done("that one is there all the same, and goes", rpc, "guest.delete", guest="lost", confirm="lost", all_disks=True)
@@ -124,7 +126,7 @@ def killed(lab, rpc):
     ended = rpc.call("task.wait", task=task)
     same("the task failed", "failed", ended["state"])
     becomes("and nothing is left of it", [], lambda: files(lab))
-    same("nor in the cluster's list of guests", [], [g["name"] for g in rpc.call("cluster.guests")["guests"]])
+    becomes("nor in the cluster's list of guests", [], lambda: [g["name"] for g in rpc.call("cluster.guests")["guests"]])
 
 
 def test(lab):

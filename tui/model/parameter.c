@@ -80,6 +80,13 @@ static char *expand_home(const char *path)
     return *path == '~' ? g_strconcat(g_get_home_dir(), path + 1, NULL) : g_strdup(path);
 }
 
+static const char *check_secrecy(const char *text)
+{
+    return strstr(text, "PRIVATE KEY") || strstr(text, "Private-Lines")
+               ? "it holds a private key; give the public one, whose name ends with .pub"
+               : NULL;
+}
+
 /* Returns what is wrong with the file, or NULL. */
 static const char *read_text(const char *path, char **text)
 {
@@ -94,15 +101,18 @@ static const char *read_text(const char *path, char **text)
         return "it can't be read";
     if (!g_utf8_validate(*text, (gssize)size, NULL))
         return "it is not a text file";
-    return strstr(*text, "PRIVATE KEY") || strstr(*text, "Private-Lines")
-               ? "it holds a private key; give the public one, whose name ends with .pub"
-               : NULL;
+    return check_secrecy(*text);
 }
 
 static gboolean add_lines(json_t *lines, const WireParameter *row, const char *word,
                           GError **error)
 {
     g_autofree char *text = NULL;
+    if (!is_path(word) && check_secrecy(word)) {
+        wire_error_set_field(error, WIRE_ERROR_PARAMS, row->name, "the text was not sent: %s",
+                             check_secrecy(word));
+        return FALSE;
+    }
     if (!is_path(word)) {
         json_array_append_new(lines, wire_string(word));
         return TRUE;
