@@ -84,7 +84,7 @@ static gboolean check_names(const Request *request, GError **error)
     const char *storage = wire_get_string(request->params, "storage", "");
     g_autofree char *path = g_strdup_printf(STORAGE_CATALOG_PATH "/%s", storage);
     const char *node = wire_get_string(request->params, "node", "all");
-    gboolean here = strcmp(node, "all") == 0 || strcmp(node, agent->node) == 0;
+    gboolean here = !*node || strcmp(node, "all") == 0 || strcmp(node, agent->node) == 0;
     if (guest)
         wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "guests",
                              "the cluster has no guest '%s'", guest);

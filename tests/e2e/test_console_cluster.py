@@ -205,6 +205,17 @@ def starting_without(console):
         console.go("Space", "^ Guests")
 
 
+def making(lab, console):
+    with proves("a form goes on to the next node with what was typed, and makes the guest there"):
+        console.go("3", "^ Nodes")
+        to_row(console, "node1")
+        console.go(["+", "Tab", "made"], "Create a guest: node1", "Ctrl-N another node")
+        console.go("C-n", "Create a guest: node2", "Name +made")
+        console.go(["PageDown", "Tab", "Tab", "Tab", "8M"] + ["PageDown"] * 6, "gantry -H node2 guest create vm made")
+        console.go("Enter", "made created")
+        console.go("2", "^ Guests", "made +node2")
+
+
 def returning(lab, console, late):
     with proves("it is back as soon as the cluster sees it"):
         power(lab, "node3", "up")
@@ -236,6 +247,7 @@ def test(lab):
             starting_without(late)
             returning(lab, console, late)
             late.shows(r"quorate 3/3", r"3/3 nodes", patience=CLUSTER)
+        making(lab, console)
 
 
 lib.run(test, nodes=3)

@@ -133,6 +133,29 @@ def fields_that_apply(lab, console):
         console.go(["a", "v"], "Name +snap 1", "begins with")
 
 
+def typed_ahead(lab, console):
+    console.go("C-c", "nothing was done")
+    with proves("keys that come before a form is open go to the form"):
+        lab.fault("stop", "gantryd")
+        console.go(["+", "Tab", "stop"], "The form waits for node1")
+        lab.fault("cont", "gantryd")
+        console.shows("Create a guest", "Name +stop")
+    with proves("each pasted line is a key of its own"):
+        console.go([PAGE] * 5 + ["Tab", "Tab"], r"Choices: \[ \] ~/.ssh/id_ed25519.pub")
+        console.paste("ssh-rsa AAAA a\nssh-rsa AAAA b\n")
+        console.shows("ssh-rsa AAAA a,ssh-rsa AAAA b")
+        console.go("C-c", "nothing was done")
+    with proves("Esc gives up on a form whose node is silent"):
+        lab.fault("stop", "gantryd")
+        console.go(["+", "x"], "The form waits for node1")
+        console.go("Escape", "nothing was done")
+        console.go("3", "^ Nodes")
+        lab.fault("cont", "gantryd")
+        lab.run("gantry", "guest", "rename", "twin", "later")
+        console.go("2", "^ Guests", "later")
+        console.lacks("Create a guest")
+
+
 def completion(lab):
     def offered(*words):
         return lab.run("gantry", "__complete", *words).split()
@@ -153,7 +176,8 @@ def test(lab):
         lists(console)
         changes(lab, console)
         fields_that_apply(lab, console)
-    completion(lab)
+        completion(lab)
+        typed_ahead(lab, console)
 
 
 lib.run(test)

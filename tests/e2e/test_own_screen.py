@@ -79,6 +79,11 @@ def set_up(lab, screen):
         screen.go(["vmbr1", "PageDown", "Tab", "10.9.9.1/24", "PageDown"],
                   "network add vmbr1 bridge-ports=none method=static", r"address=10\.9\.9\.1/24")
         screen.go("Enter", r"\+iface vmbr1 inet static", "Go on")
+        screen.go(["n", "Enter"], "any other key")
+        screen.go(["Space"], "^ Set up node1")
+        screen.go([":", "add a network", "Enter"], "what you typed last time", "Name +vmbr1")
+        screen.go(["PageDown", "PageDown"], r"address=10\.9\.9\.1/24")
+        screen.go("Enter", r"\+iface vmbr1 inet static", "Go on")
         screen.go(["y", "Enter"], "Keep it")
         screen.go(["y", "Enter"], "vmbr1 is changed, and stays so")
         if "10.9.9.1/24" not in lab.run("ip", "address", "show", "dev", "vmbr1"):

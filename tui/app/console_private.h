@@ -65,9 +65,10 @@ struct Console {
     GHashTable *own_tasks; /* results by the ids of their tasks */
     Role message_role;
     bool filtering, pasting, mouse;
-    gpointer handed;      /* to the view that is being opened */
-    struct Asking *draft; /* forms.c: the last form whose task failed unseen, or NULL */
-    guint pending;        /* acts that no agent has answered yet */
+    gpointer handed;        /* to the view that is being opened */
+    struct Asking *draft;   /* forms.c: the last form whose task failed unseen, or NULL */
+    struct Asking *opening; /* forms.c: the form that waits for its node's answer, or NULL */
+    guint pending;          /* acts that no agent has answered yet */
 };
 
 /* personal_settings.c: opens config.yaml in the person's editor and takes what it says then. */
@@ -128,6 +129,10 @@ void console_refuse(Console *console, const Action *action, const char *name, co
  * target, or any that does. */
 void console_fill_in(Console *console, const Action *action, const GPtrArray *targets);
 void console_drop_draft(Console *console);
+/* A command in a pane has ended well, so the form that began it need not come back. */
+void console_note_command_done(Console *console);
+/* Keeps a key for a form that is about to open. FALSE when no form is. */
+bool console_hold_key(Console *console, Key key);
 
 /* The same about something that is no object, such as a backup job: its name is given (NULL: a
  * new one is made), and now (stolen; may be NULL) is what it is, where only changes are asked

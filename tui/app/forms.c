@@ -4,6 +4,9 @@
  * A mistake never costs what was typed. When the agent refuses the call, or its task fails, the
  * form comes back with the reason. If the person has gone on to something else by then, the
  * console keeps the form as its draft, and the same action on the same object opens it again.
+ *
+ * Some forms open only when the node has said what there is to choose from. Keys that come
+ * meanwhile are kept for the form: in the list below it, they would be acts on guests.
  */
 #include "tui/app/results.h"
 
@@ -15,7 +18,7 @@
 
 #include <string.h>
 
-enum { DEADLINE = 30000 };
+enum { DEADLINE = 30000, HELD_KEYS_MAX = 16384 };
 
 #define KEPT ". The form has kept what you typed"
 
@@ -29,6 +32,7 @@ typedef struct Asking {
     GError *problem;
     json_t *params;   /* of the last submission */
     gint64 submitted; /* monotonic */
+    GArray *held; /* of Key, typed before the form is open; NULL: the form waits for no node */
 } Asking;
 
 static void asking_free(gpointer data)
@@ -39,6 +43,7 @@ static void asking_free(gpointer data)
     for (size_t i = 0; i < G_N_ELEMENTS(objects); i++)
         json_decref(objects[i]);
     g_clear_error(&asking->problem);
+    g_clear_pointer(&asking->held, g_array_unref);
     g_free(asking->node);
     g_free(asking->about);
     g_free(asking->guest);
@@ -50,8 +55,15 @@ void console_drop_draft(Console *console)
     g_clear_pointer(&console->draft, asking_free);
 }
 
+void console_note_command_done(Console *console)
+{
+    if (console->draft && console->draft->action->form)
+        console_drop_draft(console);
+}
+
 static void show_form(Asking *asking);
-static gboolean ask_source(Asking *asking, guint node);
+static void on_next_node(json_t *typed, gpointer user);
+static void ask_source(Asking *asking, guint node);
 
 /* What is asked for. */
 static const WireMethod *form_of(const Asking *asking)
@@ -83,7 +95,7 @@ static void come_back(Asking *asking, GError *problem)
         console_drop_draft(console);
         console->draft = asking;
     } else if (node >= 0 && json_object_del(asking->given, "digest") == 0) {
-        (void)ask_source(asking, (guint)node); /* the guest may have changed meanwhile */
+        ask_source(asking, (guint)node); /* the guest may have changed meanwhile */
     } else {
         show_form(asking);
     }
@@ -152,7 +164,8 @@ static void on_reply(const json_t *result, const GError *error, gpointer user)
         asking_free(asking);
 }
 
-/* The command runs in a pane, where it shows the difference and asks. */
+/* The command runs in a pane, where it shows the difference and asks. The form is the draft
+ * until that command has ended well. */
 static void on_planned(const json_t *result, const GError *error, gpointer user)
 {
     Asking *asking = user;
@@ -164,7 +177,10 @@ static void on_planned(const json_t *result, const GError *error, gpointer user)
     if (node >= 0)
         console_run_with(console, asking->action,
                          &model_node(console_model(console), (guint)node)->base, words);
-    asking_free(asking);
+    wire_error_set(&asking->problem, WIRE_ERROR_FAILED,
+                   "This is what you typed last time. That change has not succeeded.");
+    console_drop_draft(console);
+    console->draft = asking;
 }
 
 static void on_answer(json_t *params, json_t *typed, gpointer user)
@@ -233,6 +249,29 @@ static void look_up(Overlay *form, const char *method, json_t *params, gpointer 
                       on_offers, asked);
 }
 
+/* The next node that could run a task which is about no object yet, such as making a guest; or
+ * NULL. */
+static const ModelNode *find_next_node(const Asking *asking)
+{
+    const Model *model = console_model(asking->console);
+    const GPtrArray *nodes = model_objects(model, OBJECT_NODE);
+    const Action *action = asking->action;
+    guint at = 0;
+    if (!form_of(asking)->task || action->needs != (RUN_ON_NODE | RUN_AT_NODE) ||
+        asking->guest || json_object_size(asking->given) > 0)
+        return NULL;
+    while (at < nodes->len &&
+           g_strcmp0(((const ModelNode *)nodes->pdata[at])->name, asking->node) != 0)
+        at++;
+    for (guint step = 1; step < nodes->len; step++) {
+        const ModelNode *node = nodes->pdata[(at + step) % nodes->len];
+        g_autofree char *refusal = action_refusal(action, model, &node->base, false);
+        if (!refusal)
+            return node;
+    }
+    return NULL;
+}
+
 static void show_form(Asking *asking)
 {
     const WireMethod *method = form_of(asking);
@@ -242,24 +281,25 @@ static void show_form(Asking *asking)
     g_autofree char *command =
         g_strdup_printf("gantry -H %s %s", asking->node, method->words ? method->words : words);
     title[0] = g_ascii_toupper(title[0]);
-    console_push(asking->console,
-                 method_form_new(&(MethodFormSetup){.method = method,
-                                                    .title = title,
-                                                    .command = command,
-                                                    .given = asking->given,
-                                                    .facts = asking->facts,
-                                                    .known = asking->known,
-                                                    .typed = asking->typed,
-                                                    .now = asking->now,
-                                                    .running = asking->running,
-                                                    .offers = asking->offers,
-                                                    .problem = asking->problem,
-                                                    .assigns = asking->action->form != NULL,
-                                                    .chooser = NETWORK_FORM_TYPE,
-                                                    .answer = on_answer,
-                                                    .look_up = look_up,
-                                                    .user = g_memdup2(&asking, sizeof asking),
-                                                    .free_user = free_held}));
+    console_push(asking->console, method_form_new(&(MethodFormSetup){
+                                      .method = method,
+                                      .title = title,
+                                      .command = command,
+                                      .given = asking->given,
+                                      .facts = asking->facts,
+                                      .known = asking->known,
+                                      .typed = asking->typed,
+                                      .now = asking->now,
+                                      .running = asking->running,
+                                      .offers = asking->offers,
+                                      .problem = asking->problem,
+                                      .assigns = asking->action->form != NULL,
+                                      .chooser = NETWORK_FORM_TYPE,
+                                      .answer = on_answer,
+                                      .look_up = look_up,
+                                      .next_node = find_next_node(asking) ? on_next_node : NULL,
+                                      .user = g_memdup2(&asking, sizeof asking),
+                                      .free_user = free_held}));
 }
 
 /* ---- what there is to choose from ---- */
@@ -489,12 +529,23 @@ static void on_source(const json_t *result, const GError *error, gpointer user)
     Asking *asking = user;
     Console *console = asking->console;
     int source = find_source(asking);
+    g_autoptr(GArray) held = g_steal_pointer(&asking->held);
     console->pending -= console->pending > 0;
+    if (held && console->opening != asking) { /* the person has given up */
+        asking_free(asking);
+        return;
+    }
+    if (held)
+        console->opening = NULL;
     if (result)
         sources[source].take(asking, result);
     if (console->screen && (asking->now || !sources[source].without ||
                             json_object_get(asking->offers, sources[source].parameter))) {
         show_form(asking);
+        g_clear_pointer(&console->message, g_free);
+        console->pasting &= !held;
+        for (guint i = 0; held && i < held->len; i++)
+            console_key(console, g_array_index(held, Key, i));
         return;
     }
     if (console->screen)
@@ -503,11 +554,9 @@ static void on_source(const json_t *result, const GError *error, gpointer user)
     asking_free(asking);
 }
 
-static gboolean ask_source(Asking *asking, guint node)
+static void ask_source(Asking *asking, guint node)
 {
     int source = find_source(asking);
-    if (source < 0)
-        return FALSE;
     json_t *params = json_deep_copy(asking->given);
     json_object_del(params, "network");
     if (sources[source].take == take_media)
@@ -520,7 +569,53 @@ static gboolean ask_source(Asking *asking, guint node)
     asking->console->pending++;
     (void)cluster_ask(console_cluster(asking->console), node, sources[source].method, params,
                       DEADLINE, on_source, asking);
-    return TRUE;
+}
+
+static void open_form(Asking *asking, guint node)
+{
+    if (find_source(asking) < 0) {
+        show_form(asking);
+        return;
+    }
+    asking->held = g_array_new(FALSE, FALSE, sizeof(Key));
+    asking->console->opening = asking;
+    ask_source(asking, node);
+}
+
+bool console_hold_key(Console *console, Key key)
+{
+    const Asking *asking = console->opening;
+    if (!asking || console->overlays->len > 0 || key == K_CTRL('z'))
+        return false;
+    if (key == K_ESC || key == K_CTRL('c')) {
+        console->opening = NULL;
+        console_say(console, ROLE_TEXT, "%s: nothing was done", asking->action->label);
+        return true;
+    }
+    /* If no form opens, the rest of a paste must still not reach the table of keys. */
+    if (key == K_PASTE_BEGIN || key == K_PASTE_END)
+        console->pasting = key == K_PASTE_BEGIN;
+    if (key != K_MOUSE && (asking->held->len < HELD_KEYS_MAX || key == K_PASTE_END))
+        g_array_append_val(asking->held, key);
+    console_say(console, ROLE_TEXT, "The form waits for %s. Esc gives up.", asking->node);
+    return true;
+}
+
+static void on_next_node(json_t *typed, gpointer user)
+{
+    const Asking *before = *(Asking **)user;
+    const ModelNode *node = find_next_node(before);
+    if (!node) { /* the others were lost since the form opened */
+        Asking *same = g_steal_pointer((Asking **)user);
+        json_decref(same->typed);
+        same->typed = typed;
+        show_form(same);
+        return;
+    }
+    Asking *asking = asking_new(before->console, before->action, node, g_strdup(node->name));
+    json_decref(asking->typed);
+    asking->typed = typed;
+    open_form(asking, node->base.node);
 }
 
 /* What the rows' `when` may ask about a guest. */
@@ -561,8 +656,7 @@ void console_fill_in(Console *console, const Action *action, const GPtrArray *ta
         asking->guest = g_strdup(model_object_name(model, object));
         asking->facts = facts_of((const ModelGuest *)object);
     }
-    if (!ask_source(asking, object ? object->node : node->base.node))
-        show_form(asking);
+    open_form(asking, object ? object->node : node->base.node);
 }
 
 void console_fill_in_about(Console *console, const Action *action, const char *name,

@@ -371,6 +371,8 @@ static bool paste_key(Console *console, const View *view, Key key)
         return false;
     Overlay *top =
         console->overlays->len ? console->overlays->pdata[console->overlays->len - 1] : NULL;
+    if (top && top->class->takes_lines && key == K_ENTER)
+        return false;
     if (top)
         return !top->class->takes_text || key < 32 || key >= KEY_FIRST;
     if (console->filtering)
@@ -382,7 +384,7 @@ void console_key(Console *console, Key key)
 {
     const View *view = console_view(console);
     g_clear_pointer(&console->message, g_free);
-    if (paste_key(console, view, key))
+    if (console_hold_key(console, key) || paste_key(console, view, key))
         return;
     if (key == K_CTRL('z') && (console->overlays->len || !view->class->whole)) {
         stop_now();

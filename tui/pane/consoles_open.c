@@ -13,6 +13,7 @@ enum { OPEN_DEADLINE = 15000, RESIZE_DEADLINE = 5000, END_DEADLINE = 5000 }; /* 
 
 struct ConsolesConnector {
     ConsolesFindConnection find;
+    void (*succeeded)(gpointer user);
     gpointer user;
 };
 
@@ -35,10 +36,12 @@ struct ConsoleStream {
     gpointer tab;
 };
 
-ConsolesConnector *consoles_open_new(ConsolesFindConnection find, gpointer user)
+ConsolesConnector *consoles_open_new(ConsolesFindConnection find,
+                                     void (*succeeded)(gpointer user), gpointer user)
 {
     ConsolesConnector *opener = g_new0(ConsolesConnector, 1);
     opener->find = find;
+    opener->succeeded = succeeded;
     opener->user = user;
     return opener;
 }
@@ -97,6 +100,8 @@ static void on_reaped(GPid pid, int status, gpointer user)
     stream->pid = 0;
     stream->reaping = 0;
     stream->status = status;
+    if (status == 0)
+        stream->opener->succeeded(stream->opener->user);
     if (stream->ended)
         tell_end(stream);
 }

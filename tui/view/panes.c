@@ -32,6 +32,12 @@ static void on_changed(gpointer user)
     console_draw_soon(panes->console);
 }
 
+static void on_succeeded(gpointer user)
+{
+    const Panes *panes = user;
+    console_note_command_done(panes->console);
+}
+
 static void on_leave(gpointer user)
 {
     const Panes *panes = user;
@@ -82,7 +88,7 @@ static Panes *panes_of(Console *console)
     ConsolesHost host = blank;
     panes->console = console;
     panes->cluster = console_cluster(console);
-    panes->opener = consoles_open_new(find_connection, panes);
+    panes->opener = consoles_open_new(find_connection, on_succeeded, panes);
     host.screen = console->screen;
     host.cluster = cluster_name(panes->cluster);
     panes->consoles = consoles_new(consoles_open_opener(), panes->opener, &host, panes);

@@ -12,6 +12,7 @@
 enum { COLUMNS = 78, ROWS = 22, HEAD = 2, FOOT = 5, PAGES_MAX = 16, REMARK_ROWS = 4 };
 
 #define CHOSEN_DEVICE "(device)"
+#define NEXT_NODE     " Ctrl-N another node "
 
 typedef struct {
     const WireParameter *row;
@@ -475,6 +476,8 @@ static void form_draw(Overlay *overlay, Screen *screen)
     box.columns -= 2;
     Box body = {box.row + HEAD, box.column, box.rows - HEAD - FOOT, box.columns};
     draw_pages(form, screen, box);
+    if (form->setup.next_node && box.columns > (int)strlen(NEXT_NODE))
+        draw_text(screen, box.row + box.rows, box.column, box.columns, ROLE_DIM, NEXT_NODE);
     if (form->page < form->page_count)
         draw_fields(form, screen, body);
     else
@@ -581,6 +584,15 @@ static bool form_key(Overlay *overlay, Key key)
         return leave(form, form->leaving || key != K_ESC);
     form->leaving = false;
     g_clear_pointer(&form->problem, g_free);
+    if (key == K_ENTER && overlay->pasted) { /* each line is an item of a list */
+        if (field && field->choices.several && *text_of(field))
+            field_key(form, field, ',');
+        return true;
+    }
+    if (key == K_CTRL('n') && form->setup.next_node) {
+        form->setup.next_node(read_typed(form), form->setup.user);
+        return false;
+    }
     if (key == K_ENTER && !field)
         return !submit(form);
     if (key == K_PAGE_DOWN || key == K_PAGE_UP || key == K_TAB || key == K_BACK_TAB ||
@@ -669,7 +681,7 @@ static void restore_typed(const MethodForm *form, const json_t *typed)
 
 Overlay *method_form_new(const MethodFormSetup *setup)
 {
-    static const OverlayClass class = {form_draw, form_key, form_free, true};
+    static const OverlayClass class = {form_draw, form_key, form_free, true, true};
     MethodForm *form = g_new0(MethodForm, 1);
     form->overlay.class = &class;
     form->setup = *setup;

@@ -46,6 +46,9 @@ typedef struct {
      * callee owns params, calls that method, and gives the answer to method_form_offer(). May
      * be NULL. */
     void (*look_up)(Overlay *form, const char *method, json_t *params, gpointer user);
+    /* The person has pressed Ctrl-N: the form ends without an answer, and the callee, who owns
+     * typed, opens it for another node. NULL: the form is for this node alone. */
+    void (*next_node)(json_t *typed, gpointer user);
     gpointer user;
     GDestroyNotify free_user;
 } MethodFormSetup;

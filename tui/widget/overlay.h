@@ -17,6 +17,8 @@ typedef struct {
     void (*free)(Overlay *overlay);
     /* Typed text goes somewhere: a paste may be let in. */
     bool takes_text;
+    /* The ends of pasted lines reach the overlay too, as K_ENTER with `pasted` set. */
+    bool takes_lines;
 } OverlayClass;
 
 /* The first member of every overlay. */

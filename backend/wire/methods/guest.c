@@ -5,7 +5,7 @@ static const WireParameter guest_list_parameters[] = {
     {"fields", WIRE_TYPE_STRINGS, false, 1, 64,
      .help = "the fields of each guest that are wanted; default: all"},
     {"rows", WIRE_TYPE_BOOLEAN, false,
-     .help = "with fields: each guest is a list of their values, which is quicker to read"},
+     .help = "answer with one list of values for each guest, in the order of fields"},
     END_OF_PARAMETERS};
 
 static const WireParameter guest_parameters[] = {GUEST, END_OF_PARAMETERS};
@@ -123,15 +123,17 @@ static const WireParameter set_parameters[] = {
 
 static const WireParameter console_parameters[] = {
     GUEST,
-    {"rows", WIRE_TYPE_INTEGER, false, 1, 1000, .help = "size of the terminal"},
-    {"columns", WIRE_TYPE_INTEGER, false, 1, 1000, .help = "size of the terminal"},
+    {"rows", WIRE_TYPE_INTEGER, false, 1, 1000, .help = "the terminal's height, in lines"},
+    {"columns", WIRE_TYPE_INTEGER, false, 1, 1000,
+     .help = "the terminal's width, in characters"},
     {"take", WIRE_TYPE_BOOLEAN, false, .help = "take the console over from its current user"},
     END_OF_PARAMETERS};
 
 static const WireParameter shell_parameters[] = {
     GUEST,
-    {"rows", WIRE_TYPE_INTEGER, false, 1, 1000, .help = "size of the terminal"},
-    {"columns", WIRE_TYPE_INTEGER, false, 1, 1000, .help = "size of the terminal"},
+    {"rows", WIRE_TYPE_INTEGER, false, 1, 1000, .help = "the terminal's height, in lines"},
+    {"columns", WIRE_TYPE_INTEGER, false, 1, 1000,
+     .help = "the terminal's width, in characters"},
     END_OF_PARAMETERS};
 
 static const WireParameter exec_parameters[] = {
@@ -160,8 +162,9 @@ static const WireParameter agent_parameters[] = {
 
 static const WireParameter stream_resize_parameters[] = {
     {"stream", WIRE_TYPE_STRING, true, 1, 64, .help = "the stream's identifier"},
-    {"rows", WIRE_TYPE_INTEGER, true, 1, 1000, .help = "rows"},
-    {"columns", WIRE_TYPE_INTEGER, true, 1, 1000, .help = "columns"},
+    {"rows", WIRE_TYPE_INTEGER, true, 1, 1000, .help = "the terminal's height, in lines"},
+    {"columns", WIRE_TYPE_INTEGER, true, 1, 1000,
+     .help = "the terminal's width, in characters"},
     END_OF_PARAMETERS};
 
 static const WireParameter stream_parameters[] = {

@@ -41,7 +41,7 @@ enum { SECONDS_MAX = 86400 };
     }
 #define SCHEDULE_NODE(text)                                                                    \
     {                                                                                          \
-        "node", WIRE_TYPE_STRING, false, 1, 64, .label = "Node", .names = WIRE_NAMES_NODE,     \
+        "node", WIRE_TYPE_STRING, false, 0, 64, .label = "Node", .names = WIRE_NAMES_NODE,     \
                                                 .help = (text)                                 \
     }
 #define SCHEDULE_ENABLED(value)                                                                \
