@@ -3,7 +3,7 @@
 #include "agent/move/route.h"
 #include "backend/wire/message.h"
 
-enum { DEADLINE = 60000 /* ms */ };
+enum { DEADLINE = 60000, DEFINITION_PATIENCE = 15000, ASK_EVERY = 200 }; /* ms */
 
 typedef struct {
     char *own, *guest;
@@ -35,11 +35,33 @@ static void note_answer(json_t *lacks, const char *node, const json_t *answer)
     }
 }
 
+/* NULL when the node does not answer. A guest that was made a moment ago has no definition in
+ * that node's store yet, and the node can't judge the guest before the definition has come. */
+static json_t *ask_node(const MoveRoute *route, const Question *question, gint64 until)
+{
+    for (;;) {
+        json_t *params =
+            json_pack("{s:o,s:b}", "node", wire_string(question->own), "managed", TRUE);
+        if (question->guest)
+            json_object_set_new(params, "guest", wire_string(question->guest));
+        json_t *answer = move_route_call(route, "recovery.look", params, NULL);
+        if (!answer || !question->guest || g_get_monotonic_time() > until)
+            return answer;
+        const json_t *guest =
+            json_object_get(json_object_get(answer, "guests"), question->guest);
+        if (guest && !json_object_get(guest, "obstacle"))
+            return answer;
+        json_decref(answer);
+        g_usleep(ASK_EVERY * G_TIME_SPAN_MILLISECOND);
+    }
+}
+
 static gpointer run(gpointer data, GError **error)
 {
     const Question *question = data;
     const TaskRequest request = {.owner = "ha"};
     g_autoptr(PeerBook) book = peer_book_read(error);
+    gint64 until = g_get_monotonic_time() + DEFINITION_PATIENCE * G_TIME_SPAN_MILLISECOND;
     json_t *lacks = book ? json_object() : NULL;
     for (guint i = 0; book && i < question->nodes->len; i++) {
         const MoveRoute route = {.request = &request,
@@ -47,12 +69,7 @@ static gpointer run(gpointer data, GError **error)
                                  .node = question->nodes->pdata[i],
                                  .port = question->port,
                                  .book = book};
-        json_t *params =
-            json_pack("{s:o,s:b}", "node", wire_string(question->own), "managed", TRUE);
-        if (question->guest)
-            json_object_set_new(params, "guest", wire_string(question->guest));
-        /* Of who does not answer nothing is known. */
-        g_autoptr(json_t) answer = move_route_call(&route, "recovery.look", params, NULL);
+        g_autoptr(json_t) answer = ask_node(&route, question, until);
         note_answer(lacks, route.node, answer);
     }
     return lacks;
@@ -122,6 +139,10 @@ char *ha_reach_warning(const json_t *lacks, const char *name, const char *own)
     guint able = 0, unable = 0;
     const char *node;
     json_t *what;
+    if (json_object_size(lacks) == 0)
+        return g_strdup_printf("no other node has said whether it could start %s: see gantry "
+                               "cluster status",
+                               name);
     GString *text = g_string_new(NULL);
     json_object_foreach((json_t *)(gintptr)lacks, node, what)
     {

@@ -21,5 +21,5 @@ void ha_reach_ask(Agent *agent, const json_t *nodes, const char *guest, HaReachD
 /* Of one guest: the names of those that lack something, and of those before that did not
  * answer. A new array. */
 json_t *ha_reach_unfit(const json_t *lacks, const json_t *before);
-/* For people; NULL: all nodes that answered could start it. */
+/* For people; NULL: at least one node has answered, and all that answered could start it. */
 char *ha_reach_warning(const json_t *lacks, const char *name, const char *own);
