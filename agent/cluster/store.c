@@ -22,13 +22,21 @@ static void on_member_changed(guint64 revision, const GError *error, gpointer us
         cluster_store_reconcile(part);
 }
 
+static const char *describe_change(const ClusterStore *part, const ReplicaChange *change)
+{
+    const ReplicaMember *member = replica_members_find(
+        (ReplicaMembers *)(gintptr)store_members(part->agent->store), change->node);
+    if (change->remove)
+        return "is removed from the members";
+    if (member && change->votes < member->votes)
+        return "loses a vote";
+    return change->votes == 0 ? "is taken in" : "gets a vote";
+}
+
 static void change_member(ClusterStore *part, const ReplicaChange *change)
 {
     part->changing = TRUE;
-    g_message("store: node %u %s", change->node,
-              change->remove       ? "is removed from the members"
-              : change->votes == 0 ? "is taken in"
-                                   : "gets a vote");
+    g_message("store: node %u %s", change->node, describe_change(part, change));
     store_change_members(part->agent->store, change, on_member_changed, part);
 }
 

@@ -39,7 +39,7 @@ def member_renamed(lab, nodes):
     for node in nodes:
         settled("renamed", [node], True, 2)
         becomes(f"nothing is wrong on {node.name}", "", node.problems, CLUSTER)
-    same("and changes things", None, two.rpc.refusal("role.set", who="anna", role="viewer"))
+    becomes("and changes things", None, lambda: two.rpc.refusal("role.set", who="anna", role="viewer"))
     named(two, "node2")
 
 

@@ -37,11 +37,17 @@ def together_again(what, nodes, *roles):
                 lambda node=node: [n["store"] and n["store"]["state"] for n in node.status()["nodes"]], CLUSTER)
 
 
+def has_taken_vote(node):
+    """The first change may have passed the one that takes the other's vote. A second one comes behind both."""
+    same("it has on disk that it goes on alone", None, change(node, "behind"))
+
+
 def agent_off(nodes):
     """Without a device: corosync of both is there, so nobody else can go on."""
     one, two = nodes
     end_agent(two)
     becomes("the agent of one of two has ended: the other changes things", None, lambda: change(one, "a1"), CLUSTER)
+    has_taken_vote(one)
     one.rpc = one.lab.agent_restart("term", "node1")
     becomes("also after it was started anew", None, lambda: change(one, "a2"), CLUSTER)
     begin_agent(two)
@@ -55,6 +61,7 @@ def machine_off(nodes):
     one.lab.fault("kill", "corosync", "node2")
     becomes("with a device: one of two is lost", (True, 1), one.view, CLUSTER)
     becomes("the other goes on", None, lambda: change(one, "m1"), CLUSTER)
+    has_taken_vote(one)
     one.rpc = one.lab.agent_restart("kill", "node1")
     becomes("and goes on after its agent was killed", None, lambda: change(one, "m2"), CLUSTER)
     one.lab.fault("kill", "corosync", "node1")

@@ -48,7 +48,9 @@ def views(console):
     yield "links", ["5"], ["^ Links", "vnet0 .*tap"], None
     yield "tasks", ["6"], ["^ Tasks", "guest.stop|stop"], None
     yield "task", [g, "Enter"], ["^ Task "], None
-    yield "events", ["Escape", "7", "/", "cache is running", "Enter"], ["cache is running", " 1 of "], None
+    # Columns keep the width of the widest text that they have shown, so the whole list must have been drawn.
+    yield "all-events", ["Escape", "7"], ["^ Events", "guest.start of mail is done", "web1 is running"], 0
+    yield "events", ["/", "cache is running", "Enter"], ["cache is running", " 1 of "], None
     yield "alarms", ["8"], ["^ Needs attention"], None
     yield "clusters", ["0"], ["second"], None
     yield "help", ["1", "?"], ["^ Keys"], None
@@ -77,7 +79,7 @@ def compare(size):
 
                 def look(rows=rows):
                     return "\n".join(console.lines()[:rows])
-                if size == "80x24":
+                if size == "80x24" and rows != 0:
                     golden(f"{name}-{size}", look)
                 elif "…" in look() and name not in LONG:
                     raise Failed(look())

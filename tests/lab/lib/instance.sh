@@ -213,12 +213,12 @@ instance_down() {
 }
 
 instance_list() {
-    local dir
+    local dir id
     for dir in "$BASE"/*/; do
-        [ -e "$dir/id" ] || continue
+        id=$(cat "$dir/id" 2>/dev/null) || continue # the lab may be going down just now
         dir=${dir%/}
         printf '%-20s %s nodes  10.77.%d.0/24  %s\n' "${dir##*/}" "$(cat "$dir/nodes" 2>/dev/null || echo '?')" \
-            $(($(cat "$dir/id") * 2)) "$(alive "$dir/switch.pid" && { [ -e "$dir/up" ] && echo up || echo starting; } || echo dead)"
+            $((id * 2)) "$(alive "$dir/switch.pid" && { [ -e "$dir/up" ] && echo up || echo starting; } || echo dead)"
     done
 }
 
