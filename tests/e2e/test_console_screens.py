@@ -29,7 +29,7 @@ def set_up(lab):
 
 
 def views(console):
-    """Name, keys, what shows that it is there, and how many lines count (None: all)."""
+    """Name, keys, what shows that it is there, and how many lines count (None: all; 0: no golden screen)."""
     g = "g"
     yield "dashboard", ["1"], ["^ Dashboard", FIGURES, r"node2 +● up +\d+ +\d+ +\d"], None
     yield "nodes", ["3"], ["^ Nodes", r"node1 +● up +\d+ +[\d-]+ +\d+ +\d", r"node2 +● up +\d+ +[\d-]+ +\d+ +\d"], 5
@@ -48,9 +48,11 @@ def views(console):
     yield "links", ["5"], ["^ Links", "vnet0 .*tap"], None
     yield "tasks", ["6"], ["^ Tasks", "guest.stop|stop"], None
     yield "task", [g, "Enter"], ["^ Task "], None
-    # Columns keep the width of the widest text that they have shown, so the whole list must have been drawn.
-    yield "all-events", ["Escape", "7"], ["^ Events", "guest.start of mail is done", "web1 is running"], 0
-    yield "events", ["/", "cache is running", "Enter"], ["cache is running", " 1 of "], None
+    # libvirt reorders a VM's controllers at its first start. That is a long event if the agent had stored the earlier
+    # order by then, so the widths of these columns vary.
+    yield "events", ["Escape", "7", "/", "cache is running", "Enter"], [
+        "^ Events +filter: cache is running +sort: time down +1 of ", "Time↓ +Severity +Node +About +What happened",
+        r"^▌ +\S.* info +node1 +ct/101 +cache is running"], 0
     yield "alarms", ["8"], ["^ Needs attention"], None
     yield "clusters", ["0"], ["second"], None
     yield "help", ["1", "?"], ["^ Keys"], None
