@@ -84,3 +84,16 @@ json_t *storage_catalog(const Agent *agent)
     }
     return catalog;
 }
+
+/* Identifiers of tasks sort by time. */
+void storage_catalog_restrict(json_t *catalog, const char *task)
+{
+    const char *name;
+    json_t *document;
+    void *next;
+    json_object_foreach_safe(catalog, next, name, document)
+    {
+        if (strcmp(task, wire_get_string(document, STORAGE_CATALOG_HELD, task)) > 0)
+            (void)json_object_del(catalog, name);
+    }
+}

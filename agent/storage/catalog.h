@@ -25,3 +25,8 @@ json_t *storage_catalog(const Agent *agent);
 /* No question about who needs a path touches those that have a trouble (guest_needs_avoid()),
  * in this process. */
 void storage_catalog_avoid(const json_t *catalog);
+
+/* In the document of a storage that is removed: the last task that may still use it. */
+#define STORAGE_CATALOG_HELD "held_for"
+/* Takes the storages out of a catalog that were removed before this task was asked for. */
+void storage_catalog_restrict(json_t *catalog, const char *task);

@@ -400,9 +400,15 @@ void storage_table_add_held(const StorageTable *table, json_t *catalog)
     g_hash_table_iter_init(&iterator, table->entries);
     while (g_hash_table_iter_next(&iterator, NULL, &value)) {
         const Entry *entry = value;
-        if (!is_pool(entry) && !json_object_get(catalog, entry->name) &&
-            storage_find_user(table->agent, entry->name))
-            json_object_set(catalog, entry->name, entry->document);
+        const TaskInfo *newest = is_pool(entry) || json_object_get(catalog, entry->name)
+                                     ? NULL
+                                     : storage_find_user(table->agent, entry->name);
+        if (!newest)
+            continue;
+        json_t *document = json_copy(entry->document);
+        if (!json_object_get(document, STORAGE_CATALOG_HELD))
+            json_object_set_new(document, STORAGE_CATALOG_HELD, json_string(newest->id));
+        json_object_set_new(catalog, entry->name, document);
     }
 }
 

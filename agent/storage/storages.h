@@ -11,8 +11,8 @@
  *
  * A task holds the storages that its parameters name, and any number of tasks may hold one. The
  * task's own node refuses to remove such a storage. When another node removes it, this node
- * keeps the storage until its last task has ended, so that no task loses a mount or its
- * recovery.
+ * keeps the storage for the tasks that hold it already, so that none of them loses a mount.
+ * That is in memory only: after a restart of the agent, a task that has not begun fails.
  */
 #pragma once
 
@@ -31,7 +31,7 @@ void storage_table_follow(StorageTable *table);
 /* The catalog may have changed. */
 void storage_table_reload(StorageTable *table);
 
-/* A task of this node that holds the storage, or NULL. Borrowed from the engine. */
+/* The newest task of this node that holds the storage, or NULL. Borrowed from the engine. */
 const TaskInfo *storage_find_user(const Agent *agent, const char *storage);
 /* Adds the documents of storages that are removed, and that tasks still hold. */
 void storage_table_add_held(const StorageTable *table, json_t *catalog);

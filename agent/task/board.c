@@ -269,6 +269,11 @@ TaskBoard *task_board_new(Agent *agent)
     return board;
 }
 
+static void adapt_settings(json_t *settings, const char *id)
+{
+    storage_catalog_restrict(json_object_get(settings, "storages"), id);
+}
+
 static TaskSettings settings_of(const TaskBoard *board, const json_t *told)
 {
     const AgentConfig *config = board->agent->config;
@@ -279,7 +284,8 @@ static TaskSettings settings_of(const TaskBoard *board, const json_t *told)
                           .bulk = config->task_bulk,
                           .patient = config->task_patient,
                           .keep_days = config->task_keep_days,
-                          .settings = told};
+                          .settings = told,
+                          .adapt = adapt_settings};
 }
 
 static json_t *words_json(char *const *words)

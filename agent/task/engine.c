@@ -96,6 +96,7 @@ TaskEngine *task_engine_new(const TaskSettings *settings, Local *local,
     engine->boot = read_boot_id();
     engine->tasks = g_tree_new_full(compare_ids, NULL, NULL, task_free);
     engine->find = settings->find;
+    engine->adapt = settings->adapt;
     engine->holders = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, free_holders);
     engine->watches = g_hash_table_new(NULL, NULL);
     engine->inotify = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);

@@ -63,6 +63,7 @@ struct TaskEngine {
     TaskKindFind find;
     guint room[TASK_LANES], keep_days, grace;
     json_t *settings;
+    void (*adapt)(json_t *settings, const char *id);
 
     gboolean is_loaded;
     gint64 last_time;    /* of the last identifier */

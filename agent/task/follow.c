@@ -207,7 +207,10 @@ static json_t *make_request(const Task *task)
     json_object_set_new(request, "owner", wire_string(info->owner));
     json_object_set_new(request, "uid", json_integer(info->uid));
     json_object_set_new(request, "params", json_deep_copy(info->params));
-    json_object_set_new(request, "settings", json_deep_copy(task->engine->settings));
+    json_t *settings = json_deep_copy(task->engine->settings);
+    if (task->engine->adapt)
+        task->engine->adapt(settings, task->info->id);
+    json_object_set_new(request, "settings", settings);
     return request;
 }
 

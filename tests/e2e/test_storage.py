@@ -258,8 +258,10 @@ def removed_elsewhere(lab, rpc, other):
     lib.until(lambda: not other.refusal("storage.remove", storage="held", confirm="held"), "node2 removes the storage")
     lib.until(lambda: rpc.refusal("storage.remove", storage="held", confirm="held").code != "busy", "node1 hears of it")
     check("a node keeps a storage that another removes, while its task holds it", listed())
+    late = rpc.call("volume.create", storage="held", name="vm-900-disk-1", size=MIB)["task"]
     lab.fault("cont", "launcher")
     same("the task ends well", "done", rpc.call("task.wait", task=task)["state"])
+    lib.holds("a task that came later does not get it", "no storage held", rpc.call("task.wait", task=late)["error"])
     becomes("and then the storage goes", False, listed)
 
 
