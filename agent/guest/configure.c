@@ -32,13 +32,13 @@ static gboolean hash_password(json_t *params, GError **error)
     return hash || !password;
 }
 
-/* Tools send back the stars that they have read, and some send a hash already. */
 /* A wrong key shows only when the guest lets nobody in. The message does not repeat the line,
  * which may be part of a private key. For the format see sshd(8), AUTHORIZED_KEYS FILE FORMAT.
  */
 static gboolean check_keys(const json_t *keys, GError **error)
 {
-    static const char line[] = "^\\s*(#|$)|(^|\\s)(ssh|ecdsa|sk)-[\\w@.-]+\\s+AAAA";
+    static const char line[] =
+        "^\\s*(#|$)|(^|\\s)(ssh|ecdsa|sk|rsa|webauthn)-[\\w@.-]+\\s+AAAA";
     for (size_t i = 0; i < json_array_size(keys); i++) {
         if (g_regex_match_simple(line, json_string_value(json_array_get(keys, i)), 0, 0))
             continue;
@@ -52,6 +52,7 @@ static gboolean check_keys(const json_t *keys, GError **error)
     return TRUE;
 }
 
+/* Tools send back the stars that they have read, and some send a hash already. */
 gboolean guest_configure_prepare(json_t *params, GError **error)
 {
     const char *password = wire_get_string(params, "password", "");

@@ -282,6 +282,32 @@ static json_t *bytes_from_text(const char *text)
     return *end || number >= 9e18 ? NULL : json_integer((json_int_t)number);
 }
 
+/* A line of authorized_keys has commas of its own: between the options before the key, and in
+ * the comment behind it. */
+static gboolean continues_key(const char *line, const char *word)
+{
+    if (strstr(line, " AAAA"))
+        return *word == ' ' && !strstr(word, " AAAA");
+    return g_regex_match_simple("^[A-Za-z][\\w-]*([=,]|$)", line, 0, 0);
+}
+
+static json_t *list_from_text(const WireParameter *parameter, const char *text)
+{
+    json_t *list = json_array();
+    g_auto(GStrv) words = g_strsplit(text, ",", -1);
+    for (char **word = words; *word; word++) {
+        if (!**word)
+            continue;
+        size_t last = json_array_size(list) - 1;
+        const char *line = json_string_value(json_array_get(list, last));
+        if (line && parameter->names == WIRE_NAMES_FILE && continues_key(line, *word))
+            json_array_set_new(list, last, json_sprintf("%s,%s", line, *word));
+        else
+            json_array_append_new(list, json_string(*word));
+    }
+    return list;
+}
+
 json_t *wire_parameter_from_text(const WireParameter *parameter, const char *text,
                                  GError **error)
 {
@@ -299,11 +325,7 @@ json_t *wire_parameter_from_text(const WireParameter *parameter, const char *tex
                  g_str_equal(text, "off"))
             value = json_false();
     } else if (parameter->type == WIRE_TYPE_STRINGS) {
-        value = json_array();
-        g_auto(GStrv) words = g_strsplit(text, ",", -1);
-        for (char **word = words; *word; word++)
-            if (**word)
-                json_array_append_new(value, json_string(*word));
+        value = list_from_text(parameter, text);
     } else {
         value = json_string(text);
     }

@@ -142,9 +142,11 @@ def typed_ahead(lab, console):
         console.shows("Create a guest", "Name +stop")
     with proves("each pasted line is a key of its own"):
         console.go([PAGE] * 5 + ["Tab", "Tab"], r"Choices: \[ \] ~/.ssh/id_ed25519.pub")
-        console.paste("ssh-rsa AAAA a\nssh-rsa AAAA b\n")
-        console.shows("ssh-rsa AAAA a,ssh-rsa AAAA b")
-        console.go("C-c", "nothing was done")
+        keys = [f"ssh-rsa AAAA{'x' * 700} Doe, John", f'no-pty,from="10.0.0.1,10.0.0.2" ssh-rsa AAAA{"y" * 700} b']
+        console.paste("\n".join(keys) + "\n")
+        console.go(["PageUp"] * 4 + ["Tab", "Tab", "Tab", "8M"], "Disk size +8M")
+        console.go([PAGE] * 7 + ["Enter"], "stop created")
+    same("also with commas in it, and whole", keys, lab.rpc().call("guest.fields", guest="stop")["fields"].get("sshkeys"))
     with proves("Esc gives up on a form whose node is silent"):
         lab.fault("stop", "gantryd")
         console.go(["+", "x"], "The form waits for node1")

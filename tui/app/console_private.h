@@ -129,8 +129,8 @@ void console_refuse(Console *console, const Action *action, const char *name, co
  * target, or any that does. */
 void console_fill_in(Console *console, const Action *action, const GPtrArray *targets);
 void console_drop_draft(Console *console);
-/* A command in a pane has ended well, so the form that began it need not come back. */
-void console_note_command_done(Console *console);
+/* The command with these words has ended well, so the form that began it need not come back. */
+void console_note_command_done(Console *console, const char *line);
 /* Keeps a key for a form that is about to open. FALSE when no form is. */
 bool console_hold_key(Console *console, Key key);
 

@@ -20,7 +20,8 @@
 
 enum { DEADLINE = 30000, HELD_KEYS_MAX = 16384 };
 
-#define KEPT ". The form has kept what you typed"
+#define WAITS "The form waits for %s. Esc gives up."
+#define KEPT  ". The form has kept what you typed"
 
 typedef struct Asking {
     Console *console;
@@ -33,6 +34,7 @@ typedef struct Asking {
     json_t *params;   /* of the last submission */
     gint64 submitted; /* monotonic */
     GArray *held; /* of Key, typed before the form is open; NULL: the form waits for no node */
+    struct Asking *previous; /* of the node that Ctrl-N has left, until this form is open */
 } Asking;
 
 static void asking_free(gpointer data)
@@ -44,6 +46,7 @@ static void asking_free(gpointer data)
         json_decref(objects[i]);
     g_clear_error(&asking->problem);
     g_clear_pointer(&asking->held, g_array_unref);
+    g_clear_pointer(&asking->previous, asking_free);
     g_free(asking->node);
     g_free(asking->about);
     g_free(asking->guest);
@@ -55,9 +58,15 @@ void console_drop_draft(Console *console)
     g_clear_pointer(&console->draft, asking_free);
 }
 
-void console_note_command_done(Console *console)
+void console_note_command_done(Console *console, const char *line)
 {
-    if (console->draft && console->draft->action->form)
+    const Asking *draft = console->draft;
+    if (!draft || !draft->action->form || !draft->params)
+        return;
+    g_autoptr(GPtrArray) words = parameter_words(draft->action->form, draft->params, true);
+    g_ptr_array_add(words, NULL);
+    g_autofree char *own = g_strjoinv(" ", (char **)words->pdata);
+    if (g_str_has_suffix(line, own))
         console_drop_draft(console);
 }
 
@@ -178,7 +187,7 @@ static void on_planned(const json_t *result, const GError *error, gpointer user)
         console_run_with(console, asking->action,
                          &model_node(console_model(console), (guint)node)->base, words);
     wire_error_set(&asking->problem, WIRE_ERROR_FAILED,
-                   "This is what you typed last time. That change has not succeeded.");
+                   "This is what you typed last time, for a change that is not complete.");
     console_drop_draft(console);
     console->draft = asking;
 }
@@ -524,6 +533,20 @@ static int find_source(const Asking *asking)
     return -1;
 }
 
+/* The form can't open for this node. Returns to the node that Ctrl-N has left, if there is one.
+ */
+static bool fall_back(Asking *asking, const char *why)
+{
+    Asking *previous = g_steal_pointer(&asking->previous);
+    if (!previous)
+        return false;
+    g_clear_error(&previous->problem);
+    wire_error_set(&previous->problem, WIRE_ERROR_FAILED, "The form stays here. %s: %s",
+                   asking->node, why);
+    show_form(previous);
+    return true;
+}
+
 static void on_source(const json_t *result, const GError *error, gpointer user)
 {
     Asking *asking = user;
@@ -541,6 +564,7 @@ static void on_source(const json_t *result, const GError *error, gpointer user)
         sources[source].take(asking, result);
     if (console->screen && (asking->now || !sources[source].without ||
                             json_object_get(asking->offers, sources[source].parameter))) {
+        g_clear_pointer(&asking->previous, asking_free);
         show_form(asking);
         g_clear_pointer(&console->message, g_free);
         console->pasting &= !held;
@@ -548,9 +572,9 @@ static void on_source(const json_t *result, const GError *error, gpointer user)
             console_key(console, g_array_index(held, Key, i));
         return;
     }
-    if (console->screen)
-        console_refuse(console, asking->action, NULL,
-                       error ? error->message : sources[source].without);
+    const char *why = error ? error->message : sources[source].without;
+    if (console->screen && !fall_back(asking, why))
+        console_refuse(console, asking->action, NULL, why);
     asking_free(asking);
 }
 
@@ -584,12 +608,13 @@ static void open_form(Asking *asking, guint node)
 
 bool console_hold_key(Console *console, Key key)
 {
-    const Asking *asking = console->opening;
+    Asking *asking = console->opening;
     if (!asking || console->overlays->len > 0 || key == K_CTRL('z'))
         return false;
     if (key == K_ESC || key == K_CTRL('c')) {
         console->opening = NULL;
-        console_say(console, ROLE_TEXT, "%s: nothing was done", asking->action->label);
+        if (!fall_back(asking, "no answer has come"))
+            console_say(console, ROLE_TEXT, "%s: nothing was done", asking->action->label);
         return true;
     }
     /* If no form opens, the rest of a paste must still not reach the table of keys. */
@@ -597,24 +622,27 @@ bool console_hold_key(Console *console, Key key)
         console->pasting = key == K_PASTE_BEGIN;
     if (key != K_MOUSE && (asking->held->len < HELD_KEYS_MAX || key == K_PASTE_END))
         g_array_append_val(asking->held, key);
-    console_say(console, ROLE_TEXT, "The form waits for %s. Esc gives up.", asking->node);
+    console_say(console, ROLE_TEXT, WAITS, asking->node);
     return true;
 }
 
 static void on_next_node(json_t *typed, gpointer user)
 {
-    const Asking *before = *(Asking **)user;
-    const ModelNode *node = find_next_node(before);
+    Asking *previous = g_steal_pointer((Asking **)user);
+    const ModelNode *node = find_next_node(previous);
+    json_decref(previous->typed);
+    previous->typed = typed;
     if (!node) { /* the others were lost since the form opened */
-        Asking *same = g_steal_pointer((Asking **)user);
-        json_decref(same->typed);
-        same->typed = typed;
-        show_form(same);
+        show_form(previous);
         return;
     }
-    Asking *asking = asking_new(before->console, before->action, node, g_strdup(node->name));
+    Asking *asking =
+        asking_new(previous->console, previous->action, node, g_strdup(node->name));
     json_decref(asking->typed);
-    asking->typed = typed;
+    asking->typed = json_incref(typed);
+    asking->previous = previous;
+    if (find_source(asking) >= 0)
+        console_say(asking->console, ROLE_TEXT, WAITS, asking->node);
     open_form(asking, node->base.node);
 }
 

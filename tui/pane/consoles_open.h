@@ -17,7 +17,8 @@ typedef Connection *(*ConsolesFindConnection)(const char *node, gpointer user);
 
 /* Must outlive the Consoles that use it. succeeded() hears of each command that ends well. */
 ConsolesConnector *consoles_open_new(ConsolesFindConnection find,
-                                     void (*succeeded)(gpointer user), gpointer user);
+                                     void (*succeeded)(const char *line, gpointer user),
+                                     gpointer user);
 void consoles_open_free(ConsolesConnector *opener);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(ConsolesConnector, consoles_open_free)
 

@@ -32,10 +32,10 @@ static void on_changed(gpointer user)
     console_draw_soon(panes->console);
 }
 
-static void on_succeeded(gpointer user)
+static void on_succeeded(const char *line, gpointer user)
 {
     const Panes *panes = user;
-    console_note_command_done(panes->console);
+    console_note_command_done(panes->console, line);
 }
 
 static void on_leave(gpointer user)

@@ -25,6 +25,11 @@ void input_set(Input *input, const char *text)
     input->cursor = input->text->len;
 }
 
+bool input_is_full(const Input *input)
+{
+    return input->text->len + 6 > INPUT_MAX;
+}
+
 static gsize previous(const Input *input)
 {
     const char *at = input->text->str + input->cursor;
@@ -94,7 +99,7 @@ bool input_key(Input *input, Key key)
     if (key < 32 || key >= KEY_FIRST || key == 127 || (key >= 0x80 && key < 0xA0) ||
         !g_unichar_validate((gunichar)key))
         return false;
-    if (input->text->len + 6 > INPUT_MAX)
+    if (input_is_full(input))
         return true;
     char bytes[8];
     int length = g_unichar_to_utf8((gunichar)key, bytes);

@@ -9,7 +9,7 @@
 
 #include <stdbool.h>
 
-#define INPUT_MAX 1024 /* bytes */
+#define INPUT_MAX 16384 /* bytes: twenty RSA keys of 4096 bits */
 
 typedef struct {
     GString *text;
@@ -21,6 +21,8 @@ void input_init(Input *input, const char *text);
 /* Overwrites the text before it frees it: it may have been a password. */
 void input_clear(Input *input);
 void input_set(Input *input, const char *text);
+/* Whether there is no room for another character, so that some may have been dropped. */
+bool input_is_full(const Input *input);
 /* FALSE when the key is none of its own. */
 bool input_key(Input *input, Key key);
 /* Draws and places the terminal's cursor. */

@@ -12,6 +12,7 @@
 enum { COLUMNS = 78, ROWS = 22, HEAD = 2, FOOT = 5, PAGES_MAX = 16, REMARK_ROWS = 4 };
 
 #define CHOSEN_DEVICE "(device)"
+#define TYPED_CURSOR  "(cursor)"
 #define NEXT_NODE     " Ctrl-N another node "
 
 typedef struct {
@@ -195,6 +196,11 @@ static bool check_field(const MethodForm *form, Field *field)
 {
     if (!counts(form, field) || is_unset(form, field))
         return true;
+    if (input_is_full(&field->input)) {
+        set_remark(field, g_strdup("This text is too long for a form, and its end is lost."),
+                   false);
+        return false;
+    }
     g_autoptr(json_t) value = value_of(field);
     g_autofree char *expected = wire_parameter_describe(field->row);
     if (value && !field->remark)
@@ -536,6 +542,9 @@ static void field_key(const MethodForm *form, Field *field, Key key)
     if (number && !field->edited && key >= '0' && key <= '9')
         input_set(&field->input, "");
     field->edited = true;
+    /* A blank behind a comma is part of a pasted key's comment. */
+    if (form->overlay.pasted && field->row->names == WIRE_NAMES_FILE)
+        field->choices.after_comma = false;
     choices_key(&field->choices, &field->input, key, form->overlay.pasted);
     if (strcmp(before, text_of(field)) == 0)
         return;
@@ -590,7 +599,9 @@ static bool form_key(Overlay *overlay, Key key)
         return true;
     }
     if (key == K_CTRL('n') && form->setup.next_node) {
-        form->setup.next_node(read_typed(form), form->setup.user);
+        json_t *typed = read_typed(form);
+        json_object_set_new(typed, TYPED_CURSOR, json_integer(form->at));
+        form->setup.next_node(typed, form->setup.user);
         return false;
     }
     if (key == K_ENTER && !field)
@@ -704,6 +715,11 @@ Overlay *method_form_new(const MethodFormSetup *setup)
     restore_typed(form, setup->typed);
     restore_typed(form, setup->typed);
     go_to_page(form, 0, 1);
+    guint cursor = (guint)wire_get_integer(setup->typed, TYPED_CURSOR, form->at);
+    if (field_at(form, cursor))
+        go_to_field(form, cursor);
+    else
+        go_to_page(form, (int)form->page_count, 1);
     if (setup->problem)
         show_problem(form, setup->problem);
     look_up(form);
