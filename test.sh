@@ -146,7 +146,9 @@ export CCACHE_NOHASHDIR=1 # test_install.py builds the same objects once more
 export ASAN_OPTIONS=${ASAN_OPTIONS:-detect_stack_use_after_return=1:strict_string_checks=1}
 export UBSAN_OPTIONS=${UBSAN_OPTIONS:-print_stacktrace=1:halt_on_error=1}
 
-need "Installing what is missing" packages_install packages.txt console agent host lab test || exit
+roles=(console agent host lab test)
+if wanted long; then roles+=(long); fi
+need "Installing what is missing" packages_install packages.txt "${roles[@]}" || exit
 if wanted lint || wanted unit || wanted sim || wanted e2e || wanted long; then
     need "Building" build build-test || exit
 fi
