@@ -87,8 +87,8 @@ typedef struct TaskKind {
     /* The task is new, began or went on. May be NULL. */
     void (*changed)(struct Agent *agent, const TaskInfo *info);
     /* The task has ended, and the agent has looked at its guest since. Clients hear of the end
-     * when the store has answered what this function commits, with a refusal too. May be NULL.
-     */
+     * when the store has answered what this function commits, with a refusal too, or after
+     * 20 seconds. May be NULL. */
     void (*ended)(struct Agent *agent, const TaskInfo *info);
 } TaskKind;
 

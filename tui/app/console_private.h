@@ -66,7 +66,7 @@ struct Console {
     Role message_role;
     bool filtering, pasting, mouse;
     gpointer handed;        /* to the view that is being opened */
-    struct Asking *draft;   /* forms.c: the last form whose task failed unseen, or NULL */
+    struct Asking *draft;   /* forms.c: the last form that has not succeeded, or NULL */
     struct Asking *opening; /* forms.c: the form that waits for its node's answer, or NULL */
     guint pending;          /* acts that no agent has answered yet */
 };
