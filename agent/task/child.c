@@ -16,6 +16,7 @@
 #define STATUS_INTERVAL_US 100000
 
 enum { EXIT_DONE = 0, EXIT_WRITE = 1, EXIT_USAGE = 2, EXIT_TAKEN = 3 };
+enum { WARNINGS_MAX = 20, WARNING_BYTES_MAX = 1000 }; /* the log has all of them, whole */
 
 typedef struct {
     int directory;
@@ -29,6 +30,7 @@ typedef struct {
     gboolean stale;
     guint64 log_max;
     gboolean log_full;
+    json_t *warnings;  /* an array of strings, each once */
     gboolean has_note; /* one is there, or may be after a power cut */
     gboolean recovers;
 } Child;
@@ -67,10 +69,23 @@ static void job_set_progress(double percent, const char *doing, gpointer user)
         write_status(child);
 }
 
+static void add_warning(json_t *warnings, const char *text)
+{
+    g_autofree char *cut = g_strndup(text, WARNING_BYTES_MAX);
+    g_autoptr(json_t) warning = wire_string(
+        json_array_size(warnings) < WARNINGS_MAX ? cut : "the task's log has more warnings");
+    for (size_t i = 0; i < json_array_size(warnings); i++)
+        if (json_equal(json_array_get(warnings, i), warning))
+            return;
+    json_array_append(warnings, warning);
+}
+
 static void job_add_log(const char *line, gpointer user)
 {
     Child *child = user;
     g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&child->mutex);
+    if (g_str_has_prefix(line, JOB_WARNING))
+        add_warning(child->warnings, line + strlen(JOB_WARNING));
     if (child->log_full || task_files_log(child->directory, child->log_max, line))
         return;
     child->log_full = TRUE;
@@ -125,6 +140,8 @@ static gboolean write_end(Child *child, const char *name, json_t *result, const 
         json_object_set(end, "result", result);
     if (json_dumpb(end, NULL, 0, JSON_COMPACT) > TASK_RESULT_MAX)
         json_object_set_new(end, "result", json_pack("{s:b}", "too_large", 1));
+    if (json_array_size(child->warnings))
+        json_object_set(end, "warnings", child->warnings);
     if (child->stale)
         write_status(child);
     /* The database knows a moment later; only a note must not be outlived by doubt. */
@@ -281,6 +298,7 @@ int task_child_main(TaskKindFind find, int argc, char **argv)
     }
     if (!take_lock(child.directory, recover))
         return EXIT_TAKEN;
+    child.warnings = json_array();
     int status;
     if (!read_request(&child, id, &error))
         status = write_end(&child, recover ? "outcome.json" : "result.json", NULL, error)
@@ -289,6 +307,7 @@ int task_child_main(TaskKindFind find, int argc, char **argv)
     else
         status = recover ? recover_task(&child, find) : run_task(&child, find);
     json_decref(child.request);
+    json_decref(child.warnings);
     g_free(child.doing);
     return status;
 }

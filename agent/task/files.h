@@ -10,7 +10,7 @@
  *   log           lines with their times, at most TASK_LOG_MAX bytes
  *   note.json     what the task left to be finished or undone; synced to disk
  *   result.json   {"result": {...}} or {"error": {...}}; synced to disk if there is
- *                 a note; the end
+ *                 a note; the end. With "warnings", an array of strings, if there were any
  *   outcome.json  the same of the last recovery
  *
  * A record lock (fcntl) rather than flock: it is not inherited by a fork, so a

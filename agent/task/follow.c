@@ -361,10 +361,24 @@ static void explain_result(Task *task, const json_t *error)
         set_error(task, code, wire_get_string(error, "field", NULL), g_strdup(message));
 }
 
-static void end_done(Task *task, json_t *result)
+/* Those of the task's process and of its recovery go into the result, however it has ended. */
+static void take_warnings(TaskInfo *info, const TaskOnDisk *on_disk)
+{
+    g_autoptr(json_t) warnings = json_array();
+    (void)json_array_extend(warnings, json_object_get(on_disk->result, "warnings"));
+    (void)json_array_extend(warnings, json_object_get(on_disk->outcome, "warnings"));
+    if (!json_array_size(warnings))
+        return;
+    if (!info->result)
+        info->result = json_object();
+    json_object_set(info->result, "warnings", warnings);
+}
+
+static void end_done(Task *task, json_t *result, const TaskOnDisk *on_disk)
 {
     json_decref(task->info->result);
     task->info->result = json_copy(result);
+    take_warnings(task->info, on_disk);
     if (task->unrecorded)
         json_object_set_new(task->info->result, "unrecorded", wire_string(task->unrecorded));
     task->info->state = TASK_DONE;
@@ -405,6 +419,7 @@ static void settle_failed(Task *task, const TaskOnDisk *on_disk)
         json_decref(task->info->result);
         task->info->result = json_pack("{s:s}", "outcome", outcome);
     }
+    take_warnings(task->info, on_disk);
     end_failed(task);
 }
 
@@ -428,7 +443,7 @@ static void settle_done(DiskWork *work)
     (void)take_on_disk(task, on_disk);
     json_t *result = json_object_get(on_disk->result, "result");
     if (result) {
-        end_done(task, result);
+        end_done(task, result, on_disk);
         return;
     }
     if (on_disk->life == TASK_LIFE_FRESH && !work->has_ended && is_of_this_boot(task)) {

@@ -87,6 +87,9 @@ static gboolean await_task(const TaskRequest *request, const char *id, gboolean 
             g_usleep(G_USEC_PER_SEC); /* the agent restarts, and the task goes on */
         if (strcmp(state, "running") == 0 || strcmp(state, "queued") == 0)
             continue;
+        const json_t *warnings = json_object_get(json_object_get(task, "result"), "warnings");
+        for (size_t i = 0; i < json_array_size(warnings); i++)
+            job_warn(job, "%s", json_string_value(json_array_get(warnings, i)));
         if (strcmp(state, "done") == 0)
             return TRUE;
         wire_error_set(error, WIRE_ERROR_FAILED, "%s", wire_get_string(task, "error", state));

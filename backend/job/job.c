@@ -19,6 +19,15 @@ void job_log(const Job *job, const char *format, ...)
     job->events->log(line, job->user);
 }
 
+void job_warn(const Job *job, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    g_autofree char *text = g_strdup_vprintf(format, arguments);
+    va_end(arguments);
+    job_log(job, JOB_WARNING "%s", text);
+}
+
 gboolean job_note(const Job *job, const json_t *note, GError **error)
 {
     return job && job->events->note ? job->events->note(note, job->user, error) : TRUE;

@@ -32,6 +32,11 @@ typedef struct {
 
 void job_progress(const Job *job, double percent, const char *doing);
 void job_log(const Job *job, const char *format, ...) G_GNUC_PRINTF(2, 3);
+/* What the user must know although the work goes on: something was skipped, changed or left
+ * behind. It is a line of the log that begins with JOB_WARNING; a task also returns it in its
+ * result's "warnings", which the command line and the console show when the task ends. */
+#define JOB_WARNING "warning: "
+void job_warn(const Job *job, const char *format, ...) G_GNUC_PRINTF(2, 3);
 gboolean job_note(const Job *job, const json_t *note, GError **error);
 
 /* FALSE and WIRE_ERROR_CANCELLED when somebody asked for it to stop. */

@@ -130,6 +130,7 @@ static const ObjectField task_fields[] = {
     {"started", "number", "s since 1970", "when it began"},
     {"ended", "number", "s since 1970", "when it ended"},
     {"error", "string", NULL, "why it failed"},
+    {"warning", "string", NULL, "its warnings in one line; its result's warnings has each"},
     {"log_size", "integer", "bytes", "how much log there is to read"},
     {NULL, NULL, NULL, NULL},
 };

@@ -29,6 +29,14 @@ static gboolean run_fail(const TaskRequest *request, const Job *job, json_t **re
     return FALSE;
 }
 
+static gboolean run_warn(const TaskRequest *request, const Job *job, json_t **result,
+                         GError **error)
+{
+    for (int i = 0; i < 200; i++)
+        job_warn(job, "disk %d is left out", i / 2);
+    return !json_object_get(request->params, "fail") || run_fail(request, job, result, error);
+}
+
 static gboolean wait_at_gate(const TaskRequest *request, const Job *job, gboolean deaf,
                              GError **error)
 {
@@ -127,6 +135,7 @@ static const TaskKind kinds[] = {
     {.method = "test.echo", .run = run_echo},
     {.method = "test.help", .helps = TRUE, .run = run_echo},
     {.method = "test.fail", .run = run_fail},
+    {.method = "test.warn", .run = run_warn},
     {.method = "test.wait", .run = run_wait},
     {.method = "test.copy",
      .lane = TASK_LANE_BULK,

@@ -255,6 +255,25 @@ static void test_fail(Fixture *fixture, gconstpointer data)
     g_assert_cmpint(info_of(fixture, id)->code, ==, WIRE_ERROR_METHOD);
 }
 
+/* Each once and not without end, whether the task is done or fails, and after a restart. */
+static void test_warnings(Fixture *fixture, gconstpointer data)
+{
+    const char *ids[] = {submit(fixture, "test.warn", "vm/100", "{}"),
+                         submit(fixture, "test.warn", "vm/101", "{'fail':true}")};
+    WAIT_STATE(ids[0], TASK_DONE);
+    WAIT_STATE(ids[1], TASK_FAILED);
+    restart_agent(fixture);
+    for (size_t i = 0; i < G_N_ELEMENTS(ids); i++) {
+        const json_t *warnings = json_object_get(info_of(fixture, ids[i])->result, "warnings");
+        g_assert_cmpuint(json_array_size(warnings), ==, 21);
+        g_assert_cmpstr(json_string_value(json_array_get(warnings, 1)), ==,
+                        "disk 1 is left out");
+        g_assert_cmpstr(json_string_value(json_array_get(warnings, 20)), ==,
+                        "the task's log has more warnings");
+        g_assert_nonnull(strstr(read_log(fixture, ids[i]), "warning: disk 99 is left out"));
+    }
+}
+
 static void test_cancel(Fixture *fixture, gconstpointer data)
 {
     const char *id = submit(fixture, "test.wait", "vm/100", "{}");
@@ -684,6 +703,7 @@ int main(int argc, char **argv)
     g_test_add("/task/" name, Fixture, NULL, set_up, function, tear_down)
     ADD("run", test_run);
     ADD("fail", test_fail);
+    ADD("warnings", test_warnings);
     ADD("cancel", test_cancel);
     ADD("deaf-is-killed", test_deaf_is_killed);
     ADD("killed", test_killed);

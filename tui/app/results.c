@@ -11,7 +11,7 @@ struct Result {
     Console *console;
     char *method, *label, *name;
     guint count, done, failed;
-    GString *errors;
+    GString *errors, *warnings;
     const char *advice;
     Subject task; /* the first that failed, else the last */
 };
@@ -54,6 +54,7 @@ static void result_free(gpointer data)
     g_free(result->label);
     g_free(result->name);
     g_string_free(result->errors, TRUE);
+    g_string_free(result->warnings, TRUE);
     g_free(result);
 }
 
@@ -92,8 +93,10 @@ static void tell(Result *result)
     bool ended = result->done + result->failed == result->count;
     if (!console->screen) /* it is going down: nobody reads it */
         return;
-    message_add(console, result->failed ? ROLE_ERROR : ROLE_TEXT,
-                ended ? say_end(result) : say_now(result), result, &result->task);
+    g_autofree char *text = ended ? say_end(result) : say_now(result);
+    Role role = result->failed ? ROLE_ERROR : result->warnings->len ? ROLE_WARNING : ROLE_TEXT;
+    message_add(console, role, g_strconcat(text, result->warnings->str, NULL), result,
+                &result->task);
     if (!ended)
         return;
     /* Another result may get its address. */
@@ -111,7 +114,8 @@ Result *result_new(Console *console, const char *method, const char *label, guin
                        .label = g_strdup(label),
                        .name = g_strdup(name),
                        .count = count,
-                       .errors = g_string_new(NULL)};
+                       .errors = g_string_new(NULL),
+                       .warnings = g_string_new(NULL)};
     g_ptr_array_add(console->results, result);
     tell(result);
     return result;
@@ -137,8 +141,13 @@ void result_end(Result *result, const char *name, const char *error)
 static void end_with(Result *result, const ModelTask *task)
 {
     bool failed = g_strcmp0(task->state, "done") != 0;
-    if (failed && !result->failed)
+    if ((failed || task->warning) && !result->failed)
         subject_set(&result->task, &task->base);
+    if (task->warning && result->count > 1 && task->name)
+        g_string_append_printf(result->warnings, ". Warning for %s: %s", task->name,
+                               task->warning);
+    else if (task->warning)
+        g_string_append_printf(result->warnings, ". Warning: %s", task->warning);
     if (g_strcmp0(task->state, "failed") != 0)
         result->advice = NULL;
     result_end(result,

@@ -73,6 +73,16 @@ static gboolean on_timer(gpointer user)
     return G_SOURCE_CONTINUE;
 }
 
+static void print_warnings(const json_t *result)
+{
+    const json_t *warnings = json_object_get(result, "warnings");
+    for (size_t i = 0; i < json_array_size(warnings); i++) {
+        const char *text = json_string_value(json_array_get(warnings, i));
+        g_autofree char *clean = text_clean(text ? text : "");
+        fprintf(stderr, "Warning: %s\n", clean);
+    }
+}
+
 json_t *act_wait_task(const Act *act, Connection *connection, const char *task, GError **error)
 {
     Progress *progress = g_new0(Progress, 1);
@@ -88,6 +98,7 @@ json_t *act_wait_task(const Act *act, Connection *connection, const char *task, 
     progress->timer = 0;
     if (progress->drawn)
         fprintf(stderr, "\r\033[K");
+    print_warnings(json_object_get(ended, "result"));
     /* A look under way still points here: it is answered before the connection goes. */
     while (progress->asking && connection_rpc(connection) && ended)
         if (!client_iterate(act->client, NULL))

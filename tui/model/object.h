@@ -94,7 +94,7 @@ typedef struct {
 
 typedef struct {
     ModelObject base;
-    char *method, *object, *name, *owner, *state, *doing, *error;
+    char *method, *object, *name, *owner, *state, *doing, *error, *warning;
     float progress;
     double created, started, ended;
     gint64 log_size;

@@ -58,7 +58,8 @@ void task_say_how(const ModelTask *task, char *buffer, size_t size)
         g_strlcpy(buffer, task->error, size);
     } else if (!isnan(task->ended)) {
         units_duration(task->ended - task->started, took, sizeof took);
-        g_snprintf(buffer, size, "%s in %s", state, took);
+        g_snprintf(buffer, size, "%s in %s%s%s", state, took,
+                   task->warning ? ". Warning: " : "", task->warning ? task->warning : "");
     } else if (task->progress >= 0) {
         g_snprintf(buffer, size, "%.0f%%  %s", task->progress, task->doing ? task->doing : "");
     } else {

@@ -36,7 +36,7 @@ Glyph cell_guest_glyph(const ModelGuest *guest, Role *role)
 
 Glyph cell_task_glyph(const ModelTask *task, Role *role)
 {
-    *role = ROLE_TEXT;
+    *role = task->warning ? ROLE_WARNING : ROLE_TEXT;
     if (g_strcmp0(task->state, "failed") == 0) {
         *role = ROLE_ERROR;
         return GLYPH_FAILED;
