@@ -69,6 +69,15 @@ static json_t *time_json(double time)
     return time > 0 ? json_real(time) : json_null();
 }
 
+static json_t *warning_json(const json_t *warnings)
+{
+    g_autoptr(GString) text = g_string_new(NULL);
+    for (size_t i = 0; i < json_array_size(warnings); i++)
+        g_string_append_printf(text, "%s%s", i ? ". " : "",
+                               json_string_value(json_array_get(warnings, i)));
+    return text->len ? wire_string(text->str) : json_null();
+}
+
 json_t *task_info_json(const TaskInfo *info, gboolean full)
 {
     json_t *object = json_object();
@@ -85,6 +94,8 @@ json_t *task_info_json(const TaskInfo *info, gboolean full)
     json_object_set_new(object, "started", time_json(info->started));
     json_object_set_new(object, "ended", time_json(info->ended));
     json_object_set_new(object, "error", wire_string(info->error));
+    json_object_set_new(object, "warning",
+                        warning_json(json_object_get(info->result, "warnings")));
     json_object_set_new(object, "log_size", json_integer((json_int_t)info->log_size));
     if (full) {
         json_object_set_new(object, "field", wire_string(info->field));
