@@ -8,7 +8,7 @@ node_ceph() {
     for other in ceph-mon ceph-mgr ceph-osd rbd; do
         command -v $other >/dev/null || die "$other is missing: install the packages 'test' of packages.txt"
     done
-    in_member "node$node" "$here/lib/ceph-start" "$(lab_net 0).$node" || die "node$node: Ceph does not start, see /var/log/ceph there"
+    in_member "node$node" /opt/gantry/src/tests/lab/lib/ceph-start "$(lab_net 0).$node" || die "node$node: Ceph does not start, see /var/log/ceph there"
     for other in "$DIR"/node[1-5]; do
         [ "$other" != "$DIR/node$node" ] || continue
         in_member "node$node" tar -cf - /etc/ceph/ceph.conf $client 2>/dev/null |
