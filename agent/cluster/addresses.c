@@ -1,28 +1,138 @@
 #include "agent/cluster/addresses.h"
 
 #include "backend/net/link.h"
+#include "backend/wire/error.h"
+#include "backend/wire/message.h"
 
 #include <arpa/inet.h>
 #include <string.h>
 
-static gboolean is_private_bridge(const NetLink *link)
-{
-    static const char *const prefixes[] = {"virbr", "lxcbr", "docker", "br-", "podman", "cni"};
-    for (size_t i = 0; i < G_N_ELEMENTS(prefixes); i++)
-        if (g_str_has_prefix(link->name, prefixes[i]))
-            return TRUE;
-    return FALSE;
-}
-
-static gboolean is_usable(const NetLink *link)
-{
-    return link->state == NET_LINK_UP && link->type != NET_LINK_LOOPBACK &&
-           link->type != NET_LINK_TAP && !link->master && !is_private_bridge(link);
-}
-
 static char *without_prefix(const char *address)
 {
     return g_strndup(address, strcspn(address, "/"));
+}
+
+/* IPv4 becomes ::ffff:A.B.C.D, so that all spellings of an address compare equal. */
+static gboolean parse(const char *address, struct in6_addr *bytes)
+{
+    *bytes = (struct in6_addr){.s6_addr = {[10] = 0xff, [11] = 0xff}};
+    return inet_pton(AF_INET, address, &bytes->s6_addr[12]) == 1 ||
+           inet_pton(AF_INET6, address, bytes) == 1;
+}
+
+static const NetLink *find_link(const GPtrArray *links, const char *address)
+{
+    struct in6_addr wanted, bytes;
+    for (guint i = 0; links && i < links->len && parse(address, &wanted); i++) {
+        const NetLink *link = links->pdata[i];
+        for (char **own = link->addresses; *own; own++) {
+            g_autofree char *plain = without_prefix(*own);
+            if (parse(plain, &bytes) && memcmp(&bytes, &wanted, sizeof bytes) == 0)
+                return link;
+        }
+    }
+    return NULL;
+}
+
+gboolean cluster_addresses_have(const GPtrArray *links, const char *address)
+{
+    return find_link(links, address) != NULL;
+}
+
+/* ---- can other machines reach it? ---- */
+
+/* Why it is no address of one machine on a network; NULL when it is one. */
+static const char *scope_problem(const char *address)
+{
+    static const char loopback[] = "is a loopback address",
+                      link_local[] = "is a link-local address",
+                      special[] = "is not the address of one machine";
+    struct in6_addr bytes;
+    if (!parse(address, &bytes)) {
+        g_autofree char *name = g_ascii_strdown(address, -1);
+        return g_regex_match_simple(
+                   "^(ip6-)?(localhost[46]?|loopback)(\\.|$)|\\.localhost\\.?$", name, 0, 0)
+                   ? loopback
+                   : NULL;
+    }
+    const guint8 *v4 = IN6_IS_ADDR_V4MAPPED(&bytes) ? &bytes.s6_addr[12] : NULL;
+    if (v4 ? v4[0] == 127 : IN6_IS_ADDR_LOOPBACK(&bytes))
+        return loopback;
+    if (v4 ? v4[0] == 169 && v4[1] == 254 : IN6_IS_ADDR_LINKLOCAL(&bytes))
+        return link_local;
+    if (v4 ? v4[0] == 0 || (v4[0] & 0xf0) == 224 || v4[0] == 255
+           : IN6_IS_ADDR_UNSPECIFIED(&bytes) || IN6_IS_ADDR_MULTICAST(&bytes))
+        return special;
+    return NULL;
+}
+
+static gboolean has_nat_bridge_name(const NetLink *link)
+{
+    return g_regex_match_simple(
+        "^(virbr|lxcbr|lxdbr|incusbr|docker|podman|cni|br-[0-9a-f]{12}$)", link->name, 0, 0);
+}
+
+/* A veth is the uplink of a node that is a container itself, and a tap may be a VPN: on other
+ * bridges than the well-known ones, only the names that libvirt and LXC give tell. */
+static gboolean is_guest_port(const NetLink *port, const NetLink *bridge)
+{
+    return (port->type == NET_LINK_TAP || port->type == NET_LINK_VETH) &&
+           (has_nat_bridge_name(bridge) || g_str_has_prefix(port->name, "vnet") ||
+            g_str_has_prefix(port->name, "veth") || g_str_has_suffix(port->name, "-nic"));
+}
+
+static gboolean is_host_only_bridge(const GPtrArray *links, const NetLink *bridge)
+{
+    if (bridge->type != NET_LINK_BRIDGE)
+        return FALSE;
+    for (guint i = 0; i < links->len; i++) {
+        const NetLink *port = links->pdata[i];
+        /* The kernel does not say to which of Open vSwitch's bridges a port belongs. */
+        gboolean is_port =
+            g_strcmp0(port->master, bridge->name) == 0 ||
+            (g_strcmp0(port->master, "ovs-system") == 0 && !has_nat_bridge_name(bridge));
+        if (is_port && !is_guest_port(port, bridge))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+gboolean cluster_address_check(const GPtrArray *links, const char *node, const char *address,
+                               const char *field, GError **error)
+{
+    const NetLink *link = find_link(links, address);
+    g_autofree char *why = g_strdup(scope_problem(address));
+    if (!why && link && is_host_only_bridge(links, link))
+        why = g_strdup_printf("is on the bridge %s, which connects only the node's own guests",
+                              link->name);
+    if (!why && link && link->state == NET_LINK_DOWN)
+        why = g_strdup_printf("is on %s, which is down", link->name);
+    return !why || wire_fail_field(error, WIRE_ERROR_PARAMS, field,
+                                   "no other machine can reach %s at %s: it %s. Use an address "
+                                   "on a network that all nodes share",
+                                   node, address, why);
+}
+
+json_t *cluster_addresses_unreachable(const GPtrArray *links, const char *node)
+{
+    json_t *reasons = json_object();
+    for (guint i = 0; links && i < links->len; i++) {
+        for (char **own = ((const NetLink *)links->pdata[i])->addresses; *own; own++) {
+            g_autofree char *plain = without_prefix(*own);
+            g_autoptr(GError) error = NULL;
+            if (!cluster_address_check(links, node, plain, NULL, &error))
+                json_object_set_new(reasons, plain, wire_string(error->message));
+        }
+    }
+    return reasons;
+}
+
+/* ---- the default ---- */
+
+static gboolean is_usable(const GPtrArray *links, const NetLink *link)
+{
+    return link->state == NET_LINK_UP && link->type != NET_LINK_LOOPBACK &&
+           link->type != NET_LINK_TAP && !link->master && !is_host_only_bridge(links, link);
 }
 
 /* The first of that family, or NULL. */
@@ -31,9 +141,7 @@ static char *first_address(const NetLink *link, int family)
     for (char **address = link->addresses; *address; address++) {
         struct in6_addr bytes;
         g_autofree char *plain = without_prefix(*address);
-        gboolean local =
-            g_str_has_prefix(plain, "169.254.") || g_str_has_prefix(plain, "fe80:");
-        if (!local && inet_pton(family, plain, &bytes) == 1)
+        if (inet_pton(family, plain, &bytes) == 1 && !scope_problem(plain))
             return g_steal_pointer(&plain);
     }
     return NULL;
@@ -44,7 +152,7 @@ static void add_from(GPtrArray *chosen, const GPtrArray *links, int family, gboo
 {
     for (guint i = 0; i < links->len && chosen->len < most; i++) {
         const NetLink *link = links->pdata[i];
-        if (!is_usable(link) || (link->type == NET_LINK_BRIDGE) != bridges)
+        if ((link->type == NET_LINK_BRIDGE) != bridges || !is_usable(links, link))
             continue;
         char *address = first_address(link, family);
         if (address)
@@ -63,17 +171,4 @@ GStrv cluster_addresses_choose(const GPtrArray *links, guint most)
     }
     g_ptr_array_add(chosen, NULL);
     return (GStrv)g_ptr_array_free(chosen, FALSE);
-}
-
-gboolean cluster_addresses_have(const GPtrArray *links, const char *address)
-{
-    for (guint i = 0; i < links->len; i++) {
-        const NetLink *link = links->pdata[i];
-        for (char **own = link->addresses; *own; own++) {
-            g_autofree char *plain = without_prefix(*own);
-            if (g_str_equal(plain, address))
-                return TRUE;
-        }
-    }
-    return FALSE;
 }

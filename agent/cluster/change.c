@@ -224,6 +224,7 @@ static gboolean send(const Lead *lead, ChangeMessage message, GError **error)
 {
     message.change = lead->id;
     message.without = lead->change->without;
+    message.restores = lead->change->restores;
     char *line = change_message_write(&message);
     gboolean good = membership_send(lead->wait.membership, 0, line, strlen(line), error);
     free(line);
@@ -324,6 +325,8 @@ static gboolean make(Lead *lead, GError **error)
               error) ||
         !wait_for(lead, all_prepared, STEP_WITHIN, "not all members answered", error))
         return FALSE;
+    if (lead->change->dry_run)
+        return TRUE;
     job_log(job, "all %u members have checked and written it", lead->voters->len);
     job_progress(job, 40, "all members put it in force");
     if (!send(lead, (ChangeMessage){.kind = CHANGE_COMMIT}, error) ||
@@ -356,17 +359,24 @@ static gboolean lead_on(Lead *lead, GError **error)
     g_autoptr(GError) failure = NULL;
     if (!gather(lead, error))
         return FALSE;
-    if (!make(lead, &failure)) {
+    gboolean dry_run = lead->change->dry_run;
+    if (!make(lead, &failure) && !dry_run) {
         undo(lead, failure->message);
         g_propagate_prefixed_error(error, g_steal_pointer(&failure), "rolled back: ");
         return FALSE;
     }
     /* From here on it stays: what fails now is nobody's reason to go back. */
     lead->wait.deaf = TRUE;
-    job_progress(lead->wait.job, 90, "it stays");
-    return send(lead, (ChangeMessage){.kind = CHANGE_KEEP}, error) &&
-           cluster_wait(&lead->wait, all_kept, STEP_WITHIN,
-                        "not all members have said that it stays", error);
+    if (!dry_run)
+        job_progress(lead->wait.job, 90, "it stays");
+    gboolean kept =
+        send(lead, (ChangeMessage){.kind = CHANGE_KEEP}, failure ? NULL : error) &&
+        cluster_wait(&lead->wait, all_kept, STEP_WITHIN,
+                     "not all members have said that it stays", failure ? NULL : error);
+    if (!failure)
+        return kept;
+    g_propagate_prefixed_error(error, g_steal_pointer(&failure), "nothing was changed: ");
+    return FALSE;
 }
 
 gboolean cluster_change_lead(const ClusterChange *change, const Job *job, GError **error)
@@ -378,6 +388,7 @@ gboolean cluster_change_lead(const ClusterChange *change, const Job *job, GError
     lead.id = g_strdup_printf("%s-%d-%" G_GINT64_FORMAT, g_get_host_name(), (int)getpid(),
                               g_get_real_time());
     cluster_wait_begin(&lead.wait, groups, &events, &lead, job);
+    lead.wait.deaf = change->restores;
     gboolean good = lead_on(&lead, error);
     cluster_wait_end(&lead.wait);
     g_ptr_array_unref(lead.voters);

@@ -25,6 +25,9 @@ typedef struct {
     const char *waiting; /* for progress: "waiting for the node to join" */
     const char *missing; /* "node9 did not become a member" */
     guint without;       /* a member that leaves, or 0: see backend/corosync/change_message.h */
+    gboolean dry_run;    /* all members check the target, and nothing changes */
+    gboolean
+        restores; /* it brings back a link: addresses are not checked, nor is it cancelled */
 } ClusterChange;
 
 /* TRUE: it is in force and stays (with `without`: it will be read once that node is gone).

@@ -1,5 +1,6 @@
 /* cluster.address, link_add, link_remove, rename, restart: how the cluster is connected and
  * called. */
+#include "agent/cluster/addresses.h"
 #include "agent/cluster/cluster.h"
 #include "agent/cluster/request.h"
 #include "agent/rpc/handlers.h"
@@ -119,6 +120,22 @@ static gboolean names_known_nodes(const Request *request, GError **error)
     return TRUE;
 }
 
+/* Of a parameter that is a list of NODE=ADDRESS. Each node judges its own interfaces when the
+ * change is proposed to it. */
+static gboolean all_reachable(const Request *request, const char *key, GError **error)
+{
+    size_t index;
+    const json_t *word;
+    json_array_foreach(json_object_get(request->params, key), index, word)
+    {
+        g_auto(GStrv) halves = g_strsplit(json_string_value(word), "=", 2);
+        if (halves[0] && halves[1] &&
+            !cluster_address_check(NULL, halves[0], halves[1], key, error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
 static void serve_address(Request *request)
 {
     GError *error = NULL;
@@ -137,7 +154,8 @@ static void serve_address(Request *request)
         else if (g_strcmp0(node->addresses[link], address) == 0)
             wire_error_set_field(&error, WIRE_ERROR_STATE, "address",
                                  "%s has the address %s already", name, address);
-        else if (names_known_nodes(request, &error))
+        else if (cluster_address_check(NULL, name, address, "address", &error) &&
+                 names_known_nodes(request, &error) && all_reachable(request, "also", &error))
             (void)connects_the_rest(request, link, &error);
     }
     cluster_submit(request, request->params, name, error, cluster_on_submitted, request);
@@ -179,8 +197,8 @@ static gboolean names_all_nodes(const Request *request, GError **error)
 static void serve_link_add(Request *request)
 {
     GError *error = NULL;
-    if (cluster_needs_quorum(request, &error))
-        (void)names_all_nodes(request, &error);
+    if (cluster_needs_quorum(request, &error) && names_all_nodes(request, &error))
+        (void)all_reachable(request, "addresses", &error);
     cluster_submit(request, request->params, "link", error, cluster_on_submitted, request);
 }
 

@@ -1,5 +1,6 @@
 #include "agent/cluster/cluster.h"
 
+#include "agent/cluster/addresses.h"
 #include "agent/cluster/clocks.h"
 #include "agent/cluster/events.h"
 #include "agent/cluster/follow.h"
@@ -18,6 +19,7 @@
 #include "agent/task/board.h"
 #include "backend/corosync/files.h"
 #include "backend/corosync/quorum_device.h"
+#include "backend/net/link.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -189,7 +191,11 @@ static gboolean on_settled(gpointer user)
 static void answer_status(const ClusterPart *part, Request *request)
 {
     ClusterFacts facts = facts_of(part);
-    request_answer(request, cluster_status_json(&facts));
+    g_autoptr(GPtrArray) links = net_links_read(NULL);
+    json_t *status = cluster_status_json(&facts);
+    json_object_set_new(status, "unreachable_addresses",
+                        cluster_addresses_unreachable(links, part->agent->node));
+    request_answer(request, status);
 }
 
 static void answer_waiting(gpointer user)

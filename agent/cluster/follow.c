@@ -29,7 +29,7 @@ struct ClusterFollow {
     MembershipPeer leader;
     guint64 target; /* its version */
     guint without;
-    gboolean committed;
+    gboolean restores, committed;
     guint gone;      /* corosync shall read the file once this node is gone; 0: none */
     guint undone;    /* agents that have said so, while reloading */
     gboolean reload; /* after an undo: once all have said undone */
@@ -104,6 +104,7 @@ static void add_step(ClusterFollow *self, ClusterStepKind kind, const char *text
                        .node = self->agent->node,
                        .text = text,
                        .base = base,
+                       .restores = self->restores,
                        .version = self->target + 1,
                        .device_stop = (const char *const *)self->agent->config->device_stop});
 }
@@ -149,6 +150,7 @@ static void take_propose(ClusterFollow *self, const MembershipPeer *from,
     self->change = g_strdup(message->change);
     self->leader = *from;
     self->without = message->without;
+    self->restores = message->restores;
     self->target = fresh ? corosync_conf_version(fresh) : 0;
     self->committed = FALSE;
     self->reload = FALSE;

@@ -156,12 +156,38 @@ static gboolean needs_own_name(const Request *request, GError **error)
     return FALSE;
 }
 
+/* The joiner's interfaces are judged when it accepts. This node's are in doubt only while no
+ * other node has ever reached it. */
+static gboolean needs_reachable_addresses(const Request *request, GError **error)
+{
+    static const char *const keys[] = {"link0", "link1"};
+    const CorosyncText *conf = cluster_conf_of(request);
+    for (guint i = 0; i < G_N_ELEMENTS(keys); i++) {
+        const char *address = cluster_asked(request, keys[i]);
+        if (address && !cluster_address_check(NULL, cluster_asked(request, "node"), address,
+                                              keys[i], error))
+            return FALSE;
+    }
+    if (corosync_text_count(conf, "nodelist.node") > 1)
+        return TRUE;
+    g_autoptr(GPtrArray) links = net_links_read(NULL);
+    g_autoptr(CorosyncNode) own = corosync_conf_node(conf, request->agent->node);
+    for (guint i = 0; own && i < corosync_node_links(own); i++) {
+        if (own->addresses[i] &&
+            !cluster_address_check(links, own->name, own->addresses[i], NULL, error)) {
+            g_prefix_error(error, "link %u must be replaced first (gantry cluster link): ", i);
+            return FALSE;
+        }
+    }
+    return TRUE;
+}
+
 void cluster_serve_add(Request *request)
 {
     GError *error = NULL;
     if (!cluster_needs_quorum(request, &error) ||
         !cluster_needs_no_quorum_device(request, &error) || !needs_one_file(request, &error) ||
-        !needs_own_name(request, &error)) {
+        !needs_reachable_addresses(request, &error) || !needs_own_name(request, &error)) {
         request_fail(request, error);
         return;
     }
@@ -246,6 +272,9 @@ static gboolean names_this_node(const Request *request, const CorosyncText *conf
             wire_error_set_field(error, WIRE_ERROR_PARAMS, "config",
                                  "%s is no address of %s: join with --link%u ADDRESS",
                                  own->addresses[i], request->agent->node, i);
+        /* A member that comes back was reached at its addresses before. */
+        else if (own->addresses[i] && !cluster_conf_of(request))
+            good = cluster_address_check(links, own->name, own->addresses[i], "config", error);
     }
     corosync_node_free(own);
     return good;

@@ -55,8 +55,12 @@ gboolean cluster_needs_none(const Request *request, GError **error)
 
 static gboolean needs_cluster(const Request *request, GError **error)
 {
+    const char *trouble = cluster_part_trouble(request->agent->cluster);
     if (cluster_conf_of(request))
         return TRUE;
+    if (trouble)
+        return wire_fail(error, WIRE_ERROR_STATE, "%s's corosync.conf can't be used: %s",
+                         request->agent->node, trouble);
     wire_error_set(error, WIRE_ERROR_STATE,
                    "%s is in no cluster: make one with gantry cluster create NAME",
                    request->agent->node);
@@ -135,11 +139,12 @@ static gboolean check_links(const Request *request, const GPtrArray *links, GErr
     static const char *const keys[] = {"link0", "link1"};
     for (guint i = 0; i < G_N_ELEMENTS(keys); i++) {
         const char *address = cluster_asked(request, keys[i]);
-        if (!address || cluster_addresses_have(links, address))
-            continue;
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, keys[i], "%s is no address of %s",
-                             address, request->agent->node);
-        return FALSE;
+        if (address &&
+            !cluster_address_check(links, request->agent->node, address, keys[i], error))
+            return FALSE;
+        if (address && !cluster_addresses_have(links, address))
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, keys[i], "%s is no address of %s",
+                                   address, request->agent->node);
     }
     return TRUE;
 }

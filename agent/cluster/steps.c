@@ -8,6 +8,7 @@
 #include "backend/net/link.h"
 #include "backend/wire/error.h"
 
+#include <netdb.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -17,6 +18,7 @@ typedef struct {
     ClusterStepKind kind;
     char *change, *node, *text, *base;
     guint64 version;
+    gboolean restores;
     char **device_stop;
 } Step;
 
@@ -48,11 +50,44 @@ static gpointer step_copy(const Step *step)
                    .text = g_strdup(step->text),
                    .base = g_strdup(step->base),
                    .version = step->version,
+                   .restores = step->restores,
                    .device_stop = g_strdupv(step->device_stop)};
     return copy;
 }
 
-/* An address that this node gets must be one that it has. Names are left to corosync. */
+/* Whether some node that is in both files has another address on that link. */
+static gboolean link_changes(const CorosyncText *present, const CorosyncText *fresh, guint link)
+{
+    g_autoptr(GPtrArray) nodes = corosync_conf_nodes(fresh);
+    for (guint i = 0; i < nodes->len; i++) {
+        const CorosyncNode *after = nodes->pdata[i];
+        g_autoptr(CorosyncNode) before = corosync_conf_node(present, after->name);
+        if (before && g_strcmp0(before->addresses[link], after->addresses[link]) != 0)
+            return TRUE;
+    }
+    return FALSE;
+}
+
+/* Debian's /etc/hosts gives the machine's own name the address 127.0.1.1. A name that can't be
+ * resolved is left to corosync. */
+static gboolean check_host_name(const GPtrArray *links, const char *node, const char *name,
+                                GError **error)
+{
+    struct addrinfo *found;
+    char address[INET6_ADDRSTRLEN];
+    if (getaddrinfo(name, NULL, &(struct addrinfo){.ai_socktype = SOCK_DGRAM}, &found) != 0)
+        return TRUE;
+    gboolean good = getnameinfo(found->ai_addr, found->ai_addrlen, address, sizeof address,
+                                NULL, 0, NI_NUMERICHOST) != 0 ||
+                    cluster_address_check(links, node, address, NULL, error);
+    freeaddrinfo(found);
+    if (!good)
+        g_prefix_error(error, "the name %s resolves to %s: ", name, address);
+    return good;
+}
+
+/* A link that changes for any node is made anew on all, so this node must have its address on
+ * it, also one that stays. */
 static gboolean check_addresses(const Step *step, int directory, GError **error)
 {
     g_autoptr(CorosyncText) present = corosync_file_load(directory, COROSYNC_CONF, error);
@@ -61,17 +96,20 @@ static gboolean check_addresses(const Step *step, int directory, GError **error)
     g_autoptr(GPtrArray) links = fresh ? net_links_read(error) : NULL;
     if (!links)
         return FALSE;
-    g_autoptr(CorosyncNode) before = corosync_conf_node(present, step->node);
-    g_autoptr(CorosyncNode) after = corosync_conf_node(fresh, step->node);
-    for (guint i = 0; before && after && i < corosync_node_links(after); i++) {
-        const char *address = after->addresses[i];
-        if (!address || g_strcmp0(address, before->addresses[i]) == 0 ||
-            !g_hostname_is_ip_address(address) || cluster_addresses_have(links, address))
+    g_autoptr(CorosyncNode) own = corosync_conf_node(fresh, step->node);
+    for (guint i = 0; own && i < corosync_node_links(own); i++) {
+        const char *address = own->addresses[i];
+        if (!address || !link_changes(present, fresh, i))
             continue;
-        wire_error_set(error, WIRE_ERROR_STATE,
-                       "%s is no address of %s: give it to the machine first", address,
-                       step->node);
-        return FALSE;
+        gboolean is_name = !g_hostname_is_ip_address(address);
+        if (!is_name && !cluster_addresses_have(links, address))
+            return wire_fail(error, WIRE_ERROR_STATE,
+                             "%s is no address of %s: give it to the machine first, or name "
+                             "the address that it has on link %u as %s=ADDRESS",
+                             address, step->node, i, step->node);
+        if (is_name ? !check_host_name(links, step->node, address, error)
+                    : !cluster_address_check(links, step->node, address, NULL, error))
+            return FALSE;
     }
     return TRUE;
 }
@@ -80,7 +118,7 @@ static gboolean do_step(const Step *step, int directory, GError **error)
 {
     switch (step->kind) {
     case STEP_PREPARE:
-        return check_addresses(step, directory, error) &&
+        return (step->restores || check_addresses(step, directory, error)) &&
                change_files_prepare(directory, step->node, step->text, step->base, error);
     case STEP_COMMIT:
         return change_files_commit(directory, error);
@@ -155,6 +193,7 @@ void cluster_steps_add(ClusterSteps *self, const ClusterStep *step)
                      .text = (char *)(gintptr)step->text,
                      .base = (char *)(gintptr)step->base,
                      .version = step->version,
+                     .restores = step->restores,
                      .device_stop = (char **)(gintptr)step->device_stop};
     g_queue_push_tail(&self->queue, step_copy(&borrowed));
     start(self);

@@ -34,6 +34,7 @@ typedef struct {
     const char *node;               /* this one's name */
     const char *text;               /* of prepare and adopt */
     const char *base;               /* of prepare: the hash of what is replaced */
+    gboolean restores;              /* of prepare: see change_message.h */
     guint64 version;                /* of undo */
     const char *const *device_stop; /* the command that ends corosync-qdevice, or empty */
 } ClusterStep;

@@ -262,7 +262,7 @@ static gboolean run_cluster(const TaskRequest *request, const Job *job, json_t *
     return good;
 }
 
-/* create and accept are undone, leave is finished. */
+/* create, accept and address are undone, leave is finished. */
 static gboolean recover_cluster(const TaskRequest *request, const json_t *note, const Job *job,
                                 char **outcome, GError **error)
 {
@@ -274,7 +274,9 @@ static gboolean recover_cluster(const TaskRequest *request, const json_t *note, 
     if (work.directory < 0)
         return FALSE;
     gboolean good = TRUE;
-    if (!leaving) {
+    if (((const Variant *)request->variant)->run == cluster_work_address) {
+        *outcome = cluster_work_address_recover(&work, note);
+    } else if (!leaving) {
         put_back(&work);
     } else {
         good = cluster_service_stop(request->settings, job, error);
@@ -284,7 +286,7 @@ static gboolean recover_cluster(const TaskRequest *request, const json_t *note, 
         good = good && corosync_file_remove(work.directory, COROSYNC_KEY, error);
     }
     (void)close(work.directory);
-    if (good)
+    if (good && !*outcome)
         *outcome = g_strdup(leaving ? "this node has left the cluster"
                                     : "this node is as it was before");
     return good;

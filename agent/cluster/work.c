@@ -196,56 +196,113 @@ static GStrv words_of(const json_t *list)
     return (GStrv)g_ptr_array_free(words, FALSE);
 }
 
-/* The link as it was, in a version of its own. Where that can't be, as the machines do not have
- * those addresses any more, *failure says so. */
-static void restore_link(const ClusterWork *work, guint link, const GPtrArray *addresses,
-                         GError **failure)
+/* Brings back the link with the addresses of the journal, unless the cluster has it. */
+static gboolean restore_link(const ClusterWork *work, const json_t *journal, GError **error)
 {
     g_autoptr(CorosyncText) base = NULL, target = NULL;
-    g_autoptr(GError) error = NULL;
+    guint link = (guint)wire_get_integer(work->request->params, "link", 0);
+    g_auto(GStrv) given = words_of(json_object_get(journal, "addresses"));
+    if (!cluster_work_load(work, &base, &target, error))
+        return FALSE;
+    if (corosync_conf_has_link(base, link))
+        return TRUE;
     job_log(work->job, "bringing back link %u as it was", link);
-    if (!cluster_work_load(work, &base, &target, &error) ||
-        !set_link(target, link, addresses, &error)) {
-        g_prefix_error(failure, "the cluster is without link %u now (%s): ", link,
-                       error->message);
-        return;
+    g_autoptr(GPtrArray) addresses = addresses_of(base, link, (const char *const *)given);
+    ClusterChange change = {.base = base, .target = target, .restores = TRUE};
+    if (set_link(target, link, addresses, error) &&
+        cluster_change_lead(&change, work->job, error))
+        return TRUE;
+    g_autofree char *all = g_strjoinv(" ", given);
+    g_prefix_error(
+        error,
+        "the cluster is without link %u now: add it with gantry cluster link add %s. "
+        "It could not be put back: ",
+        link, all);
+    return FALSE;
+}
+
+/* {"addresses": ["NODE=ADDRESS", ...]} */
+static json_t *link_journal(const CorosyncText *conf, guint link)
+{
+    g_autoptr(GPtrArray) nodes = corosync_conf_nodes(conf);
+    json_t *words = json_array();
+    for (guint i = 0; i < nodes->len; i++) {
+        const CorosyncNode *node = nodes->pdata[i];
+        if (node->addresses[link])
+            json_array_append_new(words,
+                                  json_sprintf("%s=%s", node->name, node->addresses[link]));
     }
-    ClusterChange change = {.base = base, .target = target};
-    if (!cluster_change_lead(&change, work->job, &error))
-        g_prefix_error(
-            failure,
-            "the cluster is without link %u now, as it can't be put back either (%s). "
-            "Add it with gantry cluster link add NODE=ADDRESS... First: ",
-            link, error->message);
+    return json_pack("{s:o}", "addresses", words);
+}
+
+/* target: the next version of base, with the link's new addresses. */
+static gboolean replace_link(const ClusterWork *work, const CorosyncText *base,
+                             CorosyncText *target, guint link, GError **error)
+{
+    g_autoptr(CorosyncText) without = corosync_text_copy(target);
+    corosync_conf_remove_link(without, link);
+    corosync_conf_set_version(target, corosync_conf_version(without) + 1);
+    job_log(work->job, "first link %u goes, at all nodes: the others carry the cluster", link);
+    ClusterChange removal = {.base = base, .target = without};
+    if (!corosync_conf_check(without, error) ||
+        !cluster_change_lead(&removal, work->job, error))
+        return FALSE;
+    job_log(work->job, "then it comes back with the new addresses");
+    return lead_link(work, without, target, link, error);
 }
 
 gboolean cluster_work_address(ClusterWork *work, GError **error)
 {
-    g_autoptr(CorosyncText) base = NULL, without = NULL, target = NULL;
+    g_autoptr(CorosyncText) base = NULL, target = NULL;
+    g_autoptr(GError) failure = NULL;
     guint link = (guint)wire_get_integer(work->request->params, "link", 0);
-    g_autofree char *word = g_strdup_printf("%s=%s", cluster_work_param(work, "node"),
-                                            cluster_work_param(work, "address"));
-    g_autoptr(json_t) all = json_pack("[s]", word);
+    g_autoptr(json_t) all = json_pack("[s++]", cluster_work_param(work, "node"), "=",
+                                      cluster_work_param(work, "address"));
     (void)json_array_extend(all, json_object_get(work->request->params, "also"));
     g_auto(GStrv) given = words_of(all);
-    if (!cluster_work_load(work, &base, &without, error))
+    if (!cluster_work_load(work, &base, &target, error))
         return FALSE;
-    g_autoptr(GPtrArray) before = addresses_of(base, link, NULL);
     g_autoptr(GPtrArray) after = addresses_of(base, link, (const char *const *)given);
-    target = corosync_text_copy(base);
-    corosync_conf_set_version(target, corosync_conf_version(base) + 2);
-    corosync_conf_remove_link(without, link);
-    if (!set_link(target, link, after, error) || !corosync_conf_check(without, error))
+    g_autoptr(json_t) journal = link_journal(base, link);
+    ClusterChange dry_run = {.base = base, .target = target, .dry_run = TRUE};
+    if (!set_link(target, link, after, error) ||
+        !cluster_change_lead(&dry_run, work->job, error) ||
+        !job_note(work->job, journal, error))
         return FALSE;
-    job_log(work->job, "first link %u goes, at all nodes: the others carry the cluster", link);
-    ClusterChange removal = {.base = base, .target = without};
-    if (!cluster_change_lead(&removal, work->job, error))
-        return FALSE;
-    job_log(work->job, "then it comes back, with %s", word);
-    if (lead_link(work, without, target, link, error))
+    if (replace_link(work, base, target, link, error))
         return TRUE;
-    restore_link(work, link, before, error);
+    if (restore_link(work, journal, &failure))
+        (void)job_note(work->job, NULL, NULL);
+    else
+        g_prefix_error(error, "%s. Before that: ", failure->message);
     return FALSE;
+}
+
+/* The agents take back the change that was under way when its leader went. */
+static gboolean has_no_pending_change(gpointer user)
+{
+    const ClusterWork *work = user;
+    return !corosync_file_exists(work->directory, COROSYNC_CONF_OLD) &&
+           !corosync_file_exists(work->directory, COROSYNC_CONF_NEW);
+}
+
+char *cluster_work_address_recover(ClusterWork *work, const json_t *journal)
+{
+    enum { ATTEMPTS = 3, UNDONE_WITHIN = 40 /* seconds */ };
+    static const MembershipEvents events = {.changed = cluster_wait_nothing};
+    g_autoptr(GError) error = NULL;
+    /* Other nodes may need longer for that than this one, and refuse meanwhile. */
+    for (int i = 0; i < ATTEMPTS; i++) {
+        g_clear_error(&error);
+        g_usleep((gulong)i * G_USEC_PER_SEC);
+        cluster_wait_begin(&work->wait, NULL, &events, work, NULL);
+        (void)cluster_wait(&work->wait, has_no_pending_change, UNDONE_WITHIN, "", NULL);
+        cluster_wait_end(&work->wait);
+        if (restore_link(work, journal, &error))
+            return g_strdup(
+                "the cluster has the link: gantry cluster status shows its addresses");
+    }
+    return g_strdup(error->message);
 }
 
 gboolean cluster_work_link_add(ClusterWork *work, GError **error)

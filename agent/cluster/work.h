@@ -34,9 +34,12 @@ gboolean cluster_work_remove(ClusterWork *work, GError **error);
  * (agent/cluster/quorum_device.h); the device must vote on all members for it to stay. */
 gboolean cluster_work_quorum_device_add(ClusterWork *work, GError **error);
 gboolean cluster_work_quorum_device_remove(ClusterWork *work, GError **error);
-/* Two changes: corosync takes another address only for a link that is new. When the second
- * does not hold, a third brings back the link as it was. */
+/* Two changes: corosync takes another address only for a link that is new. All members check
+ * their addresses before the first. When the second does not hold or is cancelled, a third
+ * brings back the link as it was. */
 gboolean cluster_work_address(ClusterWork *work, GError **error);
+/* That third change, after the task was killed. Returns the outcome, to be g_freed. */
+char *cluster_work_address_recover(ClusterWork *work, const json_t *journal);
 gboolean cluster_work_link_add(ClusterWork *work, GError **error);
 gboolean cluster_work_link_remove(ClusterWork *work, GError **error);
 /* All nodes have the new key beside the one in force (backend/corosync/key_change.h). */

@@ -30,6 +30,8 @@ char *change_message_write(const ChangeMessage *message)
                   wire_string(message->text ? message->text : ""), "reason",
                   wire_string(message->reason ? message->reason : ""), "version",
                   (json_int_t)message->version, "without", (int)message->without);
+    if (message->restores)
+        json_object_set_new(object, "restores", json_true());
     return json_dumps(object, WIRE_DUMP);
 }
 
@@ -66,6 +68,7 @@ ChangeMessage *change_message_read(const void *data, size_t size, GError **error
         without >= 0 && without <= G_MAXINT32) {
         message->version = (guint64)version;
         message->without = (guint)without;
+        message->restores = wire_get_boolean(object, "restores", FALSE);
         return g_steal_pointer(&message);
     }
     wire_error_set(

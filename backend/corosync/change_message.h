@@ -24,6 +24,11 @@
  * With `without`, a node number, that node leaves: its agent changes no file, and the new
  * text is read by corosync once that node is gone, as corosync would go on expecting its
  * votes otherwise.
+ *
+ * `keep` without `commit` ends a dry run: each agent has checked the text, and drops it.
+ *
+ * With `restores` the text brings back a link as it was, so agents take it although their
+ * machine may have lost its address. Version 0.1.0 ignores the field, and checks the address.
  */
 #pragma once
 
@@ -55,6 +60,7 @@ typedef struct {
     char *reason;    /* of refused and undo; or "" */
     guint64 version; /* of the sender's file; 0: it has none */
     guint without;
+    gboolean restores; /* of propose */
 } ChangeMessage;
 
 /* Strings that are NULL are sent as "". The caller frees it. */

@@ -35,8 +35,7 @@ def moved(lab, nodes, leg):
           "no address of node2" in ended["error"], ended)
     settled("as before", nodes, True, 3)
     alike("as before", nodes)
-    becomes("the link is back", True, lambda: ("node2", 0, old, "connected") in links(one), CLUSTER)
-    check("as a later version", version(one) > before)
+    check("the link never went", ("node2", 0, old, "connected") in links(one) and version(one) == before, links(one))
 
     lab.run("ip", "address", "add", f"{new}/24", "dev", "vmbr0", node="node2")
     ring = one.status()["ring"]

@@ -331,6 +331,62 @@ static void test_addresses(void)
     g_autoptr(GPtrArray) six = g_ptr_array_new_with_free_func((GDestroyNotify)net_link_free);
     add_link(six, "eth0", NET_LINK_PHYSICAL, NET_LINK_UP, NULL, "fe80::5/64 2001:db8::5/64");
     check_chosen(six, 2, "2001:db8::5");
+    g_assert_true(cluster_addresses_have(six, "2001:DB8:0::0005"));
+}
+
+static void test_unreachable_addresses(void)
+{
+    static const struct {
+        const char *address, *why; /* NULL: it can be reached */
+    } cases[] = {
+        {"127.0.0.1", "loopback"},
+        {"127.0.1.1", "loopback"},
+        {"::1", "loopback"},
+        {"::ffff:127.0.0.1", "loopback"},
+        {"LocalHost", "loopback"},
+        {"localhost.localdomain", "loopback"},
+        {"ip6-localhost", "loopback"},
+        {"169.254.7.7", "link-local"},
+        {"FE80::1", "link-local"},
+        {"febf::1", "link-local"},
+        {"0.0.0.0", "one machine"},
+        {"::", "one machine"},
+        {"239.1.1.1", "one machine"},
+        {"ff02::1", "one machine"},
+        {"255.255.255.255", "one machine"},
+        {"192.168.122.1", "bridge virbr0"},
+        {"10.0.3.1", "bridge lxcbr0"},
+        {"10.5.0.1", "bridge nat"},
+        {"10.6.0.1", "eth3, which is down"},
+        {"192.0.2.5", NULL},
+        {"10.7.0.1", NULL},
+        {"10.255.0.1", NULL},
+        {"100.64.0.1", NULL},
+        {"10.8.0.1", NULL},
+        {"localhosting.example.org", NULL},
+    };
+    g_autoptr(GPtrArray) links = g_ptr_array_new_with_free_func((GDestroyNotify)net_link_free);
+    add_link(links, "lo", NET_LINK_LOOPBACK, NET_LINK_UP, NULL, "127.0.0.1/8 10.255.0.1/32");
+    add_link(links, "nat", NET_LINK_BRIDGE, NET_LINK_UP, NULL, "10.5.0.1/24");
+    add_link(links, "vnet3", NET_LINK_TAP, NET_LINK_UP, "nat", "");
+    add_link(links, "vethA1b2", NET_LINK_VETH, NET_LINK_UP, "nat", "");
+    add_link(links, "virbr0", NET_LINK_BRIDGE, NET_LINK_UP, NULL, "192.168.122.1/24");
+    add_link(links, "web", NET_LINK_TAP, NET_LINK_UP, "virbr0", "");
+    add_link(links, "lxcbr0", NET_LINK_BRIDGE, NET_LINK_NO_CARRIER, NULL, "10.0.3.1/24");
+    add_link(links, "br-lan", NET_LINK_BRIDGE, NET_LINK_UP, NULL, "192.0.2.5/24");
+    add_link(links, "bond0", NET_LINK_BOND, NET_LINK_UP, "br-lan", "");
+    add_link(links, "virbr1", NET_LINK_BRIDGE, NET_LINK_UP, NULL, "10.7.0.1/24");
+    add_link(links, "eth1", NET_LINK_PHYSICAL, NET_LINK_UP, "virbr1", "");
+    add_link(links, "eth2", NET_LINK_PHYSICAL, NET_LINK_NO_CARRIER, NULL, "10.8.0.1/24");
+    add_link(links, "eth3", NET_LINK_PHYSICAL, NET_LINK_DOWN, NULL, "10.6.0.1/24");
+    add_link(links, "tailscale0", NET_LINK_TAP, NET_LINK_UP, NULL, "100.64.0.1/32");
+    for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
+        g_autoptr(GError) error = NULL;
+        gboolean good = cluster_address_check(links, "n1", cases[i].address, "link0", &error);
+        if (cases[i].why ? good || !strstr(error->message, cases[i].why) : !good)
+            g_error("%s: %s", cases[i].address, good ? "accepted" : error->message);
+    }
+    check_chosen(links, 2, "192.0.2.5 10.7.0.1");
 }
 
 /* A node that joins gets its addresses on the links that there are. */
@@ -369,6 +425,7 @@ int main(int argc, char **argv)
     g_test_add_func("/cluster/standing", test_standing);
     g_test_add_func("/cluster/clock", test_clock);
     g_test_add_func("/cluster/addresses", test_addresses);
+    g_test_add_func("/cluster/unreachable-addresses", test_unreachable_addresses);
     g_test_add_func("/cluster/place", test_place);
     return g_test_run();
 }

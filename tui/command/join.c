@@ -142,18 +142,35 @@ static void keep_numbers(const Join *join, Connection *connection, const json_t 
 }
 
 /* There may be no link 0 any more. */
-static void take_links(Join *join, const json_t *addresses)
+static gboolean take_links(Join *join, GError **error)
 {
     size_t link;
     const json_t *address;
     int count = 0;
-    json_array_foreach(addresses, link, address)
+    gboolean alone = json_array_size(json_object_get(join->status, "nodes")) == 1;
+    json_array_foreach(steps_own_addresses(join->status), link, address)
     {
-        if (!json_is_string(address) || count == LINKS)
+        if (!json_is_string(address))
             continue;
+        if (count == LINKS)
+            return wire_fail(error, WIRE_ERROR_STATE,
+                             "nodes join over at most %d links: remove link %zu of the cluster "
+                             "%s with gantry cluster link remove, and add it again afterwards",
+                             LINKS, link, join->cluster);
+        if (alone &&
+            !steps_check_reachable(join->status, json_string_value(address), NULL, error)) {
+            g_prefix_error(error,
+                           "link %zu must be replaced first (gantry cluster link): ", link);
+            return FALSE;
+        }
         join->links[count] = (int)link;
         join->addresses[count++] = g_strdup(json_string_value(address));
     }
+    if (count < LINKS && json_object_get(join->act->arguments->params, "link1"))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "link1",
+                               "cluster %s has only one link: give its address with --link0",
+                               join->cluster);
+    return TRUE;
 }
 
 static gboolean look_at_member(Join *join, GError **error)
@@ -162,17 +179,9 @@ static gboolean look_at_member(Join *join, GError **error)
     join->connections =
         join->status ? steps_ask(join->act, join->member, "link.list", json_object(), error)
                      : NULL;
-    if (!join->connections)
+    if (!join->connections || !steps_check_member(join->member, join->status, error))
         return FALSE;
-    join->cluster = wire_get_string(join->status, "cluster", NULL);
-    if (!join->cluster) {
-        wire_error_set(
-            error, WIRE_ERROR_STATE,
-            "%s is in no cluster: name a member with -H, or make a cluster with gantry "
-            "cluster create NAME",
-            connection_name(join->member));
-        return FALSE;
-    }
+    join->cluster = wire_get_string(join->status, "cluster", "");
     if (json_is_object(json_object_get(join->status, "device"))) {
         wire_error_set(error, WIRE_ERROR_STATE,
                        "cluster %s has a quorum device, which suits its number of nodes and "
@@ -183,20 +192,7 @@ static gboolean look_at_member(Join *join, GError **error)
     }
     join->guests = ask_guests(join, join->member, NULL);
     numbers_take(join->taken, join->guests);
-    size_t index;
-    const json_t *node;
-    json_array_foreach(json_object_get(join->status, "nodes"), index, node)
-    {
-        const json_t *addresses = json_object_get(node, "addresses");
-        if (wire_get_boolean(node, "local", FALSE))
-            take_links(join, addresses);
-    }
-    if (wire_get_boolean(join->status, "quorate", FALSE) && join->addresses[0])
-        return TRUE;
-    wire_error_set(error, WIRE_ERROR_STATE,
-                   "cluster %s is not quorate on %s: see gantry -H %s cluster status",
-                   join->cluster, connection_name(join->member), connection_name(join->member));
-    return FALSE;
+    return take_links(join, error);
 }
 
 static gboolean is_same_name(const char *a, const char *b)
@@ -258,7 +254,12 @@ static gboolean look_at_joiner(Join *join, const char *target, GError **error)
     g_autoptr(json_t) guests = ask_guests(join, joiner->connection, joiner->name);
     keep_numbers(join, joiner->connection, guests);
     joiner->changes = numbers_forecast(join->taken, guests);
-    return choose_all(join, joiner, connections, error);
+    if (!choose_all(join, joiner, connections, error))
+        return FALSE;
+    for (int i = 0; !present && i < LINKS && joiner->addresses[i]; i++)
+        if (!steps_check_reachable(status, joiner->addresses[i], i ? "link1" : "link0", error))
+            return FALSE;
+    return TRUE;
 }
 
 static gboolean look(Join *join, GError **error)

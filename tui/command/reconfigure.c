@@ -40,7 +40,9 @@ static gboolean has_address(const Act *act, const json_t *node, const char *addr
     Connection *connection = steps_member(act, name, address, error);
     g_autoptr(json_t) connections =
         connection ? steps_ask(act, connection, "link.list", json_object(), error) : NULL;
-    if (!connections)
+    g_autoptr(json_t) status =
+        connections ? steps_ask(act, connection, "cluster.status", json_object(), error) : NULL;
+    if (!status || !steps_check_reachable(status, address, "address", error))
         return FALSE;
     if (network_has(connections, address) || !g_hostname_is_ip_address(address))
         return TRUE;
@@ -80,7 +82,8 @@ static void plan_address(const Act *act, const json_t *node, int number, const c
     gboolean member = wire_get_boolean(node, "member", FALSE);
     g_autofree char *text = g_strdup_printf(
         "%s, link %d: %s instead of %s\n\n"
-        "corosync takes another address only on a new link: first link %d goes at all "
+        "Each member first checks that it has its address on the link. "
+        "corosync takes another address only on a new link: so link %d goes at all "
         "nodes, while the others carry the cluster, then it comes back with the new address. "
         "Nothing restarts. When not all members are connected over it then, it is put back "
         "as it was.\n"

@@ -126,19 +126,71 @@ GPtrArray *steps_others(const Act *act, const json_t *status, const char *why, G
     return g_steal_pointer(&others);
 }
 
+/* The agent sorts its problems by severity; one about this very node says more than one about
+ * the nodes that it does not see. */
+static const char *own_problem(const json_t *status)
+{
+    size_t index;
+    const json_t *problem;
+    json_array_foreach(json_object_get(status, "problems"), index, problem)
+    {
+        if (strcmp(wire_get_string(problem, "severity", ""), "error") == 0 &&
+            json_equal(json_object_get(problem, "object"), json_object_get(status, "node")))
+            return wire_get_string(problem, "text", NULL);
+    }
+    return NULL;
+}
+
+const json_t *steps_own_addresses(const json_t *status)
+{
+    size_t index;
+    const json_t *node;
+    json_array_foreach(json_object_get(status, "nodes"), index, node)
+    {
+        if (wire_get_boolean(node, "local", FALSE))
+            return json_object_get(node, "addresses");
+    }
+    return NULL;
+}
+
+gboolean steps_check_member(Connection *connection, const json_t *status, GError **error)
+{
+    const char *name = connection_name(connection), *problem = own_problem(status);
+    const char *cluster = wire_get_string(status, "cluster", NULL);
+    gboolean quorate = wire_get_boolean(status, "quorate", FALSE);
+    if (quorate && json_array_size(steps_own_addresses(status)))
+        return TRUE;
+    if (problem)
+        return wire_fail(error, WIRE_ERROR_STATE, "%s", problem);
+    if (!cluster)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s is in no cluster: name a member with -H, or make a cluster with "
+                         "gantry cluster create NAME",
+                         name);
+    if (quorate)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "/etc/corosync/corosync.conf on %s is missing or does not list that "
+                         "node: copy it from another member of the cluster %s",
+                         name, cluster);
+    return wire_fail(error, WIRE_ERROR_STATE,
+                     "cluster %s is not quorate on %s: see gantry -H %s cluster status",
+                     cluster, name, name);
+}
+
+gboolean steps_check_reachable(const json_t *status, const char *address, const char *field,
+                               GError **error)
+{
+    const char *reason =
+        wire_get_string(json_object_get(status, "unreachable_addresses"), address, NULL);
+    return !reason || wire_fail_field(error, WIRE_ERROR_PARAMS, field, "%s", reason);
+}
+
 json_t *steps_cluster(const Act *act, Connection **connection, GError **error)
 {
     *connection = act_find_connection(act, error);
     g_autoptr(json_t) status =
         *connection ? steps_ask(act, *connection, "cluster.status", json_object(), error)
                     : NULL;
-    if (!status)
-        return NULL;
-    if (wire_get_boolean(status, "quorate", FALSE))
-        return g_steal_pointer(&status);
-    wire_error_set(error, WIRE_ERROR_STATE,
-                   "%s is in no cluster that is quorate: see gantry "
-                   "-H %s cluster status",
-                   connection_name(*connection), connection_name(*connection));
-    return NULL;
+    return status && steps_check_member(*connection, status, error) ? g_steal_pointer(&status)
+                                                                    : NULL;
 }

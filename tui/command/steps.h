@@ -25,6 +25,15 @@ Connection *steps_member(const Act *act, const char *name, const char *address, 
 /* The sessions with all other nodes of a cluster, borrowed; NULL when one of them is not seen
  * there: `why` says what it would miss. */
 GPtrArray *steps_others(const Act *act, const json_t *status, const char *why, GError **error);
+/* Of a node's cluster.status: its addresses by link, borrowed; NULL or empty when unknown. */
+const json_t *steps_own_addresses(const json_t *status);
+/* Whether the cluster can be changed through the node with that cluster.status. If not,
+ * WIRE_ERROR_STATE with the cause: no cluster, its corosync.conf, corosync, or the quorum. */
+gboolean steps_check_member(Connection *connection, const json_t *status, GError **error);
+/* WIRE_ERROR_PARAMS with that field when the node with that cluster.status says that other
+ * machines can't reach this address of its own. */
+gboolean steps_check_reachable(const json_t *status, const char *address, const char *field,
+                               GError **error);
 /* cluster.status of the node that the command is about, which must be in a cluster that is
  * quorate there. *connection is set. */
 json_t *steps_cluster(const Act *act, Connection **connection, GError **error);

@@ -155,7 +155,8 @@ const WireMethod wire_methods_cluster[] = {
         "tags"),
     READ("cluster.status", NULL, "the status of this node's cluster",
          "cluster, state (none, absent, silent, up), quorate, votes, expected, quorum, nodes, "
-         "links, ring_statistics, device, settings and problems, each with what to do"),
+         "links, ring_statistics, device, settings, unreachable_addresses (those of this node "
+         "that no link can use, each with the reason) and problems, each with what to do"),
     READ_STORE("cluster.nodes", NULL,
                "all nodes in the cluster's store, including those that are down",
                "nodes: name, number, addresses, member, agent, cpus, memory and kvm"),
