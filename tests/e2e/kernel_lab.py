@@ -1,0 +1,68 @@
+"""kernel_lab.py - end-to-end tests that need Debian's kernel; see tests/kernel-lab/README.md.
+
+    def test(lab):
+        lab.sh("ip link add bond0 type bond")
+        rpc = lab.start_agent()
+    kernel_lab.run(test)
+
+run() starts the test's file again inside that kernel, so the test is root on the one node there is, and its files
+are the node's. Of lib.Lab it has what runs commands and opens sessions: run, sh, try_run and rpc.
+"""
+import os
+import subprocess
+import sys
+import traceback
+
+import lib
+
+BOOT = os.path.join(lib.HERE, "../kernel-lab/boot")
+LOG = os.path.join(os.environ.get("LAB_LOGS", "/var/log"), "gantryd.log")
+
+
+class KernelLab(lib.Lab):
+    def __init__(self):
+        super().__init__()
+        self.agent = None
+        # lib enters a node by this script.
+        os.makedirs(f"{lib.LAB_DIRECTORY}/node1")
+        with open(f"{lib.LAB_DIRECTORY}/node1/enter", "w") as script:
+            script.write('exec "$@"\n')
+        os.environ["PATH"] = f"{lib.BUILD}/agent:{lib.BUILD}/tui:{os.environ['PATH']}"
+
+    def start_agent(self, config="{}"):
+        """Starts gantryd with that text as its gantryd.yaml; a session with it."""
+        self.run("groupadd", "--force", "--system", "gantry")
+        os.makedirs("/etc/gantry", exist_ok=True)
+        with open("/etc/gantry/gantryd.yaml", "w") as file:
+            file.write(config)
+        with open(LOG, "a") as log:
+            self.agent = subprocess.Popen(["gantryd"], stdout=log, stderr=log)
+        lib.until(lambda: os.path.exists("/run/gantry.sock") or self.agent.poll() is not None, "gantryd listens")
+        if self.agent.poll() is not None:
+            raise lib.Failed(f"gantryd has ended: {self.run('tail', LOG)}")
+        return self.agent_session()
+
+    def stop_agent(self):
+        if self.agent:
+            self.agent.terminate()
+            self.agent.wait(lib.SLOW)
+            self.agent = None
+
+    def disk(self, size):
+        """A new, empty block device of that size, as in "1G". What is written to it takes the kernel's memory."""
+        self.run("modprobe", "loop")
+        return self.sh('file=$(mktemp -p /run) && truncate -s "$1" "$file" && losetup --find --show "$file"', size)
+
+
+def run(test):
+    if "KERNEL_LAB" not in os.environ:
+        os.execv(BOOT, [BOOT, sys.executable, os.path.realpath(sys.argv[0])])
+    lab = KernelLab()
+    try:
+        with lab.closing:
+            test(lab)
+        lab.stop_agent()
+    except Exception:
+        lib.check("the test came to its end", False, traceback.format_exc())
+    print(f"1..{lib.Results.count}")
+    sys.exit(1 if lib.Results.failed else 0)
