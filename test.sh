@@ -124,7 +124,7 @@ check() { # TITLE COMMAND...: a step that counts as a test
 
 lint() {
     check "shellcheck" shellcheck -S warning -e SC1091,SC2154 demo.sh test.sh .ci/run conf/*.sh conf/own-screen conf/before-start tests/lib/*.sh \
-        tests/lab/lab tests/lab/lib/* tests/e2e/run
+        tests/lab/lab tests/lab/lib/* tests/e2e/run tests/kernel-lab/{boot,init}
     check "the code's shape" tests/lib/shape.sh
     check "clang-format" find agent backend conf man tests tui -name '*.[ch]' -exec clang-format --dry-run -Werror {} +
     check "clang-tidy" tests/lib/tidy.py build-test
