@@ -71,8 +71,9 @@ const StorageDriver *guest_volumes_place(const json_t *catalog, const char *name
     return NULL;
 }
 
+/* size, which may be NULL, is set when it has. */
 static gboolean has_volume(const StorageDriver *driver, const StoragePlace *place,
-                           const StorageAddress *address)
+                           const StorageAddress *address, guint64 *size)
 {
     StorageListing listing = {0};
     gboolean has = FALSE;
@@ -84,22 +85,42 @@ static gboolean has_volume(const StorageDriver *driver, const StoragePlace *plac
         has = driver->locate(place, volume->name, &at, NULL) && at.kind == address->kind &&
               (at.path ? g_strcmp0(at.path, address->path) == 0
                        : json_equal(at.network, address->network));
+        if (has && size)
+            *size = volume->size;
     }
     storage_listing_clear(&listing);
     return has;
 }
 
-const char *guest_volumes_home(const json_t *catalog, const StorageAddress *address)
+static const char *find_home(const json_t *catalog, const StorageAddress *address,
+                             guint64 *size)
 {
     g_autoptr(GPtrArray) names = sorted_names(catalog);
     for (guint i = 0; i < names->len; i++) {
         StoragePlace place;
         const StorageDriver *driver =
             storage_place_find(catalog, names->pdata[i], &place, NULL);
-        if (driver && has_volume(driver, &place, address))
+        g_autofree char *volume = driver && address->format == STORAGE_TREE
+                                      ? driver->volume_at(&place, address->path)
+                                      : NULL;
+        if (driver && (volume || address->format != STORAGE_TREE) &&
+            has_volume(driver, &place, address, size))
             return names->pdata[i];
     }
     return NULL;
+}
+
+const char *guest_volumes_home(const json_t *catalog, const StorageAddress *address)
+{
+    return find_home(catalog, address, NULL);
+}
+
+guint64 guest_volumes_limit(const json_t *catalog, const char *path)
+{
+    const StorageAddress address = {STORAGE_AT_FILE, (char *)(gintptr)path, NULL, STORAGE_TREE};
+    guint64 size = 0;
+    (void)find_home(catalog, &address, &size);
+    return size;
 }
 
 char *guest_volumes_name(const json_t *catalog, const StorageAddress *address, json_t *note)
@@ -154,6 +175,17 @@ static gboolean note_volume(GuestVolumes *volumes, const StoragePlace *place,
     return job_note(volumes->job, volumes->note, error);
 }
 
+static void warn_unlimited(const Job *job, const StorageDriver *driver,
+                           const StoragePlace *place, const char *volume, guint64 size)
+{
+    g_autofree char *text = g_format_size_full(size, G_FORMAT_SIZE_IEC_UNITS);
+    if (size && !storage_driver_permits(driver, STORAGE_TREE, STORAGE_CAN_RESIZE, FALSE, NULL))
+        job_warn(job,
+                 "%s:%s is not limited to %s: on a %s storage a container can fill all free "
+                 "space; btrfs and zfs storages have limits",
+                 place->name, volume, text, driver->kind);
+}
+
 gboolean guest_volumes_make(GuestVolumes *volumes, const char *storage, const char *use,
                             StorageWish wish, const StorageAddress *from,
                             StorageAddress *address, GError **error)
@@ -166,6 +198,8 @@ gboolean guest_volumes_make(GuestVolumes *volumes, const char *storage, const ch
         return FALSE;
     if (!storage_driver_ability(driver, wish.format))
         wish.format = driver->abilities[0].format;
+    if (from && wish.format == STORAGE_TREE && !wish.size)
+        wish.size = guest_volumes_limit(volumes->catalog, from->path);
     g_autofree char *name = free_name(driver, &place, volumes->guest, use, &wish, error);
     if (!name)
         return FALSE;
@@ -176,8 +210,11 @@ gboolean guest_volumes_make(GuestVolumes *volumes, const char *storage, const ch
     job_log(volumes->job, "making %s:%s", place.name, planned);
     g_autoptr(GError) failure = NULL;
     if (from ? driver->clone(&place, from, NULL, &wish, volumes->job, &volume, &failure)
-             : driver->allocate(&place, &wish, &volume, &failure))
+             : driver->allocate(&place, &wish, &volume, &failure)) {
+        if (wish.format == STORAGE_TREE)
+            warn_unlimited(volumes->job, driver, &place, volume, wish.size);
         return driver->locate(&place, volume, address, error);
+    }
     /* Somebody was faster with that name: it is not this guest's to remove. */
     json_t *list = json_object_get(volumes->note, "volumes");
     if (g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_STATE) &&
@@ -326,6 +363,19 @@ gboolean guest_volumes_make_at(const TaskRequest *request, const char *path, uns
     wire_error_set(error, WIRE_ERROR_STATE, "storage %s keeps no container's files at %s",
                    place.name, path);
     return FALSE;
+}
+
+void guest_volumes_limit_at(const TaskRequest *request, const char *path, guint64 size,
+                            const Job *job)
+{
+    StoragePlace place;
+    g_autofree char *volume = NULL;
+    g_autoptr(GError) failure = NULL;
+    const StorageDriver *driver = storage_at(request, path, &place, &volume, &failure);
+    if (!driver ||
+        !storage_driver_permits(driver, STORAGE_TREE, STORAGE_CAN_RESIZE, FALSE, &failure) ||
+        !driver->resize(&place, volume, size, &failure))
+        job_warn(job, "%s has lost its size limit: %s", path, failure->message);
 }
 
 gboolean guest_volumes_remove_at(const TaskRequest *request, const char *path, GuestFile meant,

@@ -26,11 +26,15 @@ const StorageDriver *guest_volumes_place(const json_t *catalog, const char *name
 /* The name of the storage that has a volume at that address; NULL: none of this node. */
 const char *guest_volumes_home(const json_t *catalog, const StorageAddress *address);
 
+/* The size limit of the container's volume at that path, in bytes; 0: none. */
+guint64 guest_volumes_limit(const json_t *catalog, const char *path);
+
 /* The volume as people name it, STORAGE:VOLUME, or its path when no storage has it; the caller
  * frees that. The volume is added to note, the "volumes" of one, unless that is NULL. */
 char *guest_volumes_name(const json_t *catalog, const StorageAddress *address, json_t *note);
 
-/* Makes one of that use ("disk"): empty, or a copy of what is at from. */
+/* Makes one of that use ("disk"): empty, or a copy of what is at from. The copy of a
+ * container's volume has its size limit; the job is warned when the storage has no limits. */
 gboolean guest_volumes_make(GuestVolumes *volumes, const char *storage, const char *use,
                             StorageWish wish, const StorageAddress *from,
                             StorageAddress *address, GError **error);
@@ -45,6 +49,9 @@ gboolean guest_volumes_prepare_at(const TaskRequest *request, const char *path, 
 /* Has the storage make a container's empty volume there; owner is the container's root. */
 gboolean guest_volumes_make_at(const TaskRequest *request, const char *path, unsigned owner,
                                GError **error);
+/* Gives it a size limit, or warns the job. */
+void guest_volumes_limit_at(const TaskRequest *request, const char *path, guint64 size,
+                            const Job *job);
 /* Removes such a volume or a file, if it is still the one that was meant. The caller has asked
  * who needs it. */
 gboolean guest_volumes_remove_at(const TaskRequest *request, const char *path, GuestFile meant,

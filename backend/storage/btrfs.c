@@ -11,6 +11,7 @@
 #include "backend/storage/copy.h"
 #include "backend/storage/files.h"
 #include "backend/storage/subvolume.h"
+#include "backend/storage/tree.h"
 #include "backend/wire/error.h"
 
 #include <dirent.h>
@@ -52,6 +53,7 @@ static void btrfs_offer(const StoragePlace *place, json_t *offers)
 
 typedef struct {
     int folder; /* -1: not open */
+    char *path; /* of the folder */
     char *name; /* in the folder */
     char *hidden;
 } Spot;
@@ -60,6 +62,7 @@ static void spot_clear(Spot *spot)
 {
     if (spot->folder >= 0)
         (void)close(spot->folder);
+    g_free(spot->path);
     g_free(spot->name);
     g_free(spot->hidden);
 }
@@ -91,17 +94,18 @@ static gboolean open_spot(const StoragePlace *place, const char *volume,
     spot->folder = open(folder, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (spot->folder < 0)
         return fail(place, "open", folder, errno, error);
+    spot->path = g_steal_pointer(&folder);
     spot->name = g_path_get_basename(path);
     g_autofree char *hidden = storage_files_temporary(path);
     spot->hidden = g_path_get_basename(hidden);
     return TRUE;
 }
 
-/* One that a killed process left, too. */
-static int destroy(const Spot *spot, const char *name)
+/* One that is not there is no error. */
+static gboolean destroy(const Spot *spot, const char *name, GError **error)
 {
-    int problem = subvolume_destroy(spot->folder, name);
-    return problem == ENOENT ? 0 : problem;
+    g_autofree char *path = g_build_filename(spot->path, name, NULL);
+    return tree_remove(path, error);
 }
 
 static char *btrfs_name(const StorageWish *wish)
@@ -155,8 +159,13 @@ static gboolean btrfs_list(const StoragePlace *place, StorageListing *listing, G
     storage_files_list_trees(place, "images", listing);
     for (guint i = 0; i < listing->volumes->len; i++) {
         StorageVolume *volume = listing->volumes->pdata[i];
-        if (g_str_has_prefix(volume->name, "images/") && g_strcmp0(volume->format, "tree") == 0)
+        if (g_strcmp0(volume->format, "tree") != 0)
+            continue;
+        g_autofree char *path = storage_files_where(place, volume->name, STORAGE_TREE);
+        if (g_str_has_prefix(volume->name, "images/"))
             read_disk(place, volume);
+        else
+            volume->size = storage_tree_limit(path);
     }
     return TRUE;
 }
@@ -165,10 +174,8 @@ static gboolean btrfs_list(const StoragePlace *place, StorageListing *listing, G
 
 static int give_to(int subvolume, const StorageWish *wish)
 {
-    if (fchmod(subvolume, 0755) < 0 || fchown(subvolume, wish->uid, wish->gid) < 0)
-        return errno;
-    return wish->format == STORAGE_TREE && wish->size ? subvolume_limit(subvolume, wish->size)
-                                                      : 0;
+    return fchmod(subvolume, 0755) < 0 || fchown(subvolume, wish->uid, wish->gid) < 0 ? errno
+                                                                                      : 0;
 }
 
 static int make_disk(int subvolume, guint64 size)
@@ -185,9 +192,22 @@ static int open_hidden(const Spot *spot)
     return openat(spot->folder, spot->hidden, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 }
 
-/* What is whole under its hidden name gets its own. */
-static gboolean finish(const StoragePlace *place, const Spot *spot, int problem, GError **error)
+static int limit_hidden(const Spot *spot, guint64 bytes)
 {
+    int subvolume = open_hidden(spot);
+    int problem = subvolume < 0 ? errno : subvolume_limit(subvolume, bytes);
+    if (subvolume >= 0)
+        (void)close(subvolume);
+    return problem;
+}
+
+/* What is whole under its hidden name gets its own. The limit comes last: copying takes more
+ * space for a moment than a full volume has left. */
+static gboolean finish(const StoragePlace *place, const Spot *spot, const StorageWish *wish,
+                       int problem, GError **error)
+{
+    if (!problem && wish->format == STORAGE_TREE && wish->size)
+        problem = limit_hidden(spot, wish->size);
     if (!problem &&
         renameat2(spot->folder, spot->hidden, spot->folder, spot->name, RENAME_NOREPLACE) < 0)
         problem = errno;
@@ -195,15 +215,13 @@ static gboolean finish(const StoragePlace *place, const Spot *spot, int problem,
         (void)fsync(spot->folder); /* before anybody deletes what it was made from */
         return TRUE;
     }
-    (void)destroy(spot, spot->hidden);
+    (void)destroy(spot, spot->hidden, NULL);
     return fail(place, "make", spot->name, problem, error);
 }
 
 static int make_hidden(const Spot *spot, const StorageWish *wish)
 {
-    int problem = destroy(spot, spot->hidden);
-    if (!problem)
-        problem = subvolume_make(spot->folder, spot->hidden);
+    int problem = subvolume_make(spot->folder, spot->hidden);
     int subvolume = problem ? -1 : open_hidden(spot);
     if (!problem)
         problem = subvolume < 0 ? errno : give_to(subvolume, wish);
@@ -218,10 +236,11 @@ static gboolean btrfs_allocate(const StoragePlace *place, const StorageWish *wis
                                char **volume, GError **error)
 {
     g_autofree char *name = btrfs_name(wish);
-    g_auto(Spot) spot = {-1, NULL, NULL};
+    g_auto(Spot) spot = {.folder = -1};
     if (!storage_files_check_name(wish, error) || !open_spot(place, name, wish, &spot, error) ||
         !storage_files_has_room(place, wish->size, error) ||
-        !finish(place, &spot, make_hidden(&spot, wish), error))
+        !destroy(&spot, spot.hidden, error) ||
+        !finish(place, &spot, wish, make_hidden(&spot, wish), error))
         return FALSE;
     *volume = g_steal_pointer(&name);
     return TRUE;
@@ -248,15 +267,16 @@ static gboolean btrfs_clone(const StoragePlace *place, const StorageAddress *fro
                             char **clone, GError **error)
 {
     g_autofree char *name = btrfs_name(wish);
-    g_auto(Spot) spot = {-1, NULL, NULL};
-    if (!storage_files_check_name(wish, error) || !open_spot(place, name, wish, &spot, error))
+    g_auto(Spot) spot = {.folder = -1};
+    if (!storage_files_check_name(wish, error) || !open_spot(place, name, wish, &spot, error) ||
+        !destroy(&spot, spot.hidden, error))
         return FALSE;
     int problem = make_hidden(&spot, wish);
     if (!problem && !fill(place, &spot, from, snapshot, wish, job, error)) {
-        (void)destroy(&spot, spot.hidden);
+        (void)destroy(&spot, spot.hidden, NULL);
         return FALSE;
     }
-    if (!finish(place, &spot, problem, error))
+    if (!finish(place, &spot, wish, problem, error))
         return FALSE;
     *clone = g_steal_pointer(&name);
     return TRUE;
@@ -264,57 +284,55 @@ static gboolean btrfs_clone(const StoragePlace *place, const StorageAddress *fro
 
 /* ---- snapshots ---- */
 
+/* Copies one of the folder to the hidden name, which then becomes `to` in one step. */
+static gboolean copy_over(const StoragePlace *place, const Spot *spot, const char *from,
+                          const char *to, unsigned how, GError **error)
+{
+    g_autofree char *source = g_build_filename(spot->path, from, NULL);
+    g_autofree char *hidden = g_build_filename(spot->path, spot->hidden, NULL);
+    g_autofree char *model = g_build_filename(spot->path, spot->name, NULL);
+    gboolean good = destroy(spot, spot->hidden, error) &&
+                    storage_copy_tree_like(source, hidden, model, NULL, error) &&
+                    (renameat2(spot->folder, spot->hidden, spot->folder, to, how) == 0 ||
+                     fail(place, "make", to, errno, error));
+    return destroy(spot, spot->hidden, good ? error : NULL) && good;
+}
+
 static gboolean btrfs_snapshot(const StoragePlace *place, const char *volume,
                                const char *snapshot, GError **error)
 {
-    g_auto(Spot) spot = {-1, NULL, NULL};
+    g_auto(Spot) spot = {.folder = -1};
     if (!open_spot(place, volume, NULL, &spot, error))
         return FALSE;
     g_autofree char *copy = g_strdup_printf("%s@%s", spot.name, snapshot);
-    int from = openat(spot.folder, spot.name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    int problem = from < 0 ? errno : subvolume_copy(spot.folder, copy, from, TRUE);
-    if (from >= 0)
-        (void)close(from);
-    return !problem || fail(place, "take the snapshot", copy, problem, error);
-}
-
-/* The new one takes the old one's place in one step. */
-static int put_back(const Spot *spot, const char *snapshot)
-{
-    int problem = destroy(spot, spot->hidden);
-    int from = openat(spot->folder, snapshot, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (from < 0)
-        return errno;
-    if (!problem)
-        problem = subvolume_copy(spot->folder, spot->hidden, from, FALSE);
-    (void)close(from);
-    if (!problem &&
-        renameat2(spot->folder, spot->hidden, spot->folder, spot->name, RENAME_EXCHANGE) < 0)
-        problem = errno;
-    int left = destroy(spot, spot->hidden);
-    return problem ? problem : left;
+    if (!copy_over(place, &spot, spot.name, copy, RENAME_NOREPLACE, error))
+        return FALSE;
+    int taken = openat(spot.folder, copy, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (taken >= 0) {
+        (void)subvolume_set_read_only(taken, TRUE);
+        (void)close(taken);
+    }
+    return TRUE;
 }
 
 static gboolean btrfs_roll_back(const StoragePlace *place, const char *volume,
                                 const char *snapshot, GError **error)
 {
-    g_auto(Spot) spot = {-1, NULL, NULL};
+    g_auto(Spot) spot = {.folder = -1};
     if (!open_spot(place, volume, NULL, &spot, error))
         return FALSE;
     g_autofree char *copy = g_strdup_printf("%s@%s", spot.name, snapshot);
-    int problem = put_back(&spot, copy);
-    return !problem || fail(place, "roll back to", copy, problem, error);
+    return copy_over(place, &spot, copy, spot.name, RENAME_EXCHANGE, error);
 }
 
 static gboolean btrfs_snapshot_release(const StoragePlace *place, const char *volume,
                                        const char *snapshot, GError **error)
 {
-    g_auto(Spot) spot = {-1, NULL, NULL};
+    g_auto(Spot) spot = {.folder = -1};
     if (!open_spot(place, volume, NULL, &spot, error))
         return FALSE;
     g_autofree char *copy = g_strdup_printf("%s@%s", spot.name, snapshot);
-    int problem = destroy(&spot, copy);
-    return !problem || fail(place, "remove the snapshot", copy, problem, error);
+    return destroy(&spot, copy, error);
 }
 
 /* ---- the rest of a volume's life ---- */
@@ -339,16 +357,13 @@ static GPtrArray *snapshots_of(const Spot *spot)
 
 static gboolean btrfs_sweep(const StoragePlace *place, const char *volume, GError **error)
 {
-    g_auto(Spot) spot = {-1, NULL, NULL};
-    if (!open_spot(place, volume, NULL, &spot, error))
-        return FALSE;
-    int problem = destroy(&spot, spot.hidden);
-    return !problem || fail(place, "clean up after", volume, problem, error);
+    g_auto(Spot) spot = {.folder = -1};
+    return open_spot(place, volume, NULL, &spot, error) && destroy(&spot, spot.hidden, error);
 }
 
 static gboolean btrfs_release(const StoragePlace *place, const char *volume, GError **error)
 {
-    g_auto(Spot) spot = {-1, NULL, NULL};
+    g_auto(Spot) spot = {.folder = -1};
     struct stat status;
     if (!open_spot(place, volume, NULL, &spot, error))
         return FALSE;
@@ -356,12 +371,14 @@ static gboolean btrfs_release(const StoragePlace *place, const char *volume, GEr
         !S_ISDIR(status.st_mode))
         return storage_driver_dir.release(place, volume, error);
     g_autoptr(GPtrArray) snapshots = snapshots_of(&spot);
-    int problem = destroy(&spot, spot.hidden);
-    for (guint i = 0; i < snapshots->len && !problem; i++)
-        problem = destroy(&spot, snapshots->pdata[i]);
-    if (!problem)
-        problem = destroy(&spot, spot.name);
-    return !problem || fail(place, "remove", volume, problem, error);
+    for (guint i = 0; i < snapshots->len; i++)
+        if (!destroy(&spot, snapshots->pdata[i], error))
+            return FALSE;
+    /* First it gets its hidden name: a half-removed tree is nobody's root file system. */
+    return destroy(&spot, spot.hidden, error) &&
+           (renameat(spot.folder, spot.name, spot.folder, spot.hidden) == 0 ||
+            errno == ENOENT || fail(place, "remove", volume, errno, error)) &&
+           destroy(&spot, spot.hidden, error);
 }
 
 static gboolean btrfs_resize(const StoragePlace *place, const char *volume, guint64 size,
@@ -376,6 +393,12 @@ static gboolean btrfs_resize(const StoragePlace *place, const char *volume, guin
     int problem = subvolume < 0 ? errno : subvolume_limit(subvolume, size);
     if (subvolume >= 0)
         (void)close(subvolume);
+    if (problem == ENOTDIR)
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "%s:%s cannot have a size limit: it is a plain directory. 'gantry guest "
+            "disk-move' to %s makes it a subvolume",
+            place->name, volume, place->name);
     return !problem || fail(place, "limit", volume, problem, error);
 }
 

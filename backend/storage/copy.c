@@ -1,6 +1,8 @@
 #include "backend/storage/copy.h"
 
 #include "backend/proc/program.h"
+#include "backend/storage/subvolume.h"
+#include "backend/storage/tree_extras.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -142,15 +144,86 @@ gboolean storage_image_resize(const StorageAddress *image, guint64 size, GError 
     return program_run(words, QUICK, NULL, error);
 }
 
-gboolean storage_copy_tree(const char *from, const char *to, const Job *job, GError **error)
+/* ---- trees ---- */
+
+static gboolean written(const char *path, int problem, GError **error)
+{
+    return !problem ||
+           wire_fail(error, WIRE_ERROR_STORAGE, "writing %s: %s", path, g_strerror(problem));
+}
+
+/* The extras prove that nothing is mounted in from, so cp may cross into its subvolumes. It
+ * does not report the extended attributes that it drops. */
+static gboolean copy_files(const char *from, const char *to, const json_t *extras,
+                           const Job *job, GError **error)
 {
     g_autofree char *content = g_build_filename(from, ".", NULL);
-    const char *words[] = {"cp", "--archive", "--reflink=auto", "--one-file-system", content,
-                           to,   NULL};
-    if (!program_work(words, job, "copying files", error))
+    const char *words[] = {"cp", "--archive", "--reflink=auto", content, to, NULL};
+    return tree_extras_prepare(to, extras, error) &&
+           program_work(words, job, "copying files", error) &&
+           tree_extras_compare_attributes(from, to, error) &&
+           tree_extras_apply(to, extras, job, error);
+}
+
+gboolean storage_copy_tree(const char *from, const char *to, const Job *job, GError **error)
+{
+    g_autoptr(json_t) extras = tree_extras_read(from, job, error);
+    return extras && copy_files(from, to, extras, job, error) &&
+           written(to, storage_copy_settle(to), error);
+}
+
+static int open_directory(const char *path)
+{
+    return open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+}
+
+static int close_with(int file, int result)
+{
+    if (file >= 0)
+        (void)close(file);
+    return result;
+}
+
+guint64 storage_tree_limit(const char *path)
+{
+    int directory = open_directory(path);
+    guint64 limit = subvolume_get_limit(directory);
+    (void)close_with(directory, 0);
+    return limit;
+}
+
+static gboolean is_subvolume(const char *path)
+{
+    int directory = open_directory(path);
+    return close_with(directory, subvolume_is_top(directory));
+}
+
+/* A snapshot of from, or an empty one for NULL; 0 or an errno. */
+static int make_subvolume(const char *path, const char *from)
+{
+    g_autofree char *above = g_path_get_dirname(path), *name = g_path_get_basename(path);
+    int folder = open_directory(above), source = from ? open_directory(from) : -1;
+    int problem =
+        from ? subvolume_copy(folder, name, source, FALSE) : subvolume_make(folder, name);
+    return close_with(folder, close_with(source, problem));
+}
+
+gboolean storage_copy_tree_like(const char *from, const char *to, const char *model,
+                                const Job *job, GError **error)
+{
+    g_autofree char *above = g_path_get_dirname(to);
+    g_autoptr(json_t) extras = tree_extras_read(from, job, error);
+    if (!extras)
         return FALSE;
-    int problem = storage_copy_settle(to);
-    if (problem)
-        wire_error_set(error, WIRE_ERROR_STORAGE, "writing %s: %s", to, g_strerror(problem));
-    return !problem;
+    gboolean subvolume = is_subvolume(model) && subvolume_path_is_on_btrfs(above);
+    /* A snapshot has empty directories in the place of nested subvolumes. */
+    if (!subvolume || tree_extras_have(extras, "subvolume") || make_subvolume(to, from)) {
+        int problem = subvolume ? make_subvolume(to, NULL) : mkdir(to, 0700) < 0 ? errno : 0;
+        if (!written(to, problem, error) || !copy_files(from, to, extras, job, error))
+            return FALSE;
+    }
+    guint64 limit = subvolume ? storage_tree_limit(model) : 0;
+    int copy = limit ? open_directory(to) : -1;
+    return written(to, close_with(copy, limit ? subvolume_limit(copy, limit) : 0), error) &&
+           written(to, storage_copy_settle(to), error);
 }

@@ -26,5 +26,14 @@ int storage_copy_settle(const char *path);
 gboolean storage_image_size(const StorageAddress *image, guint64 *size, GError **error);
 gboolean storage_image_resize(const StorageAddress *image, guint64 size, GError **error);
 
-/* The content of the directory from into the directory to, which is there. */
+/* The content of the directory from into the empty directory to, and its own owner and mode:
+ * with hard links, holes, extended attributes, ACLs, flags and nested subvolumes, or it fails.
+ * See tree_extras.h for what only btrfs has. from is only read, and must not change meanwhile.
+ */
 gboolean storage_copy_tree(const char *from, const char *to, const Job *job, GError **error);
+/* The same into a new directory that can take the place of model: a btrfs subvolume with
+ * model's limit, if model is one. model and to are in one directory. */
+gboolean storage_copy_tree_like(const char *from, const char *to, const char *model,
+                                const Job *job, GError **error);
+/* The size limit of a btrfs subvolume; 0: it has none, or is none. */
+guint64 storage_tree_limit(const char *path);

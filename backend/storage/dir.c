@@ -10,6 +10,7 @@
 #include "backend/proc/program.h"
 #include "backend/storage/copy.h"
 #include "backend/storage/files.h"
+#include "backend/storage/tree.h"
 #include "backend/wire/error.h"
 
 #include <errno.h>
@@ -160,12 +161,11 @@ gboolean storage_dir_allocate(const StoragePlace *place, const StorageWish *wish
     g_autofree char *temporary = storage_files_temporary(path);
     if (!storage_files_check_name(wish, error) || !dir_activate(place, error) ||
         !storage_files_has_room(place, wish->size, error) ||
-        !storage_files_make_parent(path, wish, error) ||
-        !storage_files_remove(temporary, error))
+        !storage_files_make_parent(path, wish, error) || !tree_remove(temporary, error))
         return FALSE;
     if (!make_volume(place, wish, temporary, error) ||
         !storage_files_put(temporary, path, error)) {
-        (void)storage_files_remove(temporary, NULL);
+        (void)tree_remove(temporary, NULL);
         return FALSE;
     }
     *volume = g_steal_pointer(&name);
@@ -180,7 +180,7 @@ gboolean storage_dir_sweep(const StoragePlace *place, const char *volume, GError
         return FALSE;
     g_autofree char *path = full_path(place, volume);
     g_autofree char *hidden = storage_files_temporary(path);
-    return storage_files_remove(hidden, error);
+    return tree_remove(hidden, error);
 }
 
 /* First it gets a hidden name: a half-removed tree is nobody's root file system. */
@@ -191,7 +191,7 @@ gboolean storage_dir_release(const StoragePlace *place, const char *volume, GErr
     g_autofree char *path = full_path(place, volume);
     g_autofree char *hidden = storage_files_temporary(path);
     if (rename(path, hidden) == 0 || errno == ENOENT)
-        return storage_files_remove(hidden, error);
+        return tree_remove(hidden, error);
     wire_error_set(error, WIRE_ERROR_STORAGE, "%s can't be removed: %s", path,
                    g_strerror(errno));
     return FALSE;
@@ -262,12 +262,11 @@ gboolean storage_dir_clone(const StoragePlace *place, const StorageAddress *from
     g_autofree char *path = full_path(place, name);
     g_autofree char *temporary = storage_files_temporary(path);
     if (!storage_files_check_name(wish, error) || !dir_activate(place, error) ||
-        !storage_files_make_parent(path, wish, error) ||
-        !storage_files_remove(temporary, error))
+        !storage_files_make_parent(path, wish, error) || !tree_remove(temporary, error))
         return FALSE;
     if (!make_copy(place, from, snapshot, wish, temporary, job, error) ||
         !storage_files_put(temporary, path, error)) {
-        (void)storage_files_remove(temporary, NULL);
+        (void)tree_remove(temporary, NULL);
         return FALSE;
     }
     *clone = g_steal_pointer(&name);

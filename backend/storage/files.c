@@ -8,7 +8,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <mntent.h>
 #include <stdio.h>
 #include <string.h>
@@ -244,20 +243,6 @@ gboolean storage_files_put(const char *temporary, const char *path, GError **err
     wire_error_set(error, problem == EEXIST ? WIRE_ERROR_STATE : WIRE_ERROR_STORAGE,
                    problem == EEXIST ? "%s exists already" : "%s can't be made: %s", path,
                    g_strerror(problem));
-    return FALSE;
-}
-
-static int remove_one(const char *path, const struct stat *status, int type, struct FTW *walk)
-{
-    return remove(path);
-}
-
-gboolean storage_files_remove(const char *path, GError **error)
-{
-    if (nftw(path, remove_one, 32, FTW_DEPTH | FTW_PHYS | FTW_MOUNT) == 0 || errno == ENOENT)
-        return TRUE;
-    wire_error_set(error, WIRE_ERROR_STORAGE, "%s can't be removed whole: %s", path,
-                   g_strerror(errno));
     return FALSE;
 }
 

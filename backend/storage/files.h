@@ -37,9 +37,6 @@ gboolean storage_files_has_room(const StoragePlace *place, guint64 size, GError 
 gboolean storage_files_make_parent(const char *path, const StorageWish *wish, GError **error);
 /* Puts what is whole into its place, which must be free; it survives a loss of power there. */
 gboolean storage_files_put(const char *temporary, const char *path, GError **error);
-/* A file or a directory with all that is in it; one that is not there is no error. Other file
- * systems are not entered. */
-gboolean storage_files_remove(const char *path, GError **error);
 
 /* The directories in a folder of the storage ("rootdir") as volumes: root file systems of
  * containers, whose size is not known. Hidden names and snapshots (NAME@SNAPSHOT) are left

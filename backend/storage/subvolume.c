@@ -2,21 +2,41 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <fts.h>
 #include <linux/btrfs.h>
+#include <linux/btrfs_tree.h>
 #include <linux/magic.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <sys/vfs.h>
 #include <unistd.h>
-
-enum { TOP_INODE = 256 /* of every subvolume: BTRFS_FIRST_FREE_OBJECTID */ };
 
 gboolean subvolume_is_here(int directory)
 {
     struct statfs status;
     return fstatfs(directory, &status) == 0 && status.f_type == BTRFS_SUPER_MAGIC;
+}
+
+gboolean subvolume_path_is_on_btrfs(const char *path)
+{
+    struct statfs status;
+    return statfs(path, &status) == 0 && status.f_type == BTRFS_SUPER_MAGIC;
+}
+
+gboolean subvolume_is_top(int directory)
+{
+    struct stat status;
+    return fstat(directory, &status) == 0 && status.st_ino == BTRFS_FIRST_FREE_OBJECTID &&
+           subvolume_is_here(directory);
+}
+
+guint64 subvolume_id(int directory)
+{
+    struct btrfs_ioctl_ino_lookup_args arguments = {.objectid = BTRFS_FIRST_FREE_OBJECTID};
+    return subvolume_is_top(directory) &&
+                   ioctl(directory, BTRFS_IOC_INO_LOOKUP, &arguments) == 0
+               ? arguments.treeid
+               : 0;
 }
 
 static int call(int folder, unsigned long request, const char *name)
@@ -41,43 +61,49 @@ int subvolume_copy(int folder, const char *name, int from, gboolean read_only)
     return ioctl(folder, BTRFS_IOC_SNAP_CREATE_V2, &arguments) < 0 ? errno : 0;
 }
 
-/* The innermost go first. What is only mounted there has no such inode below the mount, and the
- * kernel refuses it. */
-static int destroy_inner(const char *path)
-{
-    char *const paths[] = {(char *)(gintptr)path, NULL};
-    FTS *walk = fts_open(paths, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
-    FTSENT *entry;
-    int problem = walk ? 0 : errno;
-    while (!problem && (entry = fts_read(walk))) {
-        if (entry->fts_info != FTS_D || entry->fts_level == 0 ||
-            entry->fts_statp->st_ino != TOP_INODE)
-            continue;
-        g_autofree char *parent = g_path_get_dirname(entry->fts_path);
-        int folder = open(parent, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-        problem = folder < 0 ? errno : subvolume_destroy(folder, entry->fts_name);
-        if (folder >= 0)
-            (void)close(folder);
-        (void)fts_set(walk, entry, FTS_SKIP);
-    }
-    if (walk)
-        (void)fts_close(walk);
-    return problem;
-}
-
 int subvolume_destroy(int folder, const char *name)
 {
-    int problem = call(folder, BTRFS_IOC_SNAP_DESTROY, name);
-    if (problem != ENOTEMPTY)
-        return problem;
-    g_autofree char *path = g_strdup_printf("/proc/self/fd/%d/%s", folder, name);
-    problem = destroy_inner(path);
-    return problem ? problem : call(folder, BTRFS_IOC_SNAP_DESTROY, name);
+    return call(folder, BTRFS_IOC_SNAP_DESTROY, name);
 }
 
 int subvolume_limit(int subvolume, guint64 bytes)
 {
     struct btrfs_ioctl_qgroup_limit_args arguments = {
         .lim = {.flags = BTRFS_QGROUP_LIMIT_MAX_RFER, .max_rfer = bytes}};
+    /* The kernel would limit the subvolume that holds the directory. */
+    if (!subvolume_is_top(subvolume))
+        return ENOTDIR;
     return ioctl(subvolume, BTRFS_IOC_QGROUP_LIMIT, &arguments) < 0 ? errno : 0;
+}
+
+guint64 subvolume_get_limit(int subvolume)
+{
+    guint64 id = subvolume_id(subvolume);
+    struct btrfs_qgroup_limit_item item;
+    struct btrfs_ioctl_search_args search = {.key = {.tree_id = BTRFS_QUOTA_TREE_OBJECTID,
+                                                     .min_type = BTRFS_QGROUP_LIMIT_KEY,
+                                                     .max_type = BTRFS_QGROUP_LIMIT_KEY,
+                                                     .min_offset = id,
+                                                     .max_offset = id,
+                                                     .max_transid = G_MAXUINT64,
+                                                     .nr_items = 1}};
+    if (!id || ioctl(subvolume, BTRFS_IOC_TREE_SEARCH, &search) < 0 || !search.key.nr_items)
+        return 0;
+    memcpy(&item, search.buf + sizeof(struct btrfs_ioctl_search_header), sizeof item);
+    return GUINT64_FROM_LE(item.flags) & BTRFS_QGROUP_LIMIT_MAX_RFER
+               ? GUINT64_FROM_LE(item.max_rfer)
+               : 0;
+}
+
+gboolean subvolume_is_read_only(int subvolume)
+{
+    guint64 flags = 0;
+    return ioctl(subvolume, BTRFS_IOC_SUBVOL_GETFLAGS, &flags) == 0 &&
+           (flags & BTRFS_SUBVOL_RDONLY);
+}
+
+int subvolume_set_read_only(int subvolume, gboolean read_only)
+{
+    guint64 flags = read_only ? BTRFS_SUBVOL_RDONLY : 0;
+    return ioctl(subvolume, BTRFS_IOC_SUBVOL_SETFLAGS, &flags) < 0 ? errno : 0;
 }

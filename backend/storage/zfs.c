@@ -77,18 +77,19 @@ static gboolean zfs_activate(const StoragePlace *place, GError **error)
     return good;
 }
 
-/* "tank/guests/vm-101-disk-0 volume 1073741824 8192 1700000000" */
+/* "tank/guests/vm-101-disk-0 volume 1073741824 8192 1700000000 -" */
 static StorageVolume *read_line(const char *line, const char *pool)
 {
     g_auto(GStrv) words = g_strsplit(line, "\t", -1);
     size_t length = strlen(pool);
-    if (g_strv_length(words) < 5 || !g_str_has_prefix(words[0], pool) ||
+    if (g_strv_length(words) < 6 || !g_str_has_prefix(words[0], pool) ||
         words[0][length] != '/' || g_str_has_suffix(words[0], STORAGE_TOOL_PART))
         return NULL;
     StorageVolume *volume = g_new0(StorageVolume, 1);
     volume->name = g_strdup(words[0] + length + 1);
-    volume->format = strcmp(words[1], "volume") == 0 ? "raw" : "tree";
-    volume->size = g_ascii_strtoull(words[2], NULL, 10);
+    gboolean disk = strcmp(words[1], "volume") == 0;
+    volume->format = disk ? "raw" : "tree";
+    volume->size = g_ascii_strtoull(words[disk ? 2 : 5], NULL, 10);
     volume->allocation = g_ascii_strtoull(words[3], NULL, 10);
     volume->modified = (gint64)g_ascii_strtoull(words[4], NULL, 10);
     return volume;
@@ -99,7 +100,7 @@ static gboolean zfs_list(const StoragePlace *place, StorageListing *listing, GEr
     g_autofree char *said = NULL;
     StorageListing found = {0};
     if (!RUN(place, LOOK, &said, error, "list", "-Hp", "-d", "1", "-t", "filesystem,volume",
-             "-o", "name,type,volsize,referenced,creation", pool_of(place)))
+             "-o", "name,type,volsize,referenced,creation,refquota", pool_of(place)))
         return FALSE;
     g_auto(GStrv) lines = g_strsplit(said, "\n", -1);
     found.volumes = g_ptr_array_new_with_free_func((GDestroyNotify)storage_volume_free);

@@ -7,18 +7,16 @@
 #include "backend/guest/lxc/act.h"
 
 #include "backend/guest/lxc/needs.h"
+#include "backend/storage/tree.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-
-enum { DEPTH_MAX = 256 };
 
 static gboolean check_params(const char *name, const json_t *params, GError **error)
 {
@@ -210,74 +208,14 @@ gboolean lxc_delete(const GuestSettings *settings, const char *native, const jso
     return done;
 }
 
-/* Removes what is in a directory, without following links or leaving its file
- * system. Takes the descriptor over. */
-static gboolean remove_below(int directory, dev_t device, int depth)
-{
-    DIR *listing = fdopendir(directory);
-    if (!listing) {
-        close(directory);
-        return FALSE;
-    }
-    gboolean done = depth < DEPTH_MAX;
-    const struct dirent *entry;
-    while (done && (entry = readdir(listing))) {
-        const char *name = entry->d_name;
-        struct stat status;
-        if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
-            continue;
-        if (unlinkat(dirfd(listing), name, 0) == 0)
-            continue;
-        int below =
-            openat(dirfd(listing), name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-        if (below < 0 || fstat(below, &status) < 0 || status.st_dev != device) {
-            if (below >= 0)
-                close(below);
-            done = FALSE;
-        } else {
-            done = remove_below(below, device, depth + 1) &&
-                   unlinkat(dirfd(listing), name, AT_REMOVEDIR) == 0;
-        }
-    }
-    closedir(listing);
-    return done;
-}
-
-/* liblxc got as far as removing the configuration; the rest has no owner. */
-static gboolean remove_rest(int base, int directory, const char *path, const char *name,
-                            GError **error)
-{
-    struct stat status;
-    int rest = fcntl(directory, F_DUPFD_CLOEXEC, 0);
-    if (rest >= 0 && fstat(rest, &status) == 0 && remove_below(rest, status.st_dev, 0) &&
-        unlinkat(base, name, AT_REMOVEDIR) == 0)
-        return TRUE;
-    wire_error_set(error, WIRE_ERROR_FAILED,
-                   "container '%s' is deleted, but %s/%s could not be removed: %s", name, path,
-                   name, g_strerror(errno));
-    return FALSE;
-}
-
 gboolean lxc_tree_remove(const char *path, const char *name, GError **error)
 {
-    int base = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int directory =
-        base < 0 ? -1 : openat(base, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    gboolean done = directory < 0 && errno == ENOENT;
-    if (directory >= 0) {
-        done = remove_rest(base, directory, path, name, error);
-        close(directory);
-    } else if (!done) {
-        wire_error_set(error, WIRE_ERROR_FAILED, "%s/%s could not be opened: %s", path, name,
-                       g_strerror(errno));
-    }
-    if (base >= 0)
-        close(base);
-    return done;
+    g_autofree char *tree = g_build_filename(path, name, NULL);
+    return tree_remove(tree, error);
 }
 
-static gboolean finish(const GuestSettings *settings, const char *native, int base,
-                       int directory, const Job *job, GError **error)
+static gboolean finish(const GuestSettings *settings, const char *native, int directory,
+                       const Job *job, GError **error)
 {
     const char *path;
     g_autofree char *name = NULL;
@@ -286,8 +224,7 @@ static gboolean finish(const GuestSettings *settings, const char *native, int ba
     if (faccessat(directory, "config", F_OK, AT_SYMLINK_NOFOLLOW) < 0) {
         g_autoptr(GPtrArray) rest = g_ptr_array_new_with_free_func(g_free);
         g_ptr_array_add(rest, g_strdup(native));
-        return may_go(settings, native, name, rest, error) &&
-               remove_rest(base, directory, path, name, error);
+        return may_go(settings, native, name, rest, error) && tree_remove(native, error);
     }
     g_autoptr(LxcHandle) handle = lxc_act_open(path, name, GUEST_ACT_DELETE, error);
     g_autoptr(GPtrArray) paths = handle ? find_paths(handle, native) : NULL;
@@ -315,7 +252,7 @@ gboolean lxc_delete_recover(const GuestSettings *settings, const char *native,
     if (directory >= 0 && fstat(directory, &status) == 0) {
         gboolean same = (gint64)status.st_dev == wire_get_integer(note, "device", -1) &&
                         (gint64)status.st_ino == wire_get_integer(note, "inode", -1);
-        done = !same || finish(settings, native, base, directory, job, error);
+        done = !same || finish(settings, native, directory, job, error);
     } else if (!done) {
         wire_error_set(error, WIRE_ERROR_FAILED, "%s/%s could not be opened: %s", path, name,
                        g_strerror(errno));

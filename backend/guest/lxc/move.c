@@ -21,7 +21,7 @@
 static guint64 tree_bytes(const char *path)
 {
     g_autofree char *said = NULL;
-    const char *const words[] = {"du", "-sxB1", "--", path, NULL};
+    const char *const words[] = {"du", "-sB1", "--", path, NULL};
     if (!g_spawn_sync("/", (char **)(gintptr)words, NULL,
                       G_SPAWN_SEARCH_PATH | G_SPAWN_STDERR_TO_DEV_NULL, NULL, NULL, &said, NULL,
                       NULL, NULL))

@@ -22,8 +22,9 @@
 #include "backend/guest/lxc/config.h"
 
 #include "backend/guest/lxc/mounts.h"
-#include "backend/proc/program.h"
 #include "backend/storage/copy.h"
+#include "backend/storage/subvolume.h"
+#include "backend/storage/tree.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -117,24 +118,22 @@ static gboolean fail_unknown(const Work *work, GError **error)
 
 /* ---- trees ---- */
 
-static gboolean copy_tree(const Work *work, const char *from, const char *to, GError **error)
+/* Whether a rollback can put another directory in its place, in one step. */
+static gboolean is_exchangeable(const char *volume)
 {
-    const char *words[] = {
-        "cp", "--archive", "--reflink=auto", "--one-file-system", "--no-target-directory", from,
-        to,   NULL};
-    if (!program_work(words, work->job, "copying its files", error))
+    struct statx status;
+    g_autofree char *above = g_path_get_dirname(volume);
+    g_autofree char *one = g_build_filename(above, ".gantry-probe-XXXXXX", NULL);
+    g_autofree char *other = g_strdup(one);
+    if (statx(AT_FDCWD, volume, 0, STATX_TYPE, &status) == 0 &&
+        (status.stx_attributes & STATX_ATTR_MOUNT_ROOT))
         return FALSE;
-    int problem = storage_copy_settle(to);
-    if (problem)
-        wire_error_set(error, WIRE_ERROR_STORAGE, "%s can't be brought to the disk: %s", to,
-                       g_strerror(problem));
-    return !problem;
-}
-
-static gboolean remove_tree(const char *path, GError **error)
-{
-    g_autofree char *above = g_path_get_dirname(path), *base = g_path_get_basename(path);
-    return lxc_tree_remove(above, base, error);
+    /* Where not even these can be made, the copy fails and says why. */
+    gboolean can = !g_mkdtemp(one) || !g_mkdtemp(other) ||
+                   renameat2(AT_FDCWD, one, AT_FDCWD, other, RENAME_EXCHANGE) == 0;
+    (void)rmdir(one);
+    (void)rmdir(other);
+    return can;
 }
 
 /* Whether files there can share their blocks. */
@@ -238,7 +237,7 @@ static gboolean copy_trees(const Work *work, GError **error)
         if (mount->entry)
             g_string_append_printf(list, "%s\n", copy);
         if ((mount->entry && !write_text(work, "volumes", list->str, error)) ||
-            !copy_tree(work, mount->source, copy, error))
+            !storage_copy_tree_like(mount->source, copy, mount->source, work->job, error))
             return FALSE;
     }
     return TRUE;
@@ -271,9 +270,9 @@ static gboolean release(const Work *work, GError **error)
     hand_down(work);
     job_progress(work->job, -1, "deleting its files");
     for (guint i = 0; i < copies->len; i++)
-        if (!remove_tree(copies->pdata[i], error))
+        if (!tree_remove(copies->pdata[i], error))
             return FALSE;
-    if (!remove_tree(work->place, error))
+    if (!tree_remove(work->place, error))
         return FALSE;
     (void)rmdir(above);
     return TRUE;
@@ -337,18 +336,23 @@ gboolean lxc_snapshots_remove(const char *native, const Job *job, GError **error
 static gboolean check_taking(const Work *work, gboolean runs, GError **error)
 {
     const char *why = NULL;
-    gboolean taken = access(work->place, F_OK) == 0, quick = TRUE;
+    gboolean taken = access(work->place, F_OK) == 0, quick = TRUE, exchangeable = TRUE;
     g_autoptr(GPtrArray) mounts = own_mounts(work->config);
     for (guint i = 0; i < mounts->len; i++) {
         const LxcMount *mount = mounts->pdata[i];
         g_autofree char *copy = copy_of(work, mount);
         taken = taken || access(copy, F_OK) == 0;
         quick = quick && shares_blocks(mount->source);
+        exchangeable = exchangeable && is_exchangeable(mount->source);
     }
     if (!lxc_name_valid(work->snapshot) || strlen(work->snapshot) > 40)
         why = "a name has letters, digits, '-', '_' and '.', 40 at the most";
     else if (taken)
         why = "there is one of that name already";
+    else if (!exchangeable)
+        why = "it could not be rolled back, as one of its volumes is on ZFS or NFS, or is a "
+              "mount "
+              "point; back it up instead, or move the volume to a dir or btrfs storage";
     else if (runs && !quick)
         why =
             "it runs, and its file system can't copy files at once (btrfs and XFS can), so it "
@@ -450,10 +454,17 @@ static gboolean spares_detached(const Work *work, const Way *way, GError **error
     return TRUE;
 }
 
+/* All subvolumes have the same inode number, so they go by their negated ID. */
 static json_int_t inode_of(const char *path)
 {
     struct stat status;
-    return lstat(path, &status) == 0 ? (json_int_t)status.st_ino : -1;
+    int directory = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (directory < 0)
+        return -1;
+    guint64 id = subvolume_id(directory);
+    json_int_t inode = fstat(directory, &status) == 0 ? (json_int_t)status.st_ino : -1;
+    (void)close(directory);
+    return id ? -(json_int_t)id : inode;
 }
 
 static gboolean stage(const Work *work, Way *way, gboolean runs, GError **error)
@@ -462,8 +473,10 @@ static gboolean stage(const Work *work, Way *way, gboolean runs, GError **error)
     if (!leave_note(work, runs, NULL, error))
         return FALSE;
     for (guint i = 0; i < way->copies->len; i++) {
-        const char *new = way->stages->pdata[i];
-        if (!remove_tree(new, error) || !copy_tree(work, way->copies->pdata[i], new, error))
+        const char *new = way->stages->pdata[i], *copy = way->copies->pdata[i];
+        const char *model = access(way->places->pdata[i], F_OK) ? copy : way->places->pdata[i];
+        if (!tree_remove(new, error) ||
+            !storage_copy_tree_like(copy, new, model, work->job, error))
             return FALSE;
         json_array_append_new(staged, json_integer(inode_of(new)));
     }
@@ -492,12 +505,26 @@ static gboolean exchange(const Work *work, const Way *way, const GPtrArray *from
     return TRUE;
 }
 
+static void warn_dropped(const Work *work, const Way *way)
+{
+    g_autoptr(GPtrArray) now = own_mounts(work->config), then = own_mounts(way->config);
+    for (guint i = 0; i < now->len; i++) {
+        const LxcMount *mount = now->pdata[i];
+        if (!lxc_mounts_find_source(then, mount->source))
+            job_warn(
+                work->job,
+                "%s is not in the snapshot '%s': its volume %s is detached and kept as unused",
+                mount->inside, work->snapshot, mount->source);
+    }
+}
+
 static gboolean switch_over(const Work *work, Way *way, GError **error)
 {
     if (exchange(work, way, way->stages, way->places, error) &&
         (strcmp(work->config, way->config) == 0 ||
          lxc_config_write(work->directory, work->config, way->config, error))) {
         set_parent(work->native, work->snapshot);
+        warn_dropped(work, way);
         return TRUE;
     }
     way->torn = !exchange(work, way, way->places, way->stages, NULL);
@@ -537,7 +564,7 @@ static gboolean roll_back(const Work *work, const json_t *params, GError **error
                (!wanted || lxc_monitor_listens(work->path, work->name) ||
                 act(work, GUEST_ACT_START, error));
     for (guint i = 0; !way.torn && i < way.stages->len; i++)
-        good = remove_tree(way.stages->pdata[i], good ? error : NULL) && good;
+        good = tree_remove(way.stages->pdata[i], good ? error : NULL) && good;
     return job_note(work->job, NULL, good ? error : NULL) && good;
 }
 
