@@ -9,6 +9,7 @@
 #include "backend/guest/driver.h"
 #include "backend/guest/file.h"
 #include "backend/guest/move_offer.h"
+#include "backend/storage/tree_extras.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -227,7 +228,13 @@ static gboolean reception_unmake(Reception *reception, GError **error)
 
 /* ---- the conversation with the source ---- */
 
-enum { LINE_MAX_BYTES = 64 << 10, SLICE_MS = 200, COME_SECONDS = 90, CONNECT_SECONDS = 30 };
+enum {
+    LINE_MAX_BYTES = PEER_LINE_MAX,
+    SLICE_MS = 200,
+    COME_SECONDS = 90,
+    CONNECT_SECONDS = 30,
+    WARNINGS_MAX = 100
+};
 
 static gboolean reception_listen(Reception *reception, GError **error)
 {
@@ -447,6 +454,27 @@ static json_t *do_file(Reception *reception, const json_t *command, GError **err
     return good ? json_object() : NULL;
 }
 
+static void collect_warning(const char *line, gpointer warnings)
+{
+    if (g_str_has_prefix(line, JOB_WARNING) && json_array_size(warnings) < WARNINGS_MAX)
+        json_array_append_new(warnings, wire_string(line + strlen(JOB_WARNING)));
+}
+
+/* The warnings go to the source: its task is the one that the user follows. */
+static json_t *finish_tree(const Reception *reception, const char *path, const json_t *command,
+                           GError **error)
+{
+    g_autoptr(json_t) warnings = json_array();
+    const Job job = {&(const JobEvents){.log = collect_warning}, warnings};
+    gint64 limit = wire_get_integer(command, "limit", 0);
+    gboolean last = wire_get_boolean(command, "last", FALSE);
+    if (last && !tree_extras_apply(path, json_object_get(command, "extras"), &job, error))
+        return NULL;
+    if (last && limit > 0)
+        guest_volumes_limit_at(reception->request, path, (guint64)limit, &job);
+    return json_pack("{s:O}", "warnings", warnings);
+}
+
 static json_t *do_tree(Reception *reception, const json_t *command, GError **error)
 {
     const char *target = wire_get_string(command, "target", "rootfs");
@@ -464,9 +492,10 @@ static json_t *do_tree(Reception *reception, const json_t *command, GError **err
     int stream = reception_accept(reception, "tree", error);
     if (stream < 0)
         return NULL;
-    gboolean good = move_tree_receive(disk->path, stream, reception->job, error);
+    gboolean good = move_tree_receive(disk->path, json_object_get(command, "extras"), stream,
+                                      reception->job, error);
     (void)close(stream);
-    return good ? json_object() : NULL;
+    return good ? finish_tree(reception, disk->path, command, error) : NULL;
 }
 
 static json_t *do_define(Reception *reception, const json_t *command, GError **error)

@@ -4,6 +4,7 @@
 #include "agent/move/source_private.h"
 #include "agent/move/tree.h"
 #include "backend/guest/file.h"
+#include "backend/storage/tree_extras.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -47,11 +48,14 @@ static gboolean command(MoveSource *source, const char *word, const char *target
     return done != NULL;
 }
 
-/* The second answer of a command that takes bytes. */
-static gboolean await_answer(MoveSource *source, GError **error)
+/* The second answer of a command that takes bytes. result, which may be NULL, gets a new
+ * reference to what it says. */
+static gboolean await_answer(MoveSource *source, json_t **result, GError **error)
 {
     g_autoptr(json_t) answer = peer_stream_receive(source->control, COPY_SECONDS, NULL, error);
     const json_t *failure = json_object_get(answer, "error");
+    if (answer && !failure && result)
+        *result = json_incref(json_object_get(answer, "done"));
     if (answer && !failure)
         return TRUE;
     if (failure) {
@@ -109,7 +113,7 @@ static gboolean copy_file(MoveSource *source, const MoveDisk *disk, double from,
     /* What the other end says of it is nearer to the cause than a broken pipe. */
     gboolean good = g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_CANCELLED)
                         ? FALSE
-                        : await_answer(source, error) && sent;
+                        : await_answer(source, NULL, error) && sent;
     (void)close(stream);
     if (!good && error && !*error)
         g_propagate_error(error, g_steal_pointer(&failure));
@@ -156,8 +160,54 @@ static gboolean transfer_live(MoveSource *source, GError **error)
 
 /* ---- by files ---- */
 
+/* The target says in its result that it has seen to the extras; one of version 0.1.0 has not.
+ */
+static gboolean check_extras(const MoveSource *source, const MoveDisk *disk, const json_t *line,
+                             const json_t *result, GError **error)
+{
+    const json_t *warnings = json_object_get(result, "warnings");
+    const json_t *extras = json_object_get(line, "extras");
+    for (size_t i = 0; i < json_array_size(warnings); i++)
+        if (json_is_string(json_array_get(warnings, i)))
+            job_warn(source->job, "%s", json_string_value(json_array_get(warnings, i)));
+    if (warnings)
+        return TRUE;
+    if (tree_extras_need_flags(extras))
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "files in %s have flags (see lsattr) that the older gantryd of %s would "
+            "drop: upgrade that node first",
+            disk->path, source->route.node);
+    if (json_array_size(extras) || wire_get_integer(line, "limit", 0))
+        job_warn(source->job,
+                 "%s has all its files, but no size limit, nested subvolumes or btrfs flags on "
+                 "%s, whose gantryd is older",
+                 disk->path, source->route.node);
+    return TRUE;
+}
+
+/* {"do": "tree", "target", "extras", "limit", "last"}: a new object. */
+static json_t *tree_command(const MoveSource *source, const MoveDisk *disk, gboolean last,
+                            GError **error)
+{
+    const json_t *catalog = json_object_get(source->request->settings, "storages");
+    g_autoptr(json_t) extras = tree_extras_read(disk->path, source->job, error);
+    if (extras && json_dumpb(extras, NULL, 0, JSON_COMPACT) > PEER_LINE_MAX / 2)
+        wire_error_set(
+            error, WIRE_ERROR_LIMIT,
+            "%s has %zu subvolumes and files with flags (see lsattr), too many for a "
+            "migration: move it to a shared storage first",
+            disk->path, json_array_size(extras));
+    else if (extras)
+        return json_pack("{s:s,s:o,s:O,s:I,s:b}", "do", "tree", "target",
+                         wire_string(disk->target), "extras", extras, "limit",
+                         (json_int_t)guest_volumes_limit(catalog, disk->path), "last", last);
+    return NULL;
+}
+
+/* last: the container is stopped, and no further pass follows. */
 static gboolean copy_tree(MoveSource *source, const MoveDisk *disk, const char *doing,
-                          double from, double to, GError **error)
+                          double from, double to, gboolean last, GError **error)
 {
     g_autofree char *local = move_place_path(source->id, "tree");
     const MoveTree tree = {.path = disk->path,
@@ -167,7 +217,12 @@ static gboolean copy_tree(MoveSource *source, const MoveDisk *disk, const char *
                            .to = to,
                            .doing = doing,
                            .job = source->job};
-    if (!command(source, "tree", disk->target, COMMAND_SECONDS, error))
+    g_autoptr(json_t) line = tree_command(source, disk, last, error), result = NULL;
+    g_autoptr(json_t) ready =
+        line ? move_command(source->control, &source->route, json_incref(line), COMMAND_SECONDS,
+                            NULL, error)
+             : NULL;
+    if (!ready)
         return FALSE;
     g_autoptr(PeerRelay) relay =
         move_route_relay(&source->route, source->id, "tree", local, 0, 0, error);
@@ -178,14 +233,14 @@ static gboolean copy_tree(MoveSource *source, const MoveDisk *disk, const char *
     gboolean sent = move_tree_send(&tree, &failure);
     gboolean good = g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_CANCELLED)
                         ? FALSE
-                        : await_answer(source, error) && sent;
+                        : await_answer(source, &result, error) && sent;
     if (!good && error && !*error)
         g_propagate_error(error, g_steal_pointer(&failure));
-    return good;
+    return good && check_extras(source, disk, line, result, error);
 }
 
 static gboolean copy_trees(MoveSource *source, const char *doing, double from, double to,
-                           GError **error)
+                           gboolean last, GError **error)
 {
     const GPtrArray *disks = source->offer->disks;
     double share = (to - from) / disks->len;
@@ -193,7 +248,8 @@ static gboolean copy_trees(MoveSource *source, const char *doing, double from, d
         const MoveDisk *disk = disks->pdata[i];
         const MovePlace *place = move_verdict_find(source->verdict, disk->target);
         if (place && place->copy &&
-            !copy_tree(source, disk, doing, from + share * i, from + share * (i + 1), error))
+            !copy_tree(source, disk, doing, from + share * i, from + share * (i + 1), last,
+                       error))
             return FALSE;
     }
     return TRUE;
@@ -203,14 +259,14 @@ static gboolean copy_trees(MoveSource *source, const char *doing, double from, d
 static gboolean transfer_tree(MoveSource *source, GError **error)
 {
     gboolean restart = source->offer->mode == MOVE_RESTART;
-    if (restart && !copy_trees(source, "copying its files while it runs", 10, 70, error))
+    if (restart && !copy_trees(source, "copying its files while it runs", 10, 70, FALSE, error))
         return FALSE;
     gint64 stopped = g_get_monotonic_time();
     if (restart && !move_guest_stop(source, error))
         return FALSE;
     if (!copy_trees(source,
                     restart ? "copying what has changed meanwhile" : "copying its files",
-                    restart ? 75 : 10, 90, error))
+                    restart ? 75 : 10, 90, TRUE, error))
         return FALSE;
     if (restart)
         json_object_set_new(source->result, "stopped_at", json_integer(stopped));

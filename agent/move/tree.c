@@ -1,6 +1,7 @@
 #include "agent/move/tree.h"
 
 #include "backend/peer/relay.h"
+#include "backend/storage/tree_extras.h"
 #include "backend/wire/error.h"
 #include "backend/wire/pump.h"
 
@@ -187,7 +188,7 @@ gboolean move_tree_send(const MoveTree *tree, GError **error)
                                  tree->socket,
                                  "/socket",
                                  "rsync",
-                                 "-aHAXSx",
+                                 "-aHAXS",
                                  "--numeric-ids",
                                  "--delete",
                                  "--no-inc-recursive",
@@ -252,7 +253,8 @@ static gboolean read_options(int stream, char *options, GError **error)
     return FALSE;
 }
 
-gboolean move_tree_receive(const char *path, int stream, const Job *job, GError **error)
+gboolean move_tree_receive(const char *path, const json_t *extras, int stream, const Job *job,
+                           GError **error)
 {
     char options[MOVE_TREE_OPTIONS_MAX + 1];
     g_autoptr(GError) failure = NULL;
@@ -264,6 +266,8 @@ gboolean move_tree_receive(const char *path, int stream, const Job *job, GError 
                        g_strerror(errno));
         return FALSE;
     }
+    if (!tree_extras_prepare(path, extras, error))
+        return FALSE;
     const char *const words[] = {"rsync",         "--server", options,  "--delete",
                                  "--numeric-ids", ".",        "/tree/", NULL};
     g_autoptr(GPtrArray) argv = cell_new(path);

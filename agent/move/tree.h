@@ -12,7 +12,8 @@
  * its input and output to the socket. The receiving side takes those letters if they are none
  * but rsync's capabilities, and starts its own rsync with a path and long options of its own.
  * Owners, modes, links, holes, access lists and extended attributes come over as they are,
- * by number.
+ * by number. rsync enters subvolumes and mounts alike: the caller has checked that nothing is
+ * mounted in the tree, and sends what rsync does not copy (backend/storage/tree_extras.h).
  */
 #pragma once
 
@@ -33,7 +34,9 @@ typedef struct {
 } MoveTree;
 
 gboolean move_tree_send(const MoveTree *tree, GError **error);
-gboolean move_tree_receive(const char *path, int stream, const Job *job, GError **error);
+/* extras, which may be NULL, are prepared for; the caller applies them. */
+gboolean move_tree_receive(const char *path, const json_t *extras, int stream, const Job *job,
+                           GError **error);
 
 /* `gantryd join`: see above. Returns its exit status. */
 int move_join_main(int argc, char **argv);
