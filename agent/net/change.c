@@ -1,21 +1,20 @@
 #include "agent/net/change.h"
 
-#include "agent/net/reload.h"
+#include "agent/net/bridges.h"
 #include "agent/task/start.h"
-#include "backend/net/plan.h"
+#include "backend/net/apply.h"
+#include "backend/net/files.h"
+#include "backend/net/kernel.h"
+#include "backend/proc/proc.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "conf/agent.h"
 
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 
 enum { LOOK_EVERY = 200 /* ms */ };
-
-static const char *network_of(const TaskRequest *request)
-{
-    return wire_get_string(request->params, "network", "");
-}
 
 static const char *state_of(const TaskRequest *request)
 {
@@ -60,13 +59,8 @@ static gboolean check(TaskStart *start, GError **error)
 {
     if (!may_set(start->request, error))
         return FALSE;
-    if (!net_reload_manager()) {
-        wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
-                       "nothing on %s puts /etc/network/interfaces in force: install the "
-                       "package ifupdown2",
-                       start->agent->node);
-        return FALSE;
-    }
+    if (*(const NetAction *)start->kind->variant == NET_REMOVE)
+        json_object_set_new(start->params, "guests", net_bridge_list_guests(start->agent));
     g_free(start->object);
     g_free(start->name);
     start->object = g_strdup("network");
@@ -76,7 +70,7 @@ static gboolean check(TaskStart *start, GError **error)
 
 /* ---- the change ---- */
 
-NetPlan *net_change_plan(NetAct act, const json_t *params, GError **error)
+NetPlan *net_change_plan(NetAction action, const json_t *params, GError **error)
 {
     g_autoptr(GPtrArray) options = g_ptr_array_new();
     size_t index;
@@ -86,10 +80,10 @@ NetPlan *net_change_plan(NetAct act, const json_t *params, GError **error)
         g_ptr_array_add(options, (gpointer)(gintptr)json_string_value(option));
     }
     g_ptr_array_add(options, NULL);
-    const NetWish wish = {act, wire_get_string(params, "network", ""),
-                          wire_get_string(params, "family", NULL),
-                          (const char *const *)options->pdata};
-    return net_plan_new(&wish, error);
+    const NetChange change = {
+        action, wire_get_string(params, "network", ""), wire_get_string(params, "name", NULL),
+        wire_get_string(params, "family", NULL), (const char *const *)options->pdata};
+    return net_plan_new(&change, error);
 }
 
 static gboolean write_files(const NetPlan *plan, GError **error)
@@ -102,25 +96,33 @@ static gboolean write_files(const NetPlan *plan, GError **error)
     return TRUE;
 }
 
-static gboolean put_in_force(const TaskRequest *request, const NetPlan *plan, const Job *job,
-                             GError **error)
+static char *boot_id(void)
 {
-    g_autoptr(json_t) note = json_pack("{s:s}", "began", request->method);
-    if (!job_note(job, note, error) ||
-        !net_trial_begin(state_of(request), request->id, plan->files, error))
+    return proc_attribute_read(AT_FDCWD, "/proc/sys/kernel/random/boot_id");
+}
+
+/* The journal says how to undo the change. Before the first link is touched it gets "kernel",
+ * the state to return to; "applied", the new stanzas; and "boot", for which these two hold. */
+static gboolean put_in_force(const TaskRequest *request, const NetPlan *plan, json_t *journal,
+                             const Job *job, GError **error)
+{
+    const NetTransition step = {plan->manager, plan->before, plan->after, plan->kernel, job};
+    json_object_set_new(journal, "began", json_string(request->method));
+    if (!job_note(job, journal, error) ||
+        !net_trial_begin(state_of(request), request->id, plan->files, error) ||
+        !write_files(plan, error))
         return FALSE;
+    g_autofree char *applied = net_config_render(plan->after, NULL, NULL), *boot = boot_id();
+    g_autofree char *encoded = g_base64_encode((const guchar *)applied, strlen(applied) + 1);
+    json_object_set_new(journal, "kernel", net_transition_snapshot(&step));
+    json_object_set_new(journal, "applied", json_string(encoded));
+    json_object_set_new(journal, "boot", wire_string(boot));
     job_log(job, "%s", plan->difference->str);
     job_progress(job, -1, "putting the new network in force");
-    NetReload *reload = net_reload_begin(network_of(request), job, error);
-    if (!reload)
+    if (!job_note(job, journal, error) || !net_apply(&step, error))
         return FALSE;
-    g_autoptr(GError) failure = NULL;
-    gboolean written = write_files(plan, &failure);
-    /* Also when they are not: the network may be down. */
-    gboolean good = net_reload_end(reload, job, written ? error : NULL);
-    if (!written)
-        g_propagate_error(error, g_steal_pointer(&failure));
-    return written && good && net_trial_open(state_of(request), NET_CONFIRM, error);
+    net_carry_over(&step);
+    return net_trial_open(state_of(request), NET_CONFIRM, error);
 }
 
 /* Returns when the trial is over or must be ended. The error says why nobody has confirmed the
@@ -132,8 +134,7 @@ static void wait_for_person(const TaskRequest *request, const Job *job, GError *
     while (job_continue(job, error)) {
         if (!net_trial_find(state_of(request), &trial)) {
             wire_error_set(error, WIRE_ERROR_STATE,
-                           "another program has put the earlier files back: 'ifreload -a' puts "
-                           "them in force");
+                           "another program has put the earlier files back");
             return;
         }
         gint64 left = trial.deadline - net_trial_now();
@@ -150,46 +151,79 @@ static void wait_for_person(const TaskRequest *request, const Job *job, GError *
     }
 }
 
-/* *undone: whether there was something to undo. The files come back also where nothing can
- * put them in force. */
-static gboolean undo(const TaskRequest *request, const Job *job, gboolean *undone,
-                     GError **error)
+/* What the links were last set to; NULL if they are as the earlier files say. A task of version
+ * 0.1.0 left only "began", and the new files. */
+static NetConfig *applied_config(const json_t *journal, gboolean on_trial)
 {
+    g_autofree char *boot = boot_id();
+    const char *encoded = wire_get_string(journal, "applied", NULL);
+    if (!encoded || g_strcmp0(wire_get_string(journal, "boot", NULL), boot) != 0)
+        return on_trial ? net_config_load(NET_INTERFACES, NULL) : NULL;
+    gsize length;
+    g_autofree guchar *bytes = g_base64_decode(encoded, &length);
+    g_autofree char *text = g_strndup((const char *)bytes, length);
+    return net_config_from_text(text);
+}
+
+/* ifup and ifdown go first, for their DHCP clients and commands. Whatever they achieve, the
+ * snapshot decides whether the earlier network is back. */
+static gboolean restore_links(const NetConfig *applied, const json_t *journal, const Job *job,
+                              GError **error)
+{
+    g_autofree char *boot = boot_id();
     g_autoptr(GError) failure = NULL;
+    g_autoptr(NetConfig) earlier = net_config_load(NET_INTERFACES, &failure);
+    g_autoptr(json_t) kernel = earlier ? net_kernel_read(&failure) : NULL;
+    if (kernel &&
+        !net_apply(&(NetTransition){net_manager_find(), applied, earlier, kernel, job},
+                   &failure))
+        job_log(job, "%s", failure->message);
+    if (boot && g_strcmp0(wire_get_string(journal, "boot", NULL), boot) == 0)
+        return net_kernel_restore(json_object_get(journal, "kernel"), job, error);
+    if (!failure)
+        return TRUE;
+    g_propagate_error(error, g_steal_pointer(&failure));
+    return FALSE;
+}
+
+/* Ends the trial, unless it was confirmed. *undone: whether there was something to undo. The
+ * links come back also where the files cannot, so that the node stays reachable. */
+static gboolean undo(const TaskRequest *request, const json_t *journal, const Job *job,
+                     gboolean *undone, GError **error)
+{
     if (!net_trial_withdraw(state_of(request), undone, error))
         return FALSE;
-    if (!*undone)
+    if (net_trial_is_confirmed(state_of(request), request->id))
         return TRUE;
-    job_progress(job, -1, "putting the earlier network back");
-    NetReload *reload = net_reload_begin(network_of(request), job, error);
-    gboolean restored = net_trial_undo(state_of(request), NULL, &failure);
-    gboolean good = reload && net_reload_end(reload, job, restored ? error : NULL);
-    if (!restored) {
-        g_clear_error(error);
-        g_propagate_error(error, g_steal_pointer(&failure));
-    }
-    return restored && good;
+    g_autoptr(NetConfig) applied = applied_config(journal, *undone);
+    *undone |= applied != NULL;
+    if (*undone)
+        job_progress(job, -1, "putting the earlier network back");
+    gboolean files = net_trial_undo(state_of(request), NULL, error);
+    return (!applied || restore_links(applied, journal, job, files ? error : NULL)) && files;
 }
 
 static gboolean run(const TaskRequest *request, const Job *job, json_t **result, GError **error)
 {
     g_autoptr(GError) failure = NULL, worse = NULL;
     gboolean undone = FALSE;
-    const NetAct *act = request->variant;
-    g_autoptr(NetPlan) plan = net_change_plan(*act, request->params, error);
-    if (!plan)
+    g_autoptr(json_t) journal = json_object();
+    const NetAction *action = request->variant;
+    g_autoptr(NetPlan) plan = net_change_plan(*action, request->params, error);
+    if (!plan || !net_manager_check_dhcp(plan->manager, plan->after, plan->network, error) ||
+        (*action == NET_REMOVE && !net_bridge_check_unused(request, plan->network, error)))
         return FALSE;
-    if (put_in_force(request, plan, job, &failure))
+    if (put_in_force(request, plan, journal, job, &failure))
         wait_for_person(request, job, &failure);
     /* A change that could not begin has nothing of its own to undo. */
     if (wire_error_code(failure) == WIRE_ERROR_BUSY) {
         g_propagate_error(error, g_steal_pointer(&failure));
         return FALSE;
     }
-    gboolean ended = undo(request, job, &undone, &worse);
+    gboolean ended = undo(request, journal, job, &undone, &worse);
     /* The rename that ended the trial decides, whatever this process saw before it. */
     if (net_trial_is_confirmed(state_of(request), request->id)) {
-        *result = json_pack("{s:O}", "network", json_object_get(request->params, "network"));
+        *result = json_pack("{s:o}", "network", wire_string(plan->network));
         return TRUE;
     }
     if (ended) {
@@ -209,7 +243,7 @@ static gboolean recover(const TaskRequest *request, const json_t *note, const Jo
 {
     gboolean undone = FALSE;
     if (!net_trial_is_confirmed(state_of(request), request->id) &&
-        !undo(request, job, &undone, error))
+        !undo(request, note, job, &undone, error))
         return FALSE;
     /* A confirmation may have come just before the undoing. */
     *outcome = g_strdup(net_trial_is_confirmed(state_of(request), request->id)
@@ -221,11 +255,12 @@ static gboolean recover(const TaskRequest *request, const json_t *note, const Jo
 
 #define KIND(name, act)                                                                        \
     {                                                                                          \
-        .method = (name), .lane = TASK_LANE_POWER, .variant = &(const NetAct){act},            \
+        .method = (name), .lane = TASK_LANE_POWER, .variant = &(const NetAction){act},         \
         .check = check, .run = run, .recover = recover                                         \
     }
 
 const TaskKind net_task_kinds[] = {KIND("network.add", NET_ADD),
+                                   KIND("network.bridge", NET_BRIDGE),
                                    KIND("network.remove", NET_REMOVE),
                                    KIND("network.set", NET_SET),
                                    {.method = NULL}};

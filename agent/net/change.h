@@ -1,10 +1,10 @@
-/* net/change - the tasks network.set, add and remove: change a network, and undoes it unless a
- * person says, over the new network, that it works.
+/* net/change - the tasks network.set, add, bridge and remove: change a network, and undo it
+ * unless a person says, over the new network, that it works.
  *
- *   1. copies of the files are kept (backend/net/files.h)
- *   2. the files are written and put in force (reload.h)
- *   3. network.confirm within NET_CONFIRM seconds: it stays. Else, or when putting it in
- *      force fails, or the task is cancelled: the files and links are as before
+ *   1. copies of the files are kept (backend/net/files.h), and the kernel's state (kernel.h)
+ *   2. the files are written and applied, and the kernel is compared with them (apply.h)
+ *   3. network.confirm within NET_CONFIRM seconds: it stays. Else, or when step 2 fails, or the
+ *      task is cancelled: files, links, addresses and routes are as before, which is checked
  *
  * No kind of change is exempt. The task is a process of its own, which needs no agent for any
  * of this. When it is killed the agent starts its recovery, which undoes the change; when the
@@ -17,8 +17,8 @@
 
 #define NET_CONFIRM 60 /* seconds */
 
-/* What the act would change with these parameters of its method. Blocks. */
-NetPlan *net_change_plan(NetAct act, const json_t *params, GError **error);
+/* What the action would change with these parameters of its method. Blocks. */
+NetPlan *net_change_plan(NetAction action, const json_t *params, GError **error);
 
 /* `gantryd restore-network`: puts back the files of a change that nobody confirmed. For a
  * machine that starts; the links are left alone. Returns the exit status. */

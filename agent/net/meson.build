@@ -1,6 +1,6 @@
 agent_sources += files(
+  'bridges.c',
   'change.c',
   'links.c',
   'methods.c',
-  'reload.c',
 )

@@ -2,9 +2,9 @@
  * itself is a task: change.h. */
 #include "agent/agent.h"
 #include "agent/net/change.h"
-#include "agent/net/reload.h"
 #include "agent/rpc/handlers.h"
-#include "backend/net/plan.h"
+#include "backend/net/files.h"
+#include "backend/net/kernel.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -53,26 +53,16 @@ static json_t *options_json(const InterfaceStanza *stanza)
 {
     json_t *options = json_array();
     for (guint i = 0; i < stanza->options->len; i++) {
-        const InterfaceOption *option = stanza->options->pdata[i];
+        const InterfaceLine *option = stanza->options->pdata[i];
         g_autofree char *text = g_strconcat(option->name, "=", option->value, NULL);
         json_array_append_new(options, wire_string(text));
     }
     return options;
 }
 
-static gboolean is_automatic(const GPtrArray *files, const char *name)
+static json_t *networks_json(const NetConfig *config, const char *node)
 {
-    for (guint f = 0; f < files->len; f++) {
-        const GPtrArray *names = ((const NetConfigFile *)files->pdata[f])->read->automatic;
-        for (guint i = 0; i < names->len; i++)
-            if (strcmp(names->pdata[i], name) == 0)
-                return TRUE;
-    }
-    return FALSE;
-}
-
-static json_t *networks_json(const GPtrArray *files, const char *node)
-{
+    const GPtrArray *files = config->files;
     json_t *networks = json_array();
     for (guint f = 0; f < files->len; f++) {
         const NetConfigFile *file = files->pdata[f];
@@ -83,8 +73,8 @@ static json_t *networks_json(const GPtrArray *files, const char *node)
                 json_pack("{s:s,s:o,s:o,s:o,s:b,s:o,s:o}", "node", node, "name",
                           wire_string(stanza->name), "family", wire_string(stanza->family),
                           "method", wire_string(stanza->method), "automatic",
-                          is_automatic(files, stanza->name), "options", options_json(stanza),
-                          "file", wire_string(file->path)));
+                          net_config_is_automatic(config, stanza->name), "options",
+                          options_json(stanza), "file", wire_string(file->path)));
         }
     }
     return networks;
@@ -104,16 +94,24 @@ static json_t *trial_json(const char *state)
     return answer;
 }
 
+/* Where nothing applies the file, its networks are listed all the same. Where there is none,
+ * the error says who manages the links instead. */
+static NetConfig *load_config(GError **error)
+{
+    if (g_file_test(NET_INTERFACES, G_FILE_TEST_EXISTS))
+        return net_config_load(NET_INTERFACES, error);
+    g_autoptr(json_t) kernel = net_kernel_read(error);
+    return kernel ? net_manager_load(kernel, error) : NULL;
+}
+
 static gpointer list(gpointer data, GError **error)
 {
     const Ask *ask = data;
-    const char *manager = net_reload_manager();
-    g_autoptr(InterfacesRules) rules = interfaces_rules_open(error);
-    g_autoptr(GPtrArray) files = rules ? net_config_load(rules, error) : NULL;
-    if (!files)
+    g_autoptr(NetConfig) config = load_config(error);
+    if (!config)
         return NULL;
-    return json_pack("{s:o,s:s?,s:o}", "networks", networks_json(files, ask->node), "manager",
-                     manager, "trial", trial_json(ask->state));
+    return json_pack("{s:o,s:s?,s:o}", "networks", networks_json(config, ask->node), "manager",
+                     net_manager_name(net_manager_find()), "trial", trial_json(ask->state));
 }
 
 static void serve_list(Request *request)
@@ -127,17 +125,19 @@ static gpointer plan(gpointer data, GError **error)
 {
     const json_t *params = ((const Ask *)data)->params;
     const char *word = wire_get_string(params, "act", "set");
-    NetAct act = strcmp(word, "add") == 0      ? NET_ADD
-                 : strcmp(word, "remove") == 0 ? NET_REMOVE
-                                               : NET_SET;
+    NetAction act = strcmp(word, "add") == 0      ? NET_ADD
+                    : strcmp(word, "bridge") == 0 ? NET_BRIDGE
+                    : strcmp(word, "remove") == 0 ? NET_REMOVE
+                                                  : NET_SET;
     g_autoptr(NetPlan) made = net_change_plan(act, params, error);
     if (!made)
         return NULL;
     json_t *warnings = json_array();
     for (guint i = 0; i < made->warnings->len; i++)
         json_array_append_new(warnings, wire_string(made->warnings->pdata[i]));
-    return json_pack("{s:o,s:o,s:i}", "difference", wire_string(made->difference->str),
-                     "warnings", warnings, "seconds", NET_CONFIRM);
+    return json_pack("{s:o,s:o,s:o,s:i}", "network", wire_string(made->network), "difference",
+                     wire_string(made->difference->str), "warnings", warnings, "seconds",
+                     NET_CONFIRM);
 }
 
 static void serve_plan(Request *request)

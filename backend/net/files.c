@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <glib/gstdio.h>
-#include <glob.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -107,21 +106,6 @@ gboolean net_file_write(const char *path, const char *text, GError **error)
              : g_unlink(real) == 0 || errno == ENOENT || failed(error, "removing", real);
     free(place);
     return good;
-}
-
-GStrv net_file_sources(const char *pattern)
-{
-    glob_t found = {0};
-    g_autofree char *whole =
-        *pattern == '/' ? g_strdup(pattern) : g_strconcat("/etc/network/", pattern, NULL);
-    GPtrArray *paths = g_ptr_array_new();
-    if (glob(whole, 0, NULL, &found) == 0)
-        for (size_t i = 0; i < found.gl_pathc && i < NET_FILES_MAX; i++)
-            if (g_file_test(found.gl_pathv[i], G_FILE_TEST_IS_REGULAR))
-                g_ptr_array_add(paths, g_strdup(found.gl_pathv[i]));
-    globfree(&found);
-    g_ptr_array_add(paths, NULL);
-    return (GStrv)g_ptr_array_free(paths, FALSE);
 }
 
 /* ---- a trial ---- */

@@ -34,9 +34,6 @@ void net_file_free(gpointer file);
 char *net_file_read(const char *path, GError **error);
 /* Keeps its mode, and writes to where a symbolic link leads; text NULL: removes it. */
 gboolean net_file_write(const char *path, const char *text, GError **error);
-/* The files that a pattern of a `source` line means, sorted; a relative one is below
- * /etc/network. Ended by NULL, to be freed with g_strfreev(). */
-GStrv net_file_sources(const char *pattern);
 
 typedef struct {
     char *task;      /* who makes the change */

@@ -1,75 +1,73 @@
-/* net/interfaces - the text of /etc/network/interfaces, read, and changed in one field.
+/* net/interfaces - the text of one interfaces(5) file: read it, and change single lines.
  *
- * libaugeas knows the format (interfaces(5)) and leaves alone what is not asked for: order,
- * blanks, unknown options. It takes or refuses a file as a whole, though, and its rules know
- * no value that goes on in the next line, no option without a value and none of ifupdown2's
- * own forms. So each line that they do not know goes through as a comment that stands for
- * it, and comes back byte for byte; it can be neither seen nor changed here.
+ * The format is read as ifupdown and ifupdown2 read it: line by line, with any indentation, LF
+ * or CRLF, and a backslash that continues a line. Every line that is neither blank nor a
+ * comment becomes a stanza, an option or a directive, so reading cannot fail. An edit replaces
+ * the bytes of the lines that it is about and no others.
  *
- * Pure: text in, text out. Option names are the same with '-' and '_', as for ifupdown, and
- * are told with '-'. Texts are at most INTERFACES_MAX bytes. Each call takes some 10 to 50 ms,
- * which is augeas making its rules ready: for workers and tasks. One thread at a time.
+ * Pure: text in, text out. A stanza passed to an edit must have been read from that very text.
+ * Option names are the same with '-' and '_', and are reported with '-'.
  */
 #pragma once
 
 #include <glib.h>
 
-#define INTERFACES_MAX       (1u << 20)
+#define INTERFACES_MAX       (1u << 20) /* bytes of a file */
 #define INTERFACES_VALUE_MAX 4096u
 
-typedef struct InterfacesRules InterfacesRules;
-
-/* WIRE_ERROR_UNAVAILABLE when the rules are not installed. */
-InterfacesRules *interfaces_rules_open(GError **error);
-void interfaces_rules_close(InterfacesRules *rules);
-G_DEFINE_AUTOPTR_CLEANUP_FUNC(InterfacesRules, interfaces_rules_close)
-
+/* "NAME VALUE", with the lines that continue it. */
 typedef struct {
     char *name;
-    char *value; /* words with one blank between them for lists of links */
-} InterfaceOption;
+    char *value;                  /* may be empty; lists of links have single blanks */
+    guint number;                 /* of its first line, from 1 */
+    gsize start, end;             /* offsets, without the line break */
+    gsize value_start, value_end; /* offsets */
+} InterfaceLine;
 
-/* One paragraph that begins with "iface". A network may have several, one a family. */
+/* One "iface" line and its options. A network may have several. */
 typedef struct {
     char *name;         /* vmbr0 */
     char *family;       /* inet, inet6 */
-    char *method;       /* static, manual, dhcp; "" where only ifupdown2 knows */
-    GPtrArray *options; /* of InterfaceOption, in the file's order */
+    char *method;       /* static, manual, dhcp; "" in ifupdown2's short form */
+    InterfaceLine head; /* the "iface" line */
+    GPtrArray *options; /* of InterfaceLine, in the file's order */
 } InterfaceStanza;
 
-/* The value of the first option of that name, or NULL. */
-const char *interface_stanza_value(const InterfaceStanza *stanza, const char *option);
-
 typedef struct {
-    GPtrArray *stanzas;   /* of InterfaceStanza */
-    GPtrArray *automatic; /* char *: brought up with the machine */
-    GPtrArray *sources;   /* char *: patterns of further files */
+    GPtrArray *stanzas;    /* of InterfaceStanza */
+    GPtrArray *directives; /* of InterfaceLine: auto, source and all else outside of stanzas */
+    gboolean unfinished;   /* the last line is continued into nothing: do not edit this text */
 } Interfaces;
 
+Interfaces *interfaces_read(const char *text);
 void interfaces_free(Interfaces *interfaces);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(Interfaces, interfaces_free)
 
-/* WIRE_ERROR_CONFIG with the line that can't be understood; WIRE_ERROR_LIMIT. */
-Interfaces *interfaces_read(InterfacesRules *rules, const char *text, GError **error);
+/* The value of the first option of that name, or NULL. */
+const char *interface_stanza_value(const InterfaceStanza *stanza, const char *option);
+/* The words of a value, which may be NULL. The caller frees them. */
+GStrv interfaces_words(const char *value);
+/* An option's name as it must be written: ifupdown knows accept_ra only so. */
+const char *interfaces_spelling(const char *option);
 
-typedef struct {
-    const char *name;   /* the network */
-    const char *family; /* NULL: the first paragraph that has the option, else the first */
-    const char *option; /* "address" */
-    const char *const *values; /* one a line, ended by NULL; none: the option goes */
-} InterfaceEdit;
+/* WIRE_ERROR_PARAMS unless "OPTION VALUE" would be read back as this one option. */
+gboolean interfaces_check_option(const char *option, const char *value, GError **error);
 
-/* The text with that option set and nothing else changed; to be g_freed. A new line stands
- * behind the last option of its paragraph. WIRE_ERROR_NOT_FOUND for a network that the text
- * does not have, WIRE_ERROR_PARAMS for what can't stand in such a file, WIRE_ERROR_STATE for
- * an option that is written in a way which can't be changed here. */
-char *interfaces_edit(InterfacesRules *rules, const char *text, const InterfaceEdit *edit,
-                      GError **error);
+/* All edits return a new text, which the caller frees. */
 
-/* The text without the network's paragraphs, and without its name where it is brought up; the
- * comments between paragraphs stay. NULL when the text has no such network. */
+/* Gives the option one line for each of the values (checked; ended by NULL), so none removes
+ * it. New lines follow the stanza's last option. */
+char *interfaces_set(const char *text, const InterfaceStanza *stanza, const char *option,
+                     const char *const *values);
+char *interfaces_set_method(const char *text, const InterfaceStanza *stanza,
+                            const char *method);
+/* Adds an empty stanza with the method "manual": behind another stanza, or, if that is NULL, at
+ * the end. automatic: with an "auto" line. */
+char *interfaces_add(const char *text, const InterfaceStanza *behind, const char *name,
+                     const char *family, gboolean automatic);
+char *interfaces_remove_stanza(const char *text, const InterfaceStanza *stanza);
+/* Removes all stanzas of the network, and its name from "auto" and "allow-" lines. */
 char *interfaces_remove(const char *text, const char *name);
 
-/* The lines in which two texts differ, those of before with "-" and those of after with "+"
- * in front, between what is the same at their beginning and end. To be g_freed. */
+/* The lines from the first to the last difference, with "-", "+" or a blank in front. */
 char *interfaces_difference(const char *before, const char *after);

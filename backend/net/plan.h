@@ -1,50 +1,42 @@
-/* net/plan - what a node's interfaces files say, and what a change of a network would write.
+/* net/plan - what a change of a network would write into the interfaces files.
  *
- * Reads NET_INTERFACES and the files that it sources. Blocks; for workers and tasks. A value
- * that can't work is refused; what may be meant so but looks wrong is a warning.
+ * A change is whole: a NIC that becomes a port hands its addresses, routes and MAC address to
+ * the bridge or bond, an MTU is written to the ports too, and each address goes into a stanza
+ * of its family. What cannot work is refused; what may be intended but looks wrong is a
+ * warning.
  */
 #pragma once
 
-#include "backend/net/files.h"
-#include "backend/net/interfaces.h"
+#include "backend/net/config.h"
+#include "backend/net/manager.h"
+
+typedef enum { NET_SET, NET_ADD, NET_REMOVE, NET_BRIDGE } NetAction;
 
 typedef struct {
-    char *path;
-    char *text;
-    Interfaces *read;
-} NetConfigFile;
-
-/* The first is NET_INTERFACES. Free it with g_ptr_array_unref(). */
-GPtrArray *net_config_load(InterfacesRules *rules, GError **error);
-gboolean net_config_has(const GPtrArray *files, const char *network);
+    NetAction action;
+    const char *network;        /* vmbr0; for NET_BRIDGE the NIC */
+    const char *bridge;         /* for NET_BRIDGE its name; NULL: the first free vmbrN */
+    const char *family;         /* inet, inet6; NULL: by the value, else the first stanza's */
+    const char *const *options; /* "mtu=9000"; "mtu=" removes it; a repeated one gets a line for
+                                 * each value. "method=dhcp" is for the iface line */
+} NetChange;
 
 typedef struct {
-    GPtrArray *files;    /* NetFile: those that differ, as they shall be */
-    GString *difference; /* of all, as interfaces_difference() says it */
-    GPtrArray *warnings; /* char *: sentences */
+    char *network; /* the one that is changed; for NET_BRIDGE the bridge */
+    NetManager manager;
+    json_t *kernel; /* the state that it was planned for: kernel.h */
+    NetConfig *before, *after;
+    GPtrArray *files;    /* of NetFile: those that differ, as they shall be */
+    GString *difference; /* of all, as from interfaces_difference() */
+    GPtrArray *warnings; /* of char *: sentences */
 } NetPlan;
 
+/* For this node as it is now; blocks. WIRE_ERROR_NOT_FOUND; WIRE_ERROR_PARAMS; WIRE_ERROR_STATE
+ * when nothing would change, the network exists already, or something is built on one that is
+ * to be removed; WIRE_ERROR_UNAVAILABLE as in manager.h. */
+NetPlan *net_plan_new(const NetChange *change, GError **error);
+/* The same for a given node, without the checks of manager.h. Pure. */
+NetPlan *net_plan_for(const NetChange *change, const NetConfig *config, json_t *kernel,
+                      NetManager manager, GError **error);
 void net_plan_free(NetPlan *plan);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(NetPlan, net_plan_free)
-
-typedef enum { NET_SET, NET_ADD, NET_REMOVE } NetAct;
-
-typedef struct {
-    NetAct act;
-    const char *network;        /* vmbr0 */
-    const char *family;         /* inet, inet6; NULL: as InterfaceEdit has it */
-    const char *const *options; /* "mtu=9000"; "mtu=" takes it away; one that is there twice
-                                 * stands on two lines. Of a new network also "method=dhcp" */
-} NetWish;
-
-/* What options a new network needs beside those it is given is added: a bridge waits for
- * nothing, a bond looks after its legs. WIRE_ERROR_NOT_FOUND, WIRE_ERROR_PARAMS with the
- * option; WIRE_ERROR_STATE when nothing would change, when there is such a network already, or
- * when something is plugged into one that shall go. */
-NetPlan *net_plan_new(const NetWish *wish, GError **error);
-
-/* Is it "192.0.2.1", "2001:db8::1/64"? *family is AF_INET or AF_INET6, *prefix that of a
- * single host where there is none. Pure. */
-gboolean net_address_parse(const char *text, int *family, guint8 bytes[16], guint *prefix);
-/* Is the address in the network of the other one, which has a prefix? Pure. */
-gboolean net_address_in(const char *address, const char *network);

@@ -110,9 +110,8 @@ def refusals(lab, rpc):
             template="busybox", bios="ovmf")
     refused("so is a key that is none", "params", "SSH key 2 is no public key", rpc, "guest.create", type="vm", name="x",
             sshkeys=[KEY, "id_ed25519.pub"])
-    refused("a network that is not there is said by libvirt at the start", "failed", "vmbr9", rpc, "guest.create",
-            type="vm", name="lost", disk=MIB, bridge="vmbr9", start=True)
-    done("that one is there all the same, and goes", rpc, "guest.delete", guest="lost", confirm="lost", all_disks=True)
+    refused("so is a bridge that is not there, with the remedy", "not-found", "no bridge vmbr9: choose vmbr0", rpc,
+            "guest.create", type="vm", name="lost", disk=MIB, bridge="vmbr9", start=True)
     same("nothing is left of what did not come to be", [], files(lab))
 
 

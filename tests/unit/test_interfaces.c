@@ -51,45 +51,6 @@ static const char motley[] = "# network interface settings; é\n"
                              "source interfaces.d/*\n"
                              "source-directory /etc/network/more";
 
-typedef struct {
-    InterfacesRules *rules;
-} Fixture;
-
-static void open_rules(Fixture *fixture, gconstpointer user)
-{
-    GError *error = NULL;
-    fixture->rules = interfaces_rules_open(&error);
-    g_assert_no_error(error);
-}
-
-static void close_rules(Fixture *fixture, gconstpointer user)
-{
-    interfaces_rules_close(fixture->rules);
-}
-
-static char *set(Fixture *fixture, const char *text, const char *name, const char *option,
-                 const char *value, GError **error)
-{
-    const char *values[] = {value, NULL};
-    return interfaces_edit(fixture->rules, text,
-                           &(InterfaceEdit){.name = name, .option = option, .values = values},
-                           error);
-}
-
-/* The text after it is the one before with this part replaced. */
-static void changes(Fixture *fixture, const char *text, const char *name, const char *option,
-                    const char *value, const char *from, const char *to)
-{
-    GError *error = NULL;
-    const char *at = strstr(text, from);
-    g_assert_nonnull(at);
-    g_autofree char *expected =
-        g_strdup_printf("%.*s%s%s", (int)(at - text), text, to, at + strlen(from));
-    g_autofree char *found = set(fixture, text, name, option, value, &error);
-    g_assert_no_error(error);
-    g_assert_cmpstr(found, ==, expected);
-}
-
 static const InterfaceStanza *stanza_of(const Interfaces *read, const char *name,
                                         const char *family)
 {
@@ -101,91 +62,98 @@ static const InterfaceStanza *stanza_of(const Interfaces *read, const char *name
     return NULL;
 }
 
-static void test_example(Fixture *fixture, gconstpointer user)
+static char *set(const char *text, const char *name, const char *option, const char *value)
+{
+    g_autoptr(Interfaces) read = interfaces_read(text);
+    const InterfaceStanza *stanza = stanza_of(read, name, "inet");
+    return interfaces_set(text, stanza ? stanza : stanza_of(read, name, "inet6"), option,
+                          (const char *[]){value, NULL});
+}
+
+/* The text after it is the one before with this part replaced. */
+static void changes(const char *text, const char *name, const char *option, const char *value,
+                    const char *from, const char *to)
+{
+    const char *at = strstr(text, from);
+    g_assert_nonnull(at);
+    g_autofree char *expected =
+        g_strdup_printf("%.*s%s%s", (int)(at - text), text, to, at + strlen(from));
+    g_autofree char *found = set(text, name, option, value);
+    g_assert_cmpstr(found, ==, expected);
+}
+
+static void test_example(void)
 {
     static const char *const options[][2] = {{"address", "192.168.10.10/24"},
                                              {"gateway", "192.168.10.1"},
                                              {"bridge-ports", "eno1"},
                                              {"bridge-stp", "off"},
                                              {"bridge-fd", "0"}};
-    GError *error = NULL;
-    g_autoptr(Interfaces) read = interfaces_read(fixture->rules, example, &error);
-    g_assert_no_error(error);
+    g_autoptr(Interfaces) read = interfaces_read(example);
     g_assert_cmpuint(read->stanzas->len, ==, 1);
-    g_assert_cmpstr(read->automatic->pdata[0], ==, "vmbr0");
+    g_assert_cmpstr(((InterfaceLine *)read->directives->pdata[0])->value, ==, "vmbr0");
     const InterfaceStanza *vmbr0 = stanza_of(read, "vmbr0", "inet");
     g_assert_cmpstr(vmbr0->method, ==, "static");
     g_assert_cmpuint(vmbr0->options->len, ==, G_N_ELEMENTS(options));
     for (guint i = 0; i < G_N_ELEMENTS(options); i++) {
-        const InterfaceOption *option = vmbr0->options->pdata[i];
+        const InterfaceLine *option = vmbr0->options->pdata[i];
         g_assert_cmpstr(option->name, ==, options[i][0]);
         g_assert_cmpstr(option->value, ==, options[i][1]);
     }
-    changes(fixture, example, "vmbr0", "address", "192.168.10.11/24", "10.10/24", "10.11/24");
-    changes(fixture, example, "vmbr0", "gateway", "192.168.10.254", "10.1\n", "10.254\n");
-    changes(fixture, example, "vmbr0", "bridge-ports", "eno1 eno2", "eno1", "eno1 eno2");
-    changes(fixture, example, "vmbr0", "mtu", "9000", "bridge-fd 0\n",
-            "bridge-fd 0\n\tmtu 9000\n");
-    changes(fixture, example, "vmbr0", "gateway", NULL, "\tgateway 192.168.10.1\n", "");
+    changes(example, "vmbr0", "address", "192.168.10.11/24", "10.10/24", "10.11/24");
+    changes(example, "vmbr0", "gateway", "192.168.10.254", "10.1\n", "10.254\n");
+    changes(example, "vmbr0", "bridge-ports", "eno1 eno2", "eno1", "eno1 eno2");
+    changes(example, "vmbr0", "mtu", "9000", "bridge-fd 0\n", "bridge-fd 0\n\tmtu 9000\n");
+    changes(example, "vmbr0", "gateway", NULL, "\tgateway 192.168.10.1\n", "");
 }
 
-static void test_motley(Fixture *fixture, gconstpointer user)
+static void test_motley(void)
 {
-    GError *error = NULL;
-    g_autoptr(Interfaces) read = interfaces_read(fixture->rules, motley, &error);
-    g_assert_no_error(error);
+    g_autoptr(Interfaces) read = interfaces_read(motley);
     g_assert_cmpuint(read->stanzas->len, ==, 6);
-    g_assert_cmpuint(read->automatic->len, ==, 5);
-    g_assert_cmpstr(read->sources->pdata[0], ==, "interfaces.d/*");
-    g_assert_cmpstr(read->sources->pdata[1], ==, "/etc/network/more/*");
+    g_assert_cmpuint(read->directives->len, ==, 8);
+    const InterfaceStanza *vmbr0 = stanza_of(read, "vmbr0", "inet");
+    g_assert_cmpstr(interface_stanza_value(vmbr0, "bridge-ports"), ==, "eno1 eno2");
+    g_assert_cmpstr(interface_stanza_value(vmbr0, "bridge-vlan-aware"), ==, "");
+    changes(motley, "vmbr0", "bridge-ports", "eno3", "eno1 \\\n     eno2", "eno3");
+    changes(motley, "vmbr0", "bridge-vlan-aware", "yes", "vlan-aware", "vlan-aware yes");
     const InterfaceStanza *bond = stanza_of(read, "bond0", "inet");
     g_assert_cmpstr(interface_stanza_value(bond, "bond-slaves"), ==, "eno4 eno5");
     const InterfaceStanza *vlan = stanza_of(read, "vlan5", "inet");
     g_assert_cmpstr(vlan->method, ==, "");
     g_assert_cmpstr(interface_stanza_value(vlan, "vlan-raw-device"), ==, "vmbr0");
-    changes(fixture, motley, "vmbr0", "address", "10.0.0.1/8", "192.168.10.10/24",
-            "10.0.0.1/8");
-    changes(fixture, motley, "bond0", "bond-slaves", "eno4", "eno4 eno5", "eno4");
-    changes(fixture, motley, "vlan5", "mtu", "1400", "  vlan-raw-device vmbr0\n",
+    changes(motley, "vmbr0", "address", "10.0.0.1/8", "192.168.10.10/24", "10.0.0.1/8");
+    changes(motley, "bond0", "bond-slaves", "eno4", "eno4 eno5", "eno4");
+    changes(motley, "vlan5", "mtu", "1400", "  vlan-raw-device vmbr0\n",
             "  vlan-raw-device vmbr0\n  mtu 1400\n");
 }
 
-static void test_family(Fixture *fixture, gconstpointer user)
+static void test_crlf(void)
 {
-    const char *values[] = {"2001:db8::2/64", "2001:db8::3/64", NULL};
-    InterfaceEdit edit = {"vmbr0", "inet6", "address", values};
-    GError *error = NULL;
-    g_autofree char *two = interfaces_edit(fixture->rules, motley, &edit, &error);
-    g_assert_no_error(error);
-    g_assert_nonnull(strstr(two, "  address 2001:db8::2/64\n  address 2001:db8::3/64\n\n"));
-    edit.values = values + 1;
-    g_autofree char *one = interfaces_edit(fixture->rules, two, &edit, &error);
-    g_assert_no_error(error);
-    g_assert_nonnull(strstr(one, "static\n  address 2001:db8::3/64\n\niface vlan5"));
+    static const char text[] = "  auto br0\r\niface br0 inet static\r\n alias Zürich\r\n"
+                               " bridge_ports a \\\r\n b\r\n";
+    g_autoptr(Interfaces) read = interfaces_read(text);
+    const InterfaceStanza *bridge = stanza_of(read, "br0", "inet");
+    g_assert_cmpstr(((InterfaceLine *)read->directives->pdata[0])->value, ==, "br0");
+    g_assert_cmpstr(bridge->method, ==, "static");
+    g_assert_cmpstr(interface_stanza_value(bridge, "alias"), ==, "Zürich");
+    g_assert_cmpstr(interface_stanza_value(bridge, "bridge-ports"), ==, "a b");
+    changes(text, "br0", "accept-ra", "2", " b\r\n", " b\r\n accept_ra 2\r\n");
+    changes(text, "br0", "alias", NULL, " alias Zürich\r\n", "");
 }
 
-static void test_refused(Fixture *fixture, gconstpointer user)
+static void test_refused(void)
 {
-    static const struct {
-        const char *name, *option, *value;
-        WireErrorCode code;
-    } cases[] = {
-        {"vmbr9", "address", "10.0.0.1/8", WIRE_ERROR_NOT_FOUND},
-        {"vmbr0", "bridge-ports", "eno1", WIRE_ERROR_STATE},
-        {"vmbr0", "bridge_vlan_aware", "yes", WIRE_ERROR_STATE},
-        {"vmbr0", "gateway", "10.0.0.1\n\tpost-up reboot", WIRE_ERROR_PARAMS},
-        {"vmbr0", "gateway", "10.0.0.1 \\", WIRE_ERROR_PARAMS},
-        {"vmbr0", "gateway", "", WIRE_ERROR_PARAMS},
-        {"vmbr0", "gate way", "10.0.0.1", WIRE_ERROR_PARAMS},
-        {"vmbr0", "iface", "x inet static", WIRE_ERROR_PARAMS},
-        {"vmbr0", "auto", "x", WIRE_ERROR_PARAMS},
-    };
+    static const char *const cases[][2] = {{"gateway", "10.0.0.1\n\tpost-up reboot"},
+                                           {"gateway", "10.0.0.1 \\"},
+                                           {"gate way", "10.0.0.1"},
+                                           {"iface", "x inet static"},
+                                           {"allow-hotplug", "x"},
+                                           {"auto", "x"}};
     for (guint i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autoptr(GError) error = NULL;
-        g_autofree char *text =
-            set(fixture, motley, cases[i].name, cases[i].option, cases[i].value, &error);
-        g_assert_null(text);
-        g_assert_error(error, WIRE_ERROR, (int)cases[i].code);
+        g_assert_false(interfaces_check_option(cases[i][0], cases[i][1], &error));
+        g_assert_error(error, WIRE_ERROR, WIRE_ERROR_PARAMS);
     }
 }
 
@@ -196,7 +164,6 @@ static void test_remove(void)
     g_autofree char *gone = interfaces_remove(added, "vmbr1");
     g_autofree char *with_blank = g_strconcat(example, "\n", NULL);
     g_assert_cmpstr(gone, ==, with_blank);
-    g_assert_null(interfaces_remove(example, "vmbr1"));
     g_autofree char *without = interfaces_remove(motley, "vmbr0");
     g_assert_null(strstr(without, "vmbr0 "));
     g_assert_null(strstr(without, "MASQUERADE"));
@@ -215,6 +182,7 @@ static void test_difference(void)
         {"a\nb\nc\n", "a\nc\n", "-b\n"},
         {"a\nc\n", "a\nb\nc\n", "+b\n"},
         {"a\nb\n", "a\nb\nb\n", "+b\n"},
+        {"a\nb\nc\n", "x\nb\ny\n", "-a\n+x\n b\n-c\n+y\n"},
         {"a", "b", "-a\n+b\n"},
         {"", "b\n", "+b\n"},
     };
@@ -269,7 +237,7 @@ static void add_stanza(GRand *rand, GString *text, guint number, gboolean mtu)
 
 /* Whatever a file is made of: an option that is changed changes there, and one that is set
  * and taken away again leaves the file as it was. */
-static void test_any_file(Fixture *fixture, gconstpointer user)
+static void test_any_file(void)
 {
     for (guint32 seed = 0; seed < 60; seed++) {
         g_autoptr(GRand) rand = g_rand_new_with_seed(seed);
@@ -280,26 +248,22 @@ static void test_any_file(Fixture *fixture, gconstpointer user)
         if (seed % 3 == 0)
             g_string_append(text, "source interfaces.d/*");
         g_autofree char *name = g_strdup_printf("eth%u", changed);
-        changes(fixture, text->str, name, "mtu", "9000", "mtu 1500", "mtu 9000");
-        GError *error = NULL;
-        g_autofree char *added = set(fixture, text->str, name, "metric", "7", &error);
-        g_assert_no_error(error);
+        changes(text->str, name, "mtu", "9000", "mtu 1500", "mtu 9000");
+        g_autofree char *added = set(text->str, name, "metric", "7");
         g_assert_nonnull(strstr(added, "metric 7\n"));
-        g_autofree char *again = set(fixture, added, name, "metric", NULL, &error);
-        g_assert_no_error(error);
+        g_autofree char *again = set(added, name, "metric", NULL);
         g_assert_cmpstr(again, ==, text->str);
     }
 }
 
 int main(int argc, char **argv)
 {
-#define ADD(path, test) g_test_add(path, Fixture, NULL, open_rules, test, close_rules)
     g_test_init(&argc, &argv, NULL);
-    ADD("/interfaces/example", test_example);
-    ADD("/interfaces/motley", test_motley);
-    ADD("/interfaces/family", test_family);
-    ADD("/interfaces/refused", test_refused);
-    ADD("/interfaces/any-file", test_any_file);
+    g_test_add_func("/interfaces/example", test_example);
+    g_test_add_func("/interfaces/motley", test_motley);
+    g_test_add_func("/interfaces/crlf", test_crlf);
+    g_test_add_func("/interfaces/refused", test_refused);
+    g_test_add_func("/interfaces/any-file", test_any_file);
     g_test_add_func("/interfaces/remove", test_remove);
     g_test_add_func("/interfaces/difference", test_difference);
     return g_test_run();

@@ -1,6 +1,6 @@
-/* network set, add and remove: the difference first, then the change, then the node is reached
- * anew, over the new network, and the person says whether it stays. Without that the node
- * undoes it. */
+/* network set, add, bridge and remove: the difference first, then the change, then the node is
+ * reached anew, over the new network, and the person says whether it stays. Without that the
+ * node undoes it. */
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "tui/command/act.h"
@@ -18,16 +18,11 @@ enum {
 typedef struct {
     const Act *act;
     Connection *connection; /* the last that worked */
-    const char *task;
+    const char *network, *task;
     GPtrArray *addresses; /* char *: where the node may be found; NULL: where it was */
     guint next;
     int left; /* seconds to confirm it, when it was last asked */
 } Trial;
-
-static const char *network_of(const Act *act)
-{
-    return wire_get_string(act->arguments->params, "network", "");
-}
 
 static json_t *change_params(const Act *act)
 {
@@ -43,14 +38,17 @@ static json_t *plan_params(const Act *act)
     return params;
 }
 
-static gboolean show_plan(const Act *act, Connection *connection, GError **error)
+/* A new bridge gets its name from the node. */
+static const char *network_of(const Act *act, const json_t *plan)
 {
-    g_autoptr(json_t) plan =
-        steps_ask(act, connection, "network.plan", plan_params(act), error);
-    if (!plan)
-        return FALSE;
+    return wire_get_string(plan, "network",
+                           wire_get_string(act->arguments->params, "network", ""));
+}
+
+static void show_plan(const Act *act, Connection *connection, const json_t *plan)
+{
     g_autoptr(GString) text = g_string_new(NULL);
-    g_string_append_printf(text, "%s on %s:\n\n%s\n", network_of(act),
+    g_string_append_printf(text, "%s on %s:\n\n%s\n", network_of(act, plan),
                            connection_name(connection),
                            wire_get_string(plan, "difference", ""));
     size_t index;
@@ -64,7 +62,6 @@ static gboolean show_plan(const Act *act, Connection *connection, GError **error
                            "network.\n",
                            (int)wire_get_integer(plan, "seconds", 0));
     steps_say(act, text->str);
-    return TRUE;
 }
 
 /* Where it was, and each address that the change gives it. */
@@ -194,11 +191,10 @@ static gboolean follow(Trial *trial, GError **error)
     if (!steps_finish(trial->act, trial->connection, trial->task, error))
         return FALSE;
     g_autoptr(json_t) done = json_pack("{s:s,s:s}", "node", connection_name(trial->connection),
-                                       "network", network_of(trial->act));
+                                       "network", trial->network);
     if (trial->act->options->format != OUTPUT_TABLE)
         return act_print(trial->act, done);
-    g_autofree char *line =
-        g_strdup_printf("%s is changed, and stays so\n", network_of(trial->act));
+    g_autofree char *line = g_strdup_printf("%s is changed, and stays so\n", trial->network);
     steps_say(trial->act, line);
     return TRUE;
 }
@@ -206,15 +202,24 @@ static gboolean follow(Trial *trial, GError **error)
 gboolean act_network_set(const Act *act, GError **error)
 {
     Connection *connection = act_find_connection(act, error);
-    if (!connection || !show_plan(act, connection, error) ||
-        !steps_confirm(act, "changed", error))
+    g_autoptr(json_t) plan =
+        connection ? steps_ask(act, connection, "network.plan", plan_params(act), error) : NULL;
+    if (!plan)
+        return FALSE;
+    show_plan(act, connection, plan);
+    if (!steps_confirm(act, "changed", error))
         return FALSE;
     g_autoptr(json_t) begun =
         steps_ask(act, connection, act->method->name, change_params(act), error);
     if (!begun)
         return FALSE;
-    Trial trial = {act, connection, wire_get_string(begun, "task", ""), find_addresses(act),
-                   0,   0};
+    Trial trial = {act,
+                   connection,
+                   network_of(act, plan),
+                   wire_get_string(begun, "task", ""),
+                   find_addresses(act),
+                   0,
+                   0};
     gboolean good = follow(&trial, error);
     g_ptr_array_unref(trial.addresses);
     return good;

@@ -11,15 +11,27 @@
             .choices = "inet|inet6", .help = "which iface stanza, if the network has two"      \
     }
 
+#define BRIDGE_NAME                                                                            \
+    {                                                                                          \
+        "name", WIRE_TYPE_STRING, false, 1, 15,                                                \
+            .help = "the new bridge's name; default: vmbr0, or the next free one"              \
+    }
+
 static const WireParameter plan_parameters[] = {
     NETWORK,
-    {"act", WIRE_TYPE_STRING, false, .choices = "set|add|remove",
+    {"act", WIRE_TYPE_STRING, false, .choices = "set|add|remove|bridge",
      .help = "the action to plan; default: set"},
     {"options", WIRE_TYPE_STRINGS, false, 0, 64, .help = "the options for that action"},
     FAMILY,
+    BRIDGE_NAME,
     END_OF_PARAMETERS};
 
 static const WireParameter remove_parameters[] = {NETWORK, END_OF_PARAMETERS};
+
+static const WireParameter bridge_parameters[] = {
+    {"network", WIRE_TYPE_STRING, true, 1, 15, .help = "the NIC, bond or VLAN, e.g. eth0"},
+    BRIDGE_NAME,
+    END_OF_PARAMETERS};
 
 static const WireParameter add_parameters[] = {
     NETWORK,
@@ -51,10 +63,13 @@ const WireMethod wire_methods_net[] = {
          "applies them; trial, null or the unconfirmed change: task, in_force, and the seconds "
          "left to confirm it"),
     {"network.plan", ADMIN, false, false, plan_parameters,
-     "what network.set, add or remove would change, and what looks wrong about it",
-     "difference, lines with - and +; warnings; seconds to confirm it"},
+     "what network.set, add, bridge or remove would change, and what looks wrong about it",
+     "network; difference, lines with - and +; warnings; seconds to confirm it"},
     TASK_ROW("network.add", ADMIN, add_parameters,
              "creates a bridge, bond, VLAN or other network; reverted unless confirmed"),
+    TASK_ROW("network.bridge", ADMIN, bridge_parameters,
+             "puts a NIC into a new bridge, which takes over its addresses, routes and MAC "
+             "address; reverted unless confirmed"),
     TASK_ROW("network.remove", ADMIN, remove_parameters,
              "removes a network that nothing is attached to; reverted unless confirmed"),
     TASK_ROW("network.set", ADMIN, change_parameters,

@@ -1,0 +1,131 @@
+#include "agent/net/bridges.h"
+
+#include "agent/guest/guests.h"
+#include "agent/guest/tasks.h"
+#include "backend/guest/fields.h"
+#include "backend/net/link.h"
+#include "backend/wire/error.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+
+/* ---- the bridge of a new NIC ---- */
+
+static gboolean has_address(const NetLink *link)
+{
+    for (char **address = link->addresses; *address; address++)
+        if (!g_str_has_prefix(*address, "fe80:"))
+            return TRUE;
+    return FALSE;
+}
+
+/* How good a default it is; 0: none. libvirt's and LXC's NAT bridges come last, and Docker's
+ * are not for guests. */
+static int rank_of(const NetLink *link)
+{
+    if (link->type != NET_LINK_BRIDGE ||
+        g_regex_match_simple("^(docker|podman|cni|br-[0-9a-f]{12}$)", link->name, G_REGEX_RAW,
+                             0))
+        return 0;
+    if (strcmp(link->name, "vmbr0") == 0)
+        return 5;
+    if (g_str_has_prefix(link->name, "lxcbr") || g_str_has_prefix(link->name, "virbr"))
+        return link->name[0] == 'v' ? 2 : 1;
+    return 3 + has_address(link);
+}
+
+static gboolean refuse(const GPtrArray *links, const char *missing, GError **error)
+{
+    g_autoptr(GString) others = g_string_new(NULL);
+    const char *nic = NULL;
+    for (guint i = 0; i < links->len; i++) {
+        const NetLink *link = links->pdata[i];
+        if (link->type == NET_LINK_BRIDGE)
+            g_string_append_printf(others, "%s%s", others->len ? ", " : "choose ", link->name);
+        else if (!nic && link->type != NET_LINK_LOOPBACK && !link->master && has_address(link))
+            nic = link->name;
+    }
+    return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "bridge",
+                           "this node has no bridge %s: %s%screate one with 'gantry network "
+                           "bridge %s%s%s', or use "
+                           "--bridge none for no network",
+                           missing ? missing : "for guests", others->str,
+                           others->len ? ", " : "", nic && !others->len ? nic : "NIC",
+                           missing ? " --name " : "", missing ? missing : "");
+}
+
+gboolean net_bridge_resolve(json_t *params, gboolean with_default, GError **error)
+{
+    const char *name = wire_get_string(params, "bridge", NULL);
+    if (name ? strcmp(name, "none") == 0 : !with_default)
+        return TRUE;
+    g_autoptr(GPtrArray) links = net_links_read(error);
+    const NetLink *best = NULL;
+    if (!links)
+        return FALSE;
+    for (guint i = 0; i < links->len; i++) {
+        const NetLink *link = links->pdata[i];
+        if (name ? link->type == NET_LINK_BRIDGE && strcmp(link->name, name) == 0
+                 : rank_of(link) > (best ? rank_of(best) : 0))
+            best = link;
+    }
+    if (!best)
+        return refuse(links, name, error);
+    json_object_set_new(params, "bridge", wire_string(best->name));
+    return TRUE;
+}
+
+/* ---- the guests of a bridge ---- */
+
+json_t *net_bridge_list_guests(const Agent *agent)
+{
+    g_autoptr(json_t) all = guest_table_all(agent->guests, agent->node);
+    json_t *list = json_array();
+    size_t index;
+    const json_t *entry;
+    json_array_foreach(all, index, entry)
+    {
+        const Guest *guest = guest_table_find(agent->guests, wire_get_string(entry, "id", ""));
+        if (guest)
+            json_array_append_new(list, json_pack("{s:s,s:o,s:o}", "id", guest->id, "name",
+                                                  wire_string(guest->summary->name), "native",
+                                                  wire_string(guest->summary->native)));
+    }
+    return list;
+}
+
+static gboolean uses_bridge(const json_t *fields, const char *bridge)
+{
+    for (int card = 0; card < GUEST_CARDS_MAX; card++)
+        if (strcmp(wire_get_string(fields, guest_field_of_card(card, "bridge"), ""), bridge) ==
+            0)
+            return TRUE;
+    return FALSE;
+}
+
+gboolean net_bridge_check_unused(const TaskRequest *request, const char *bridge, GError **error)
+{
+    GuestSettings settings;
+    g_autoptr(GPtrArray) paths = guest_task_settings_read(request->settings, &settings);
+    g_autoptr(GString) users = g_string_new(NULL);
+    size_t index;
+    const json_t *guest;
+    json_array_foreach(json_object_get(request->params, "guests"), index, guest)
+    {
+        const char *id = wire_get_string(guest, "id", "");
+        g_autoptr(json_t) fields = guest_driver_of_id(id)->fields(
+            &settings, wire_get_string(guest, "native", ""), TRUE, error);
+        if (!fields) {
+            g_prefix_error(error, "cannot tell whether %s uses %s: ", id, bridge);
+            return FALSE;
+        }
+        if (uses_bridge(fields, bridge))
+            g_string_append_printf(users, "%s%s %s", users->len ? ", " : "", id,
+                                   wire_get_string(guest, "name", ""));
+    }
+    return !users->len ||
+           wire_fail_field(error, WIRE_ERROR_STATE, "network",
+                           "%s is the bridge of %s, which could not start without it: choose "
+                           "another with 'gantry guest nic-set', or remove the NIC",
+                           bridge, users->str);
+}

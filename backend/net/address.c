@@ -1,0 +1,53 @@
+#include "backend/net/address.h"
+
+#include <arpa/inet.h>
+#include <string.h>
+
+gboolean net_address_parse(const char *text, int *family, guint8 bytes[16], guint *prefix)
+{
+    g_auto(GStrv) halves = g_strsplit(text, "/", 2);
+    guint64 number;
+    if (!halves[0])
+        return FALSE;
+    *family = strchr(halves[0], ':') ? AF_INET6 : AF_INET;
+    guint longest = *family == AF_INET ? 32 : 128;
+    *prefix = longest;
+    if (inet_pton(*family, halves[0], bytes) != 1)
+        return FALSE;
+    if (!halves[1])
+        return TRUE;
+    if (!g_ascii_string_to_unsigned(halves[1], 10, 0, longest, &number, NULL))
+        return FALSE;
+    *prefix = (guint)number;
+    return TRUE;
+}
+
+gboolean net_address_in(const char *address, const char *subnet)
+{
+    int family, other;
+    guint8 bytes[16], base[16];
+    guint length, prefix;
+    if (!net_address_parse(address, &family, bytes, &length) ||
+        !net_address_parse(subnet, &other, base, &prefix) || family != other)
+        return FALSE;
+    for (guint i = 0; i < prefix; i++)
+        if ((bytes[i / 8] ^ base[i / 8]) & (0x80u >> i % 8))
+            return FALSE;
+    return TRUE;
+}
+
+gboolean net_address_equal(const char *a, const char *b)
+{
+    int family[2];
+    guint8 bytes[2][16] = {{0}};
+    guint prefix[2];
+    return net_address_parse(a, &family[0], bytes[0], &prefix[0]) &&
+           net_address_parse(b, &family[1], bytes[1], &prefix[1]) && family[0] == family[1] &&
+           memcmp(bytes[0], bytes[1], sizeof bytes[0]) == 0 &&
+           (prefix[0] == prefix[1] || !strchr(a, '/') || !strchr(b, '/'));
+}
+
+const char *net_address_family(const char *address)
+{
+    return strchr(address, ':') ? "inet6" : "inet";
+}

@@ -1,0 +1,401 @@
+#include "backend/net/apply.h"
+
+#include "backend/net/address.h"
+#include "backend/net/files.h"
+#include "backend/net/kernel.h"
+#include "backend/proc/proc.h"
+#include "backend/proc/program.h"
+#include "backend/wire/error.h"
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+#define IPV6_SETTINGS "/proc/sys/net/ipv6/conf"
+
+static const char *const families[] = {"inet", "inet6"};
+
+static gboolean is_classic(const NetTransition *step)
+{
+    return step->manager == NET_MANAGER_IFUPDOWN;
+}
+
+static gboolean contains(GStrv list, const char *word)
+{
+    return g_strv_contains((const char *const *)list, word);
+}
+
+static gboolean has_address(const NetConfig *config, const char *name)
+{
+    g_autoptr(GPtrArray) stanzas = net_config_stanzas(config, name, NULL);
+    for (guint i = 0; i < stanzas->len; i++)
+        if (net_stanza_has_address(stanzas->pdata[i]))
+            return TRUE;
+    return FALSE;
+}
+
+/* ---- ifup and ifdown ---- */
+
+/* Runs it for these networks, if there are any. ifupdown2 knows an alias only as its link. */
+static gboolean run_manager(const NetTransition *step, const char *const *command,
+                            const GPtrArray *names, const char *input, GError **error)
+{
+    g_autoptr(GPtrArray) argv = g_ptr_array_new_null_terminated(0, g_free, TRUE);
+    g_autofree char *output = NULL;
+    for (; *command; command++)
+        g_ptr_array_add(argv, g_strdup(*command));
+    for (guint i = 0; i < names->len; i++) {
+        const char *name = names->pdata[i];
+        g_ptr_array_add(argv, g_strndup(name, strcspn(name, is_classic(step) ? "" : ":")));
+    }
+    if (names->len && !program_feed((const char *const *)argv->pdata, input, NET_APPLY_SECONDS,
+                                    &output, error))
+        return FALSE;
+    if (output && *output)
+        job_log(step->job, "%s", output);
+    return TRUE;
+}
+
+/* The stanzas as ifupdown2 must get them. Unless told to condone them, it takes the ports of
+ * guests out of a bridge. It rejects "inet6 auto", which is the kernel's default anyway. */
+static char *render_for_ifupdown2(const NetConfig *config, gboolean (*keep)(const char *option))
+{
+    g_autoptr(NetConfig) copy = net_config_copy(config);
+    const InterfaceStanza *stanza;
+    for (guint i = 0; (stanza = net_config_stanza(copy, NULL, NULL, i)); i++) {
+        if (interface_stanza_value(stanza, "bridge-ports"))
+            net_config_set(copy, stanza, "bridge-ports-condone-regex", ".*");
+        stanza = net_config_stanza(copy, NULL, NULL, i);
+        if (strcmp(stanza->method, "auto") == 0)
+            net_config_set_method(copy, stanza, "manual");
+    }
+    return net_config_render(copy, NULL, keep);
+}
+
+static gboolean is_not_of_bridge(const char *option)
+{
+    return !g_str_has_prefix(option, "bridge-");
+}
+
+static gboolean defines_link(const char *option)
+{
+    return g_regex_match_simple("^(bond-(?!slaves)|vlan-|vxlan-)", option, G_REGEX_RAW, 0);
+}
+
+/* The options of that sort, without the iface lines, whose method does not matter here. */
+static char *link_definition(const NetConfig *config, const char *name)
+{
+    g_autofree char *text = net_config_render(config, name, defines_link);
+    g_autoptr(GRegex) heads =
+        g_regex_new("^iface .*\n", G_REGEX_MULTILINE | G_REGEX_RAW, 0, NULL);
+    return g_regex_replace_literal(heads, text, -1, 0, "", 0, NULL);
+}
+
+/* A bond's mode and a VLAN's tag cannot change in place, and ifenslave can only create. */
+static gboolean must_delete(const NetTransition *step, const char *name)
+{
+    const char *kind = net_config_kind(step->from, name);
+    if (!kind || !net_config_has(step->from, name))
+        return FALSE;
+    if (!net_config_has(step->to, name))
+        return !net_config_master(step->to, name);
+    g_autofree char *was = link_definition(step->from, name),
+                    *is = link_definition(step->to, name);
+    return strcmp(kind, "bridge") != 0 &&
+           (strcmp(was, is) != 0 || (is_classic(step) && strcmp(kind, "bond") == 0));
+}
+
+/* ifupdown2 changes a network in place, but leaves a DHCP client running. */
+static gboolean must_stop(const NetTransition *step, const char *name)
+{
+    if (!net_config_has(step->from, name) || !net_kernel_link(step->kernel, name))
+        return FALSE;
+    if (!net_config_has(step->to, name))
+        return !net_config_master(step->to, name) && (is_classic(step) || !strchr(name, ':'));
+    gboolean dhcp_ends = FALSE;
+    for (size_t i = 0; i < G_N_ELEMENTS(families); i++)
+        dhcp_ends |= net_config_uses_method(step->from, name, families[i], "dhcp") &&
+                     !net_config_uses_method(step->to, name, families[i], "dhcp");
+    return is_classic(step) || dhcp_ends || must_delete(step, name);
+}
+
+/* Without ifupdown's scripts and ifupdown2's bridge options, which would delete a bridge. What
+ * is half down already makes ifdown complain, which is no reason to stop. */
+static void stop_networks(const NetTransition *step, GStrv names)
+{
+    static const char *const classic[] = {
+        "ifdown", "--force", "--ignore-errors", "--no-scripts", "-i", "/dev/stdin", NULL};
+    static const char *const second[] = {"ifdown", "--force", "--use-current-config",
+                                         "-i",     "-",       NULL};
+    g_autoptr(GPtrArray) stopped = g_ptr_array_new();
+    g_autoptr(GError) error = NULL;
+    for (guint i = g_strv_length(names); i-- > 0;)
+        if (must_stop(step, names[i]))
+            g_ptr_array_add(stopped, names[i]);
+    g_autofree char *input = is_classic(step)
+                                 ? net_config_render(step->from, NULL, NULL)
+                                 : render_for_ifupdown2(step->from, is_not_of_bridge);
+    if (!run_manager(step, is_classic(step) ? classic : second, stopped, input, &error))
+        job_log(step->job, "%s", error->message);
+}
+
+static gboolean start_networks(const NetTransition *step, GStrv names, GError **error)
+{
+    g_autoptr(GPtrArray) started = g_ptr_array_new();
+    for (; *names; names++)
+        if (net_config_has(step->to, *names))
+            g_ptr_array_add(started, *names);
+    if (is_classic(step))
+        return run_manager(step, (const char *[]){"ifup", "--force", NULL}, started, NULL,
+                           error);
+    g_autofree char *input = render_for_ifupdown2(step->to, NULL);
+    return run_manager(step, (const char *[]){"ifup", "-i", "-", NULL}, started, input, error);
+}
+
+/* ---- what must go before ifup ---- */
+
+/* dhclient keeps its client identifier in a file for each link. Without it, the bridge would be
+ * a stranger to the DHCP server and get another address. */
+static void hand_over_lease(const NetTransition *step, const char *port)
+{
+    const char *master = net_config_master(step->to, port);
+    if (!master || !net_config_uses_method(step->from, port, NULL, "dhcp"))
+        return;
+    for (const char *const *suffix = (const char *[]){"", "6", NULL}; *suffix; suffix++) {
+        g_autoptr(GError) error = NULL;
+        g_autofree char *from =
+            g_strdup_printf("/var/lib/dhcp/dhclient%s.%s.leases", *suffix, port);
+        g_autofree char *to =
+            g_strdup_printf("/var/lib/dhcp/dhclient%s.%s.leases", *suffix, master);
+        g_autofree char *old = g_strdup_printf("interface \"%s\"", port);
+        g_autofree char *new = g_strdup_printf("interface \"%s\"", master);
+        g_autofree char *text = net_file_read(from, NULL);
+        g_autoptr(GString) leases = g_string_new(text);
+        (void)g_string_replace(leases, old, new, 0);
+        if (text && !net_file_write(to, leases->str, &error))
+            job_log(step->job, "%s", error->message);
+    }
+}
+
+/* ifupdown fails on an address that is there; ifupdown2 leaves one that should go. */
+static void remove_addresses(const NetTransition *step, const json_t *link, const char *name)
+{
+    g_auto(GStrv) old = net_config_addresses(step->from, name, NULL);
+    g_auto(GStrv) new = net_config_addresses(step->to, name, NULL);
+    const char *device = wire_get_string(link, "ifname", name);
+    for (char **text = old; *text; text++) {
+        const json_t *address = net_kernel_address(link, *text);
+        if (address && !contains(new, *text))
+            (void)net_kernel_run(net_kernel_address_command("del", address, device), step->job);
+    }
+    for (char **text = new; *text &&is_classic(step); text++) {
+        const json_t *address = net_kernel_address(link, *text);
+        if (address)
+            (void)net_kernel_run(net_kernel_address_command("del", address, device), step->job);
+    }
+}
+
+static void remove_gateways(const NetTransition *step, const json_t *state, const char *name)
+{
+    for (size_t i = 0; i < G_N_ELEMENTS(families); i++) {
+        const char *old = net_config_value(step->from, name, families[i], "gateway");
+        gboolean same =
+            g_strcmp0(old, net_config_value(step->to, name, families[i], "gateway")) == 0 &&
+            g_strcmp0(net_config_value(step->from, name, families[i], "metric"),
+                      net_config_value(step->to, name, families[i], "metric")) == 0;
+        if (old && (!same || is_classic(step)) &&
+            net_kernel_has_default_route(state, name, old))
+            (void)net_kernel_run(NET_IP("-family", families[i], "route", "del", "default",
+                                        "via", old, "dev", name),
+                                 step->job);
+    }
+}
+
+/* On a bridge's port, ifupdown2 disables IPv6 and ifupdown the link-local address. */
+static void reset_ipv6(const NetTransition *step, const char *link)
+{
+    for (const char *const *key = (const char *[]){"addr_gen_mode", "disable_ipv6", NULL}; *key;
+         key++) {
+        g_autofree char *from = g_build_filename(IPV6_SETTINGS, "default", *key, NULL);
+        g_autofree char *to = g_build_filename(IPV6_SETTINGS, link, *key, NULL);
+        g_autofree char *value = proc_attribute_read(AT_FDCWD, from);
+        int file = value ? open(to, O_WRONLY | O_CLOEXEC) : -1;
+        if (file < 0)
+            continue; /* no IPv6, or no such link */
+        if (write(file, value, strlen(value)) < 0)
+            job_log(step->job, "writing %s: %s", to, g_strerror(errno));
+        (void)close(file);
+    }
+}
+
+static void change_ports(const NetTransition *step, const json_t *state, const char *name)
+{
+    g_auto(GStrv) old = net_config_ports(step->from, name);
+    g_auto(GStrv) new = net_config_ports(step->to, name);
+    for (char **port = old; *port; port++) {
+        if (contains(new, *port))
+            continue;
+        if (strcmp(wire_get_string(net_kernel_link(state, *port), "master", ""), name) == 0)
+            (void)net_kernel_run(NET_IP("link", "set", "dev", *port, "nomaster"), step->job);
+        reset_ipv6(step, *port);
+    }
+    /* An address on a port draws traffic away from the bridge. */
+    for (char **port = new; *port; port++) {
+        g_auto(GStrv) addresses = net_kernel_addresses(net_kernel_link(state, *port), NULL);
+        if (contains(old, *port) || !*addresses)
+            continue;
+        (void)net_kernel_run(NET_IP("address", "flush", "dev", *port, "scope", "global"),
+                             step->job);
+        (void)net_kernel_run(NET_IP("-6", "route", "flush", "dev", *port), step->job);
+    }
+}
+
+static gboolean clear_the_way(const NetTransition *step, GStrv names, GError **error)
+{
+    g_autoptr(json_t) state = net_kernel_read(error);
+    for (guint i = g_strv_length(names); state && i-- > 0;) {
+        const json_t *link = net_kernel_link(state, names[i]);
+        if (net_kernel_is_virtual(link) && must_delete(step, names[i])) {
+            (void)net_kernel_run(NET_IP("link", "delete", "dev", names[i]), step->job);
+        } else {
+            remove_gateways(step, state, names[i]);
+            remove_addresses(step, link, names[i]);
+        }
+        change_ports(step, state, names[i]);
+    }
+    return state != NULL;
+}
+
+gboolean net_apply(const NetTransition *transition, GError **error)
+{
+    g_auto(GStrv) names = net_config_affected(transition->from, transition->to);
+    for (char **name = names; *name; name++)
+        hand_over_lease(transition, *name);
+    stop_networks(transition, names);
+    return clear_the_way(transition, names, error) &&
+           start_networks(transition, names, error) &&
+           net_verify(transition, (const char *const *)names, error);
+}
+
+/* ---- what no file has ---- */
+
+/* The link that has this one's addresses now; NULL if they were meant to go. */
+static const char *heir_of(const NetTransition *step, const char *name)
+{
+    const char *master = net_config_master(step->to, name);
+    if (master && !net_config_master(step->from, name))
+        return has_address(step->to, master) ? master : NULL;
+    return net_config_has(step->to, name) ? name : NULL;
+}
+
+/* Whether the configuration names that address or subnet, in a command too. */
+static gboolean is_mentioned(const NetConfig *config, const char *address)
+{
+    g_autofree char *text = net_config_render(config, NULL, NULL);
+    g_auto(GStrv) words = g_strsplit_set(text, " \t\n/", -1);
+    for (char **word = words; *word; word++)
+        if (net_address_equal(*word, address))
+            return TRUE;
+    return FALSE;
+}
+
+static void carry(const NetTransition *step, GStrv command, const char *what, const char *link)
+{
+    gboolean kept = net_kernel_run(command, step->job);
+    job_warn(step->job, "%s is in no interfaces file: it %s on %s", what,
+             kept ? "stays until the next boot" : "could not be kept", link);
+}
+
+static void carry_addresses(const NetTransition *step, const json_t *state, const char *name,
+                            const char *heir)
+{
+    const json_t *link = net_kernel_link(step->kernel, name);
+    g_auto(GStrv) addresses = net_kernel_addresses(link, NULL);
+    for (char **text = addresses; *text; text++) {
+        const json_t *address = net_kernel_address(link, *text);
+        if (!wire_get_boolean(address, "dynamic", FALSE) && !is_mentioned(step->from, *text) &&
+            !net_config_uses_method(step->from, name, net_address_family(*text), "dhcp") &&
+            !net_kernel_address(net_kernel_link(state, heir), *text))
+            carry(step, net_kernel_address_command("add", address, heir), *text, heir);
+    }
+}
+
+static gboolean has_destination(const json_t *state, const json_t *wanted)
+{
+    size_t index;
+    const json_t *route;
+    json_array_foreach(json_object_get(state, "routes"), index, route)
+    {
+        if (json_equal(json_object_get(route, "dst"), json_object_get(wanted, "dst")) &&
+            strcmp(wire_get_string(route, "table", ""), wire_get_string(wanted, "table", "")) ==
+                0 &&
+            strcmp(net_kernel_route_family(route), net_kernel_route_family(wanted)) == 0)
+            return TRUE;
+    }
+    return FALSE;
+}
+
+static void carry_routes(const NetTransition *step, const json_t *state, const char *name,
+                         const char *heir)
+{
+    size_t index;
+    const json_t *route;
+    json_array_foreach(json_object_get(step->kernel, "routes"), index, route)
+    {
+        const char *destination = wire_get_string(route, "dst", "");
+        const char *family = net_kernel_route_family(route);
+        if (strcmp(wire_get_string(route, "dev", ""), name) != 0 ||
+            !net_kernel_route_is_static(route) || has_destination(state, route))
+            continue;
+        gboolean configured =
+            strcmp(destination, "default") == 0
+                ? net_config_uses_method(step->from, name, family, "dhcp") ||
+                      is_mentioned(step->from, wire_get_string(route, "gateway", ""))
+                : is_mentioned(step->from, destination);
+        g_autofree char *what = g_strconcat("the route to ", destination, NULL);
+        if (!configured)
+            carry(step, net_kernel_route_command("add", route, heir), what, heir);
+    }
+}
+
+/* The affected networks and the links directly below them. */
+static GStrv involved_links(const NetTransition *step)
+{
+    g_auto(GStrv) names = net_config_affected(step->from, step->to);
+    g_autoptr(GHashTable) links = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+    for (char **name = names; *name; name++) {
+        g_auto(GStrv) old = net_config_ports(step->from, *name);
+        g_auto(GStrv) new = net_config_ports(step->to, *name);
+        char *parent = net_config_parent(step->to, *name);
+        g_hash_table_add(links, g_strndup(*name, strcspn(*name, ":")));
+        for (char **port = old; *port; port++)
+            g_hash_table_add(links, g_strdup(*port));
+        for (char **port = new; *port; port++)
+            g_hash_table_add(links, g_strdup(*port));
+        if (parent)
+            g_hash_table_add(links, parent);
+    }
+    g_autofree gpointer *borrowed = g_hash_table_get_keys_as_array(links, NULL);
+    return g_strdupv((GStrv)borrowed);
+}
+
+void net_carry_over(const NetTransition *transition)
+{
+    g_autoptr(json_t) state = net_kernel_read(NULL);
+    g_auto(GStrv) names = involved_links(transition);
+    for (char **name = names; state && *name; name++) {
+        const char *heir = heir_of(transition, *name);
+        if (!heir)
+            continue;
+        carry_addresses(transition, state, *name, heir);
+        carry_routes(transition, state, *name, heir);
+    }
+}
+
+json_t *net_transition_snapshot(const NetTransition *transition)
+{
+    g_auto(GStrv) names = involved_links(transition);
+    return net_kernel_snapshot(transition->kernel, (const char *const *)names);
+}

@@ -1,0 +1,441 @@
+#include "backend/net/config.h"
+
+#include "backend/net/address.h"
+#include "backend/net/files.h"
+#include "backend/wire/error.h"
+
+#include <glob.h>
+#include <string.h>
+
+/* ---- loading ---- */
+
+static void file_free(gpointer data)
+{
+    NetConfigFile *file = data;
+    g_free(file->path);
+    g_free(file->text);
+    interfaces_free(file->read);
+    g_free(file);
+}
+
+static NetConfig *config_new(void)
+{
+    NetConfig *config = g_new(NetConfig, 1);
+    config->files = g_ptr_array_new_with_free_func(file_free);
+    return config;
+}
+
+void net_config_free(NetConfig *config)
+{
+    if (config)
+        g_ptr_array_unref(config->files);
+    g_free(config);
+}
+
+static const NetConfigFile *add_file(NetConfig *config, const char *path, const char *text,
+                                     gboolean by_directory)
+{
+    NetConfigFile *file = g_new(NetConfigFile, 1);
+    *file =
+        (NetConfigFile){g_strdup(path), g_strdup(text), interfaces_read(text), by_directory};
+    g_ptr_array_add(config->files, file);
+    return file;
+}
+
+static gboolean load_file(NetConfig *config, const char *path, gboolean by_directory,
+                          GError **error)
+{
+    for (guint i = 0; i < config->files->len; i++)
+        if (strcmp(((const NetConfigFile *)config->files->pdata[i])->path, path) == 0)
+            return TRUE;
+    if (config->files->len == NET_FILES_MAX)
+        return wire_fail(error, WIRE_ERROR_LIMIT, "%s: more than %u files are sourced", path,
+                         NET_FILES_MAX);
+    g_autofree char *text = net_file_read(path, error);
+    if (text && add_file(config, path, text, by_directory)->read->unfinished)
+        return wire_fail(error, WIRE_ERROR_CONFIG,
+                         "%s: the last line ends in a backslash; remove it", path);
+    return text != NULL;
+}
+
+static gboolean load_source(NetConfig *config, const NetConfigFile *file,
+                            const InterfaceLine *line, GError **error)
+{
+    gboolean directory = strcmp(line->name, "source-directory") == 0, loaded = TRUE;
+    if (!directory && strcmp(line->name, "source") != 0)
+        return TRUE;
+    g_autofree char *parent = g_path_get_dirname(file->path);
+    g_autofree char *place = g_canonicalize_filename(line->value, parent);
+    g_autofree char *pattern = g_strconcat(place, directory ? "/*" : "", NULL);
+    glob_t found = {0};
+    (void)glob(pattern, 0, NULL, &found);
+    for (size_t i = 0; i < found.gl_pathc && loaded; i++) {
+        const char *path = found.gl_pathv[i], *name = strrchr(path, '/') + 1;
+        /* In a directory, ifupdown skips names such as br0.bak. */
+        if (g_file_test(path, G_FILE_TEST_IS_REGULAR) &&
+            (!directory || !name[strspn(name, G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "_-")]))
+            loaded = load_file(config, path, directory || file->by_directory, error);
+    }
+    globfree(&found);
+    return loaded;
+}
+
+NetConfig *net_config_load(const char *path, GError **error)
+{
+    g_autoptr(NetConfig) config = config_new();
+    if (!load_file(config, path, FALSE, error))
+        return NULL;
+    for (guint f = 0; f < config->files->len; f++) {
+        const NetConfigFile *file = config->files->pdata[f];
+        for (guint i = 0; i < file->read->directives->len; i++)
+            if (!load_source(config, file, file->read->directives->pdata[i], error))
+                return NULL;
+    }
+    return g_steal_pointer(&config);
+}
+
+NetConfig *net_config_from_text(const char *text)
+{
+    NetConfig *config = config_new();
+    (void)add_file(config, NET_INTERFACES, text, FALSE);
+    return config;
+}
+
+NetConfig *net_config_copy(const NetConfig *config)
+{
+    NetConfig *copy = config_new();
+    for (guint i = 0; i < config->files->len; i++) {
+        const NetConfigFile *file = config->files->pdata[i];
+        (void)add_file(copy, file->path, file->text, file->by_directory);
+    }
+    return copy;
+}
+
+/* ---- stanzas and options ---- */
+
+GPtrArray *net_config_stanzas(const NetConfig *config, const char *name, const char *family)
+{
+    GPtrArray *found = g_ptr_array_new();
+    for (guint f = 0; f < config->files->len; f++) {
+        const NetConfigFile *file = config->files->pdata[f];
+        for (guint i = 0; i < file->read->stanzas->len; i++) {
+            InterfaceStanza *stanza = file->read->stanzas->pdata[i];
+            if ((!name || strcmp(stanza->name, name) == 0) &&
+                (!family || strcmp(stanza->family, family) == 0))
+                g_ptr_array_add(found, stanza);
+        }
+    }
+    return found;
+}
+
+const InterfaceStanza *net_config_stanza(const NetConfig *config, const char *name,
+                                         const char *family, guint nth)
+{
+    g_autoptr(GPtrArray) stanzas = net_config_stanzas(config, name, family);
+    return nth < stanzas->len ? stanzas->pdata[nth] : NULL;
+}
+
+gboolean net_config_has(const NetConfig *config, const char *name)
+{
+    return net_config_stanza(config, name, NULL, 0) != NULL;
+}
+
+const char *net_config_value(const NetConfig *config, const char *name, const char *family,
+                             const char *option)
+{
+    g_autoptr(GPtrArray) stanzas = net_config_stanzas(config, name, family);
+    const char *value = NULL;
+    for (guint i = 0; i < stanzas->len && !value; i++)
+        value = interface_stanza_value(stanzas->pdata[i], option);
+    return value;
+}
+
+gboolean net_config_uses_method(const NetConfig *config, const char *name, const char *family,
+                                const char *method)
+{
+    g_autoptr(GPtrArray) stanzas = net_config_stanzas(config, name, family);
+    for (guint i = 0; i < stanzas->len; i++)
+        if (strcmp(((const InterfaceStanza *)stanzas->pdata[i])->method, method) == 0)
+            return TRUE;
+    return FALSE;
+}
+
+/* A netmask is dotted, or the prefix's length. */
+static char *with_prefix(const char *address, const char *netmask)
+{
+    int family, bits = 0;
+    guint8 bytes[16] = {0};
+    guint unused;
+    if (!netmask || strchr(address, '/'))
+        return g_strdup(address);
+    if (!net_address_parse(netmask, &family, bytes, &unused))
+        return g_strconcat(address, "/", netmask, NULL);
+    for (size_t i = 0; i < sizeof bytes; i++)
+        bits += __builtin_popcount(bytes[i]);
+    return g_strdup_printf("%s/%d", address, bits);
+}
+
+GStrv net_config_addresses(const NetConfig *config, const char *name, const char *family)
+{
+    g_autoptr(GPtrArray) stanzas = net_config_stanzas(config, name, NULL);
+    g_autoptr(GStrvBuilder) addresses = g_strv_builder_new();
+    for (guint s = 0; s < stanzas->len; s++) {
+        const InterfaceStanza *stanza = stanzas->pdata[s];
+        gboolean is_static = !*stanza->method || strcmp(stanza->method, "static") == 0;
+        for (guint i = 0; is_static && i < stanza->options->len; i++) {
+            const InterfaceLine *line = stanza->options->pdata[i];
+            if (strcmp(line->name, "address") != 0 ||
+                (family && strcmp(net_address_family(line->value), family) != 0))
+                continue;
+            g_autofree char *address =
+                with_prefix(line->value, interface_stanza_value(stanza, "netmask"));
+            g_strv_builder_add(addresses, address);
+        }
+    }
+    return g_strv_builder_end(addresses);
+}
+
+static NetConfigFile *file_of(const NetConfig *config, const InterfaceStanza *stanza)
+{
+    for (guint i = 0; stanza && i < config->files->len; i++) {
+        NetConfigFile *file = config->files->pdata[i];
+        if (g_ptr_array_find(file->read->stanzas, stanza, NULL))
+            return file;
+    }
+    return config->files->pdata[0];
+}
+
+const NetConfigFile *net_config_file_of(const NetConfig *config, const InterfaceStanza *stanza)
+{
+    return file_of(config, stanza);
+}
+
+gboolean net_config_is_automatic(const NetConfig *config, const char *name)
+{
+    static const char *const starters[] = {"auto", "allow-auto", "allow-hotplug", NULL};
+    for (guint f = 0; f < config->files->len; f++) {
+        const NetConfigFile *file = config->files->pdata[f];
+        for (guint i = 0; i < file->read->directives->len; i++) {
+            const InterfaceLine *line = file->read->directives->pdata[i];
+            g_auto(GStrv) names = interfaces_words(line->value);
+            if (g_strv_contains(starters, line->name) &&
+                g_strv_contains((const char *const *)names, name))
+                return TRUE;
+        }
+    }
+    return FALSE;
+}
+
+gboolean net_stanza_has_address(const InterfaceStanza *stanza)
+{
+    return interface_stanza_value(stanza, "address") || strcmp(stanza->method, "dhcp") == 0 ||
+           strcmp(stanza->method, "auto") == 0;
+}
+
+gboolean net_option_is_hook(const char *option)
+{
+    return g_strv_contains(
+        (const char *const[]){"pre-up", "up", "post-up", "pre-down", "down", "post-down", NULL},
+        option);
+}
+
+gboolean net_value_is_true(const char *value)
+{
+    return value && g_strv_contains((const char *const[]){"yes", "on", "1", NULL}, value);
+}
+
+/* ---- what is built on what ---- */
+
+const char *net_config_kind(const NetConfig *config, const char *name)
+{
+    static const char *const signs[][2] = {{"bridge-ports", "bridge"},
+                                           {"bond-slaves", "bond"},
+                                           {"bond-mode", "bond"},
+                                           {"vxlan-id", "vxlan"},
+                                           {"vlan-raw-device", "vlan"}};
+    if (net_config_value(config, name, NULL, "bond-master"))
+        return NULL; /* ifenslave lets a port repeat its bond's options */
+    for (size_t i = 0; i < G_N_ELEMENTS(signs); i++)
+        if (net_config_value(config, name, NULL, signs[i][0]))
+            return signs[i][1];
+    return g_regex_match_simple("^[^:]+\\.[0-9]+$", name, 0, 0) ? "vlan" : NULL;
+}
+
+static void add_ports(GStrvBuilder *ports, const char *list)
+{
+    static const char *const patterns[] = {"all", "regex", "glob", NULL};
+    g_auto(GStrv) words = interfaces_words(list);
+    for (char **word = words; *word && !g_strv_contains(patterns, *word); word++)
+        if (strcmp(*word, "none") != 0)
+            g_strv_builder_add(ports, *word);
+}
+
+GStrv net_config_ports(const NetConfig *config, const char *name)
+{
+    g_autoptr(GPtrArray) stanzas = net_config_stanzas(config, NULL, NULL);
+    g_autoptr(GStrvBuilder) ports = g_strv_builder_new();
+    for (guint s = 0; s < stanzas->len; s++) {
+        const InterfaceStanza *stanza = stanzas->pdata[s];
+        if (g_strcmp0(interface_stanza_value(stanza, "bond-master"), name) == 0)
+            g_strv_builder_add(ports, stanza->name);
+        for (guint i = 0; i < stanza->options->len && strcmp(stanza->name, name) == 0; i++) {
+            const InterfaceLine *line = stanza->options->pdata[i];
+            if (strcmp(line->name, "bridge-ports") == 0 ||
+                strcmp(line->name, "bond-slaves") == 0)
+                add_ports(ports, line->value);
+        }
+    }
+    return g_strv_builder_end(ports);
+}
+
+char *net_config_parent(const NetConfig *config, const char *name)
+{
+    const char *device = net_config_value(config, name, NULL, "vlan-raw-device");
+    const char *end = strchr(name, ':');
+    if (!end && !device && g_strcmp0(net_config_kind(config, name), "vlan") == 0)
+        end = strrchr(name, '.');
+    return end ? g_strndup(name, (gsize)(end - name)) : g_strdup(device);
+}
+
+const char *net_config_master(const NetConfig *config, const char *port)
+{
+    g_autoptr(GPtrArray) stanzas = net_config_stanzas(config, NULL, NULL);
+    for (guint i = 0; i < stanzas->len; i++) {
+        const InterfaceStanza *stanza = stanzas->pdata[i];
+        g_auto(GStrv) ports = net_config_ports(config, stanza->name);
+        if (g_strv_contains((const char *const *)ports, port))
+            return stanza->name;
+    }
+    return NULL;
+}
+
+gboolean net_config_is_on(const NetConfig *config, const char *name, const char *lower)
+{
+    g_autofree char *parent = net_config_parent(config, name);
+    g_auto(GStrv) ports = net_config_ports(config, name);
+    for (char **port = ports; *port; port++) {
+        g_autofree char *below =
+            net_config_has(config, *port) ? NULL : net_config_parent(config, *port);
+        if (strcmp(*port, lower) == 0 || g_strcmp0(below, lower) == 0)
+            return TRUE;
+    }
+    return g_strcmp0(parent, lower) == 0;
+}
+
+char *net_config_render(const NetConfig *config, const char *name,
+                        gboolean (*keep)(const char *option))
+{
+    g_autoptr(GPtrArray) stanzas = net_config_stanzas(config, name, NULL);
+    GString *text = g_string_new(NULL);
+    for (guint s = 0; s < stanzas->len; s++) {
+        const InterfaceStanza *stanza = stanzas->pdata[s];
+        g_string_append_printf(text, "iface %s\n", stanza->head.value);
+        for (guint i = 0; i < stanza->options->len; i++) {
+            const InterfaceLine *line = stanza->options->pdata[i];
+            if (*line->value && (!keep || keep(line->name)))
+                g_string_append_printf(text, "\t%s %s\n", interfaces_spelling(line->name),
+                                       line->value);
+        }
+    }
+    return g_string_free(text, FALSE);
+}
+
+static gboolean is_listed(GPtrArray *names, const char *name)
+{
+    return g_ptr_array_find_with_equal_func(names, name, g_str_equal, NULL);
+}
+
+static gboolean is_on_any(const NetConfig *config, const char *name, const GPtrArray *lowers)
+{
+    for (guint i = 0; i < lowers->len; i++)
+        if (net_config_is_on(config, name, lowers->pdata[i]))
+            return TRUE;
+    return FALSE;
+}
+
+/* The names, borrowed, in no order. */
+static GPtrArray *find_affected(const NetConfig *before, const NetConfig *after)
+{
+    GPtrArray *names = g_ptr_array_new();
+    g_autoptr(GPtrArray) stanzas = net_config_stanzas(before, NULL, NULL);
+    g_ptr_array_extend_and_steal(stanzas, net_config_stanzas(after, NULL, NULL));
+    for (guint known = G_MAXUINT; known != names->len;) {
+        known = names->len;
+        for (guint i = 0; i < stanzas->len; i++) {
+            char *name = ((const InterfaceStanza *)stanzas->pdata[i])->name;
+            g_autofree char *was = net_config_render(before, name, NULL);
+            g_autofree char *is = net_config_render(after, name, NULL);
+            if (!is_listed(names, name) &&
+                (strcmp(was, is) != 0 || is_on_any(after, name, names)))
+                g_ptr_array_add(names, name);
+        }
+    }
+    return names;
+}
+
+GStrv net_config_affected(const NetConfig *before, const NetConfig *after)
+{
+    g_autoptr(GPtrArray) rest = find_affected(before, after);
+    g_autoptr(GStrvBuilder) ordered = g_strv_builder_new();
+    while (rest->len) {
+        guint i = 0; /* in a cycle, the last one is taken */
+        while (i + 1 < rest->len &&
+               is_on_any(net_config_has(after, rest->pdata[i]) ? after : before, rest->pdata[i],
+                         rest))
+            i++;
+        g_strv_builder_add(ordered, g_ptr_array_steal_index(rest, i));
+    }
+    return g_strv_builder_end(ordered);
+}
+
+/* ---- editing ---- */
+
+/* Takes the text. */
+static void set_text(NetConfigFile *file, char *text)
+{
+    g_free(file->text);
+    interfaces_free(file->read);
+    file->text = text;
+    file->read = interfaces_read(text);
+}
+
+void net_config_set_all(NetConfig *config, const InterfaceStanza *stanza, const char *option,
+                        const char *const *values)
+{
+    NetConfigFile *file = file_of(config, stanza);
+    set_text(file, interfaces_set(file->text, stanza, option, values));
+}
+
+void net_config_set(NetConfig *config, const InterfaceStanza *stanza, const char *option,
+                    const char *value)
+{
+    net_config_set_all(config, stanza, option, (const char *const[]){value, NULL});
+}
+
+void net_config_set_method(NetConfig *config, const InterfaceStanza *stanza, const char *method)
+{
+    NetConfigFile *file = file_of(config, stanza);
+    set_text(file, interfaces_set_method(file->text, stanza, method));
+}
+
+void net_config_add(NetConfig *config, const char *name, const char *family, gboolean automatic)
+{
+    g_autoptr(GPtrArray) stanzas = net_config_stanzas(config, name, NULL);
+    const InterfaceStanza *last = stanzas->len ? stanzas->pdata[stanzas->len - 1] : NULL;
+    NetConfigFile *file = file_of(config, last);
+    set_text(file, interfaces_add(file->text, last, name, family, automatic));
+}
+
+void net_config_remove_stanza(NetConfig *config, const InterfaceStanza *stanza)
+{
+    NetConfigFile *file = file_of(config, stanza);
+    set_text(file, interfaces_remove_stanza(file->text, stanza));
+}
+
+void net_config_remove(NetConfig *config, const char *name)
+{
+    for (guint i = 0; i < config->files->len; i++) {
+        NetConfigFile *file = config->files->pdata[i];
+        set_text(file, interfaces_remove(file->text, name));
+    }
+}

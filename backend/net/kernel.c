@@ -1,0 +1,432 @@
+#include "backend/net/kernel.h"
+
+#include "backend/net/address.h"
+#include "backend/proc/program.h"
+#include "backend/wire/error.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+
+/* One repair can call for the next: an address takes its routes with it. */
+enum { IP_SECONDS = 20, REPAIR_ROUNDS = 4, POLL_MS = 250 };
+
+/* ---- reading ---- */
+
+static json_t *ask_ip(const char *const *argv, GError **error)
+{
+    g_autofree char *output = NULL;
+    if (!program_run(argv, IP_SECONDS, &output, error))
+        return NULL;
+    json_t *list = json_loads(output, 0, NULL);
+    if (!list)
+        wire_error_set(error, WIRE_ERROR_FAILED, "the output of 'ip -json' is not JSON");
+    return list;
+}
+
+json_t *net_kernel_read(GError **error)
+{
+    g_autoptr(json_t) list =
+        ask_ip((const char *[]){"ip", "-json", "-details", "address", "show", NULL}, error);
+    json_t *routes =
+        list ? ask_ip((const char *[]){"ip", "-json", "route", "show", "table", "all", NULL},
+                      error)
+             : NULL;
+    if (!routes)
+        return NULL;
+    json_t *links = json_object(), *link;
+    size_t index;
+    json_array_foreach(list, index, link)
+        json_object_set(links, wire_get_string(link, "ifname", ""), link);
+    return json_pack("{s:o,s:o}", "links", links, "routes", routes);
+}
+
+const json_t *net_kernel_link(const json_t *state, const char *name)
+{
+    const json_t *link =
+        json_object_getn(json_object_get(state, "links"), name, strcspn(name, ":"));
+    return json_is_object(link) ? link : NULL;
+}
+
+const char *net_kernel_kind(const json_t *link)
+{
+    return wire_get_string(json_object_get(link, "linkinfo"), "info_kind", "");
+}
+
+const json_t *net_kernel_settings(const json_t *link)
+{
+    return json_object_get(json_object_get(link, "linkinfo"), "info_data");
+}
+
+static gboolean has_flag(const json_t *object, const char *flag)
+{
+    size_t index;
+    const json_t *one;
+    json_array_foreach(json_object_get(object, "flags"), index, one)
+    {
+        if (g_strcmp0(json_string_value(one), flag) == 0)
+            return TRUE;
+    }
+    return FALSE;
+}
+
+gboolean net_kernel_is_up(const json_t *link)
+{
+    return has_flag(link, "UP");
+}
+
+gboolean net_kernel_is_guest_kind(const json_t *link)
+{
+    return g_strv_contains((const char *const[]){"tun", "veth", NULL}, net_kernel_kind(link));
+}
+
+gboolean net_kernel_is_virtual(const json_t *link)
+{
+    return g_strv_contains((const char *const[]){"bridge", "bond", "vlan", "vxlan", NULL},
+                           net_kernel_kind(link));
+}
+
+static char *address_text(const json_t *address)
+{
+    return g_strdup_printf("%s/%d", wire_get_string(address, "local", ""),
+                           (int)wire_get_integer(address, "prefixlen", 0));
+}
+
+GStrv net_kernel_addresses(const json_t *link, const char *family)
+{
+    g_autoptr(GStrvBuilder) list = g_strv_builder_new();
+    size_t index;
+    const json_t *address;
+    json_array_foreach(json_object_get(link, "addr_info"), index, address)
+    {
+        g_autofree char *text = address_text(address);
+        if (!net_address_in(text, "fe80::/10") &&
+            (!family || strcmp(net_address_family(text), family) == 0))
+            g_strv_builder_add(list, text);
+    }
+    return g_strv_builder_end(list);
+}
+
+const json_t *net_kernel_address(const json_t *link, const char *address)
+{
+    size_t index;
+    const json_t *entry;
+    json_array_foreach(json_object_get(link, "addr_info"), index, entry)
+    {
+        /* With a peer, the prefix is the peer's. */
+        g_autofree char *text = json_object_get(entry, "address")
+                                    ? g_strdup(wire_get_string(entry, "local", ""))
+                                    : address_text(entry);
+        if (net_address_equal(text, address))
+            return entry;
+    }
+    return NULL;
+}
+
+const char *net_kernel_route_family(const json_t *route)
+{
+    return json_object_get(route, "pref") ? "inet6" : "inet";
+}
+
+gboolean net_kernel_has_default_route(const json_t *state, const char *link,
+                                      const char *gateway)
+{
+    size_t index;
+    const json_t *route;
+    json_array_foreach(json_object_get(state, "routes"), index, route)
+    {
+        if (strcmp(wire_get_string(route, "dst", ""), "default") == 0 &&
+            strcmp(wire_get_string(route, "dev", ""), link) == 0 &&
+            net_address_equal(wire_get_string(route, "gateway", ""), gateway))
+            return TRUE;
+    }
+    return FALSE;
+}
+
+gboolean net_kernel_route_is_static(const json_t *route)
+{
+    const char *protocol = wire_get_string(route, "protocol", "static");
+    /* ifupdown2 marks its gateways as the kernel's. */
+    return !json_object_get(route, "type") &&
+           (strcmp(protocol, "static") == 0 ||
+            (strcmp(protocol, "kernel") == 0 && json_object_get(route, "gateway")));
+}
+
+/* ---- commands ---- */
+
+/* Adds "WORD VALUE" if the object has that member. */
+static void add_member(GStrvBuilder *argv, const char *word, const json_t *object,
+                       const char *member)
+{
+    const json_t *value = json_object_get(object, member);
+    g_autofree char *text = json_is_integer(value) ? g_strdup_printf("%" JSON_INTEGER_FORMAT,
+                                                                     json_integer_value(value))
+                                                   : g_strdup(json_string_value(value));
+    if (text)
+        g_strv_builder_add_many(argv, word, text, NULL);
+}
+
+GStrv net_kernel_address_command(const char *verb, const json_t *address, const char *link)
+{
+    g_autoptr(GStrvBuilder) argv = g_strv_builder_new();
+    const char *local = wire_get_string(address, "local", "");
+    g_autofree char *peer = g_strdup_printf("%s/%d", wire_get_string(address, "address", local),
+                                            (int)wire_get_integer(address, "prefixlen", 0));
+    g_strv_builder_add_many(argv, "ip", "address", verb, NULL);
+    if (json_object_get(address, "address"))
+        g_strv_builder_add_many(argv, local, "peer", NULL);
+    g_strv_builder_add_many(argv, peer, "dev", link, NULL);
+    if (strcmp(verb, "add") == 0) {
+        add_member(argv, "broadcast", address, "broadcast");
+        add_member(argv, "scope", address, "scope");
+        add_member(argv, "valid_lft", address, "valid_life_time");
+        add_member(argv, "preferred_lft", address, "preferred_life_time");
+    }
+    return g_strv_builder_end(argv);
+}
+
+GStrv net_kernel_route_command(const char *verb, const json_t *route, const char *link)
+{
+    static const char *const members[][2] = {
+        {"via", "gateway"}, {"from", "from"},   {"src", "prefsrc"},   {"metric", "metric"},
+        {"table", "table"}, {"scope", "scope"}, {"proto", "protocol"}};
+    g_autoptr(GStrvBuilder) argv = g_strv_builder_new();
+    g_strv_builder_add_many(argv, "ip", "-family", net_kernel_route_family(route), "route",
+                            verb, wire_get_string(route, "dst", ""), "dev", link, NULL);
+    for (size_t i = 0; i < G_N_ELEMENTS(members); i++)
+        add_member(argv, members[i][0], route, members[i][1]);
+    if (has_flag(route, "onlink"))
+        g_strv_builder_add(argv, "onlink");
+    return g_strv_builder_end(argv);
+}
+
+gboolean net_kernel_run(GStrv command, const Job *job)
+{
+    g_autoptr(GError) error = NULL;
+    gboolean done = program_run((const char *const *)command, IP_SECONDS, NULL, &error);
+    if (!done)
+        job_log(job, "%s", error->message);
+    g_strfreev(command);
+    return done;
+}
+
+/* ---- converging ---- */
+
+struct NetMismatches {
+    GString *text;
+    GPtrArray *repairs; /* of GStrv */
+    gboolean pending;
+};
+
+G_GNUC_PRINTF(2, 0)
+static void describe(NetMismatches *list, const char *format, va_list values)
+{
+    if (list->text->len)
+        g_string_append(list->text, ", ");
+    g_string_append_vprintf(list->text, format, values);
+}
+
+void net_mismatch(NetMismatches *list, GStrv repair, const char *format, ...)
+{
+    va_list values;
+    va_start(values, format);
+    describe(list, format, values);
+    va_end(values);
+    if (repair)
+        g_ptr_array_add(list->repairs, repair);
+}
+
+void net_mismatch_pending(NetMismatches *list, const char *format, ...)
+{
+    va_list values;
+    va_start(values, format);
+    describe(list, format, values);
+    va_end(values);
+    list->pending = TRUE;
+}
+
+gboolean net_kernel_converge(NetCompare compare, gconstpointer goal, const Job *job,
+                             GError **error)
+{
+    gint64 end = g_get_monotonic_time() + (gint64)NET_PENDING_SECONDS * G_USEC_PER_SEC;
+    for (int rounds = 0;;) {
+        g_autoptr(json_t) state = net_kernel_read(error);
+        g_autoptr(GString) text = g_string_new(NULL);
+        g_autoptr(GPtrArray) repairs =
+            g_ptr_array_new_with_free_func((GDestroyNotify)g_strfreev);
+        NetMismatches list = {text, repairs, FALSE};
+        if (!state)
+            return FALSE;
+        compare(state, goal, &list);
+        if (!text->len)
+            return TRUE;
+        if (repairs->len && rounds++ < REPAIR_ROUNDS) {
+            for (guint i = 0; i < repairs->len; i++)
+                (void)net_kernel_run(g_strdupv(repairs->pdata[i]), job);
+        } else if (list.pending && g_get_monotonic_time() < end) {
+            g_usleep((gulong)POLL_MS * 1000);
+        } else {
+            return wire_fail(error, WIRE_ERROR_FAILED, "%s", text->str);
+        }
+    }
+}
+
+/* ---- an earlier state ---- */
+
+json_t *net_kernel_snapshot(const json_t *state, const char *const *names)
+{
+    json_t *links = json_object(), *routes = json_array(), *link, *route;
+    const char *name;
+    size_t index;
+    for (; *names; names++)
+        json_object_setn_new(links, *names, strcspn(*names, ":"), json_null());
+    g_autoptr(json_t) named = json_copy(links);
+    json_object_foreach(json_object_get(state, "links"), name, link)
+    {
+        if (json_object_get(named, name)) {
+            json_object_set(links, name, link);
+        } else if (json_object_get(named, wire_get_string(link, "master", ""))) {
+            /* Guests come and go meanwhile: their ports are known by the index. */
+            json_object_set_new(links, name,
+                                net_kernel_is_guest_kind(link)
+                                    ? json_pack("{s:b,s:O,s:O,s:O}", "guest", TRUE, "ifindex",
+                                                json_object_get(link, "ifindex"), "mtu",
+                                                json_object_get(link, "mtu"), "master",
+                                                json_object_get(link, "master"))
+                                    : json_incref(link));
+        }
+    }
+    json_array_foreach(json_object_get(state, "routes"), index, route)
+    {
+        if (net_kernel_route_is_static(route) &&
+            json_object_get(links, wire_get_string(route, "dev", "")))
+            json_array_append(routes, route);
+    }
+    return json_pack("{s:o,s:o}", "links", links, "routes", routes);
+}
+
+static gboolean same_member(const json_t *a, const json_t *b, const char *member)
+{
+    const json_t *one = json_object_get(a, member), *other = json_object_get(b, member);
+    return one == other || json_equal(one, other);
+}
+
+static gboolean is_dynamic(const json_t *address)
+{
+    return wire_get_boolean(address, "dynamic", FALSE);
+}
+
+/* A DHCP server may hand out another address than before. Routers repeat theirs by themselves,
+ * so dynamic IPv6 addresses do not count. */
+static void compare_addresses(const char *name, const json_t *was, const json_t *is,
+                              NetMismatches *list)
+{
+    g_auto(GStrv) before = net_kernel_addresses(was, NULL);
+    g_auto(GStrv) now = net_kernel_addresses(is, NULL);
+    gboolean had_lease = FALSE, has_lease = FALSE;
+    for (char **text = before; *text; text++)
+        had_lease |= !strchr(*text, ':') && is_dynamic(net_kernel_address(was, *text));
+    for (char **text = now; *text; text++) {
+        const json_t *address = net_kernel_address(is, *text);
+        gboolean lease = is_dynamic(address) && (strchr(*text, ':') || had_lease);
+        has_lease |= lease && !strchr(*text, ':');
+        if (!lease && !net_kernel_address(was, *text))
+            net_mismatch(list, net_kernel_address_command("del", address, name),
+                         "%s still has the address %s", name, *text);
+    }
+    for (char **text = before; *text; text++) {
+        const json_t *address = net_kernel_address(was, *text);
+        if (!net_kernel_address(is, *text) &&
+            !(is_dynamic(address) && (strchr(*text, ':') || has_lease)))
+            net_mismatch(list, net_kernel_address_command("add", address, name),
+                         "%s lacks the address %s", name, *text);
+    }
+}
+
+static void compare_link(const char *name, const json_t *was, const json_t *is,
+                         NetMismatches *list)
+{
+    gboolean guest = wire_get_boolean(was, "guest", FALSE);
+    const char *master = wire_get_string(was, "master", NULL);
+    const char *mac = wire_get_string(was, "address", NULL);
+    g_autofree char *mtu = g_strdup_printf("%d", (int)wire_get_integer(was, "mtu", 0));
+    if (guest && (!same_member(was, is, "ifindex") ||
+                  (json_object_get(is, "master") && !same_member(was, is, "master"))))
+        return;
+    if (!is) {
+        net_mismatch(list, NULL, "there is no link %s", name);
+        return;
+    }
+    if (!same_member(was, is, "master"))
+        net_mismatch(list,
+                     NET_IP("link", "set", "dev", name, master ? "master" : "nomaster", master),
+                     "%s is %s a port of %s", name, master ? "not" : "still",
+                     wire_get_string(is, "master", master));
+    if (!same_member(was, is, "mtu"))
+        net_mismatch(list, NET_IP("link", "set", "dev", name, "mtu", mtu),
+                     "the MTU of %s is not %s", name, mtu);
+    if (guest)
+        return;
+    /* A bond decides the MAC addresses of its ports. */
+    if (mac && !master && !same_member(was, is, "address"))
+        net_mismatch(list, NET_IP("link", "set", "dev", name, "address", mac),
+                     "the MAC address of %s is not %s", name, mac);
+    const char *state = net_kernel_is_up(was) ? "up" : "down";
+    if (net_kernel_is_up(was) != net_kernel_is_up(is))
+        net_mismatch(list, NET_IP("link", "set", "dev", name, state), "%s is not %s", name,
+                     state);
+    compare_addresses(name, was, is, list);
+}
+
+static gboolean has_route(const json_t *state, const json_t *wanted)
+{
+    size_t index;
+    const json_t *route;
+    json_array_foreach(json_object_get(state, "routes"), index, route)
+    {
+        if (same_member(route, wanted, "dst") && same_member(route, wanted, "dev") &&
+            same_member(route, wanted, "gateway") && same_member(route, wanted, "table") &&
+            same_member(route, wanted, "metric"))
+            return TRUE;
+    }
+    return FALSE;
+}
+
+/* The static routes of the snapshot's links that one state has and the other lacks. */
+static void compare_routes(const json_t *snapshot, const json_t *one, const json_t *other,
+                           NetMismatches *list)
+{
+    gboolean missing = one == snapshot;
+    size_t index;
+    const json_t *route;
+    json_array_foreach(json_object_get(one, "routes"), index, route)
+    {
+        const char *link = wire_get_string(route, "dev", "");
+        if (net_kernel_route_is_static(route) && net_kernel_link(snapshot, link) &&
+            !has_route(other, route))
+            net_mismatch(list,
+                         net_kernel_route_command(missing ? "append" : "del", route, link),
+                         "%s %s the route to %s", link, missing ? "lacks" : "still has",
+                         wire_get_string(route, "dst", ""));
+    }
+}
+
+static void compare_snapshot(const json_t *state, gconstpointer snapshot, NetMismatches *list)
+{
+    const char *name;
+    json_t *was;
+    json_object_foreach(json_object_get(snapshot, "links"), name, was)
+    {
+        const json_t *is = net_kernel_link(state, name);
+        if (json_is_object(was))
+            compare_link(name, was, is, list);
+        else if (net_kernel_is_virtual(is))
+            net_mismatch(list, NET_IP("link", "delete", "dev", name), "%s still exists", name);
+    }
+    compare_routes(snapshot, state, snapshot, list);
+    compare_routes(snapshot, snapshot, state, list);
+}
+
+gboolean net_kernel_restore(const json_t *snapshot, const Job *job, GError **error)
+{
+    return net_kernel_converge(compare_snapshot, snapshot, job, error);
+}

@@ -1,0 +1,186 @@
+#include "backend/net/manager.h"
+
+#include "backend/net/files.h"
+#include "backend/net/kernel.h"
+#include "backend/proc/proc.h"
+#include "backend/wire/error.h"
+#include "backend/wire/message.h"
+
+#include <fcntl.h>
+#include <glob.h>
+#include <string.h>
+
+static gboolean has_program(const char *name)
+{
+    g_autofree char *path = g_find_program_in_path(name);
+    return path != NULL;
+}
+
+NetManager net_manager_find(void)
+{
+    return has_program("ifreload") ? NET_MANAGER_IFUPDOWN2
+           : has_program("ifup")   ? NET_MANAGER_IFUPDOWN
+                                   : NET_MANAGER_NONE;
+}
+
+const char *net_manager_name(NetManager manager)
+{
+    static const char *const names[] = {NULL, "ifupdown", "ifupdown2"};
+    return names[manager];
+}
+
+/* ---- other managers ---- */
+
+/* Their state files outlive them, and containers run the same daemons. */
+static gboolean runs_here(const char *command)
+{
+    g_autofree char *own = g_file_read_link("/proc/self/ns/net", NULL);
+    g_autoptr(GDir) processes = g_dir_open("/proc", 0, NULL);
+    const char *pid;
+    while (processes && (pid = g_dir_read_name(processes))) {
+        g_autofree char *path = g_strdup_printf("/proc/%s/comm", pid);
+        g_autofree char *name =
+            g_ascii_isdigit(*pid) ? proc_attribute_read(AT_FDCWD, path) : NULL;
+        if (g_strcmp0(name, command) != 0)
+            continue;
+        g_autofree char *link = g_strdup_printf("/proc/%s/ns/net", pid);
+        g_autofree char *namespace = g_file_read_link(link, NULL);
+        if (!namespace || g_strcmp0(namespace, own) == 0)
+            return TRUE;
+    }
+    return FALSE;
+}
+
+static gboolean file_matches(const char *path, const char *pattern)
+{
+    g_autofree char *text = net_file_read(path, NULL);
+    return text && g_regex_match_simple(pattern, text, G_REGEX_MULTILINE | G_REGEX_RAW, 0);
+}
+
+static gboolean netplan_names(const char *name)
+{
+    g_autofree char *escaped = g_regex_escape_string(name, -1);
+    g_autofree char *key = g_strdup_printf("^[^#\\n]*[\\s{\"']%s[\"']?:", escaped);
+    gboolean named = FALSE;
+    glob_t found = {0};
+    (void)glob("/etc/netplan/*.yaml", 0, NULL, &found);
+    for (size_t i = 0; i < found.gl_pathc && !named; i++)
+        named = file_matches(found.gl_pathv[i], key);
+    globfree(&found);
+    return named;
+}
+
+gboolean net_manager_check_link(const json_t *kernel, const char *name, GError **error)
+{
+    int index = (int)wire_get_integer(net_kernel_link(kernel, name), "ifindex", 0);
+    g_autofree char *networkd = g_strdup_printf("/run/systemd/netif/links/%d", index);
+    g_autofree char *nm = g_strdup_printf("/run/NetworkManager/devices/%d", index);
+    gboolean by_networkd = file_matches(networkd, "^NETWORK_FILE=") &&
+                           !file_matches(networkd, "^ADMIN_STATE=unmanaged") &&
+                           runs_here("systemd-network");
+    const char *manager, *how;
+    if (netplan_names(name) ||
+        (by_networkd && file_matches(networkd, "^NETWORK_FILE=.*netplan"))) {
+        manager = "netplan";
+        how = "edit /etc/netplan and run 'netplan try'";
+    } else if (by_networkd) {
+        manager = "systemd-networkd";
+        how = "edit /etc/systemd/network (see systemd.netdev(5)) and run 'networkctl reload'";
+    } else if (file_matches(nm, "^managed=true") && file_matches(nm, "^connection-uuid=") &&
+               runs_here("NetworkManager")) {
+        manager = "NetworkManager";
+        how = "use nmtui or nmcli";
+    } else {
+        return TRUE;
+    }
+    return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                     "%s is managed by %s, and Gantry changes only " NET_INTERFACES
+                     ": %s. Guests can use any bridge that you create there",
+                     name, manager, how);
+}
+
+static gboolean defines_network(const NetConfig *config)
+{
+    g_autoptr(GPtrArray) all = net_config_stanzas(config, NULL, NULL);
+    g_autoptr(GPtrArray) loopback = net_config_stanzas(config, "lo", NULL);
+    return all->len > loopback->len;
+}
+
+NetConfig *net_manager_load(const json_t *kernel, GError **error)
+{
+    gboolean exists = g_file_test(NET_INTERFACES, G_FILE_TEST_EXISTS);
+    g_autoptr(NetConfig) config = exists ? net_config_load(NET_INTERFACES, error) : NULL;
+    gboolean installed = net_manager_find() != NET_MANAGER_NONE;
+    const char *name;
+    json_t *link;
+    if (exists && !config)
+        return NULL;
+    if (config && installed && defines_network(config))
+        return g_steal_pointer(&config);
+    json_object_foreach(json_object_get(kernel, "links"), name, link)
+    {
+        if (!net_manager_check_link(kernel, name, error))
+            return NULL;
+    }
+    if (config && installed)
+        return g_steal_pointer(&config);
+    wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "%s",
+                   installed ? "this node has no " NET_INTERFACES ": create it with a stanza "
+                               "for each link that has an address; see interfaces(5)"
+                             : "nothing on this node applies " NET_INTERFACES
+                               ": install the package ifupdown or ifupdown2");
+    return NULL;
+}
+
+/* ---- what the installed one can do ---- */
+
+static gboolean need(gboolean present, const char *name, const char *what, const char *remedy,
+                     GError **error)
+{
+    return present || wire_fail(error, WIRE_ERROR_UNAVAILABLE, "%s cannot be set up: %s; %s",
+                                name, what, remedy);
+}
+
+static gboolean has_script(const char *name)
+{
+    g_autofree char *path = g_strconcat("/etc/network/if-pre-up.d/", name, NULL);
+    return g_file_test(path, G_FILE_TEST_IS_EXECUTABLE);
+}
+
+static gboolean check_ifupdown(const NetConfig *config, const char *name, GError **error)
+{
+    const char *kind = net_config_kind(config, name);
+    return need(g_strcmp0(kind, "bridge") != 0 ||
+                    (has_script("bridge") && has_program("brctl")),
+                name, "ifupdown needs brctl for bridges", "install the package bridge-utils",
+                error) &&
+           need(g_strcmp0(kind, "bond") != 0 || has_script("ifenslave"), name,
+                "ifupdown needs a script for bonds", "install the package ifenslave", error) &&
+           need(g_strcmp0(kind, "vlan") != 0 || strchr(name, '.') || has_script("vlan"), name,
+                "ifupdown knows a VLAN by its name",
+                "name it LINK.TAG, as eth0.20, or install the package vlan", error) &&
+           need(g_strcmp0(kind, "vxlan") != 0, name, "ifupdown does not know VXLANs",
+                "install the package ifupdown2", error);
+}
+
+gboolean net_manager_check_support(NetManager manager, const NetConfig *config,
+                                   const char *name, GError **error)
+{
+    if (manager == NET_MANAGER_IFUPDOWN)
+        return check_ifupdown(config, name, error);
+    return need(
+        !net_config_file_of(config, net_config_stanza(config, name, NULL, 0))->by_directory,
+        name, "ifupdown2 does not follow the source-directory line that leads to it",
+        "write 'source DIRECTORY/*' instead", error);
+}
+
+gboolean net_manager_check_dhcp(NetManager manager, const NetConfig *config, const char *name,
+                                GError **error)
+{
+    gboolean any = manager == NET_MANAGER_IFUPDOWN; /* ifupdown2 knows only dhclient */
+    return need(
+        !net_config_uses_method(config, name, NULL, "dhcp") || has_program("dhclient") ||
+            (any && (has_program("dhcpcd") || has_program("udhcpc"))),
+        name, "its DHCP client is missing",
+        any ? "install the package dhcpcd-base" : "install the package isc-dhcp-client", error);
+}

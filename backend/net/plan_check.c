@@ -1,0 +1,368 @@
+/* What the planner refuses, and what it warns of. */
+#include "backend/net/plan_private.h"
+
+#include "backend/net/address.h"
+#include "backend/net/kernel.h"
+#include "backend/wire/error.h"
+#include "backend/wire/message.h"
+
+#include <net/if.h>
+#include <string.h>
+
+enum { MTU_MIN = 68, MTU_MAX = 65535, TAG_MAX = 4094 };
+
+/* ---- one option ---- */
+
+/* Packages add options, so one that is missing here is a warning, unless it looks mistyped. */
+static const char *const common_options[] = {"address",
+                                             "netmask",
+                                             "broadcast",
+                                             "network",
+                                             "gateway",
+                                             "metric",
+                                             "pointopoint",
+                                             "scope",
+                                             "method",
+                                             "mtu",
+                                             "hwaddress",
+                                             "alias",
+                                             "description",
+                                             "hostname",
+                                             "client",
+                                             "vendor",
+                                             "leasetime",
+                                             "accept-ra",
+                                             "autoconf",
+                                             "privext",
+                                             "dhcp",
+                                             "request-prefix",
+                                             "dad-attempts",
+                                             "dad-interval",
+                                             "preferred-lifetime",
+                                             "ip-forward",
+                                             "ip6-forward",
+                                             "vrf",
+                                             "vrf-table",
+                                             "pre-up",
+                                             "up",
+                                             "post-up",
+                                             "pre-down",
+                                             "down",
+                                             "post-down",
+                                             "dns-nameservers",
+                                             "dns-nameserver",
+                                             "dns-search",
+                                             "dns-domain",
+                                             "bridge-ports",
+                                             "bridge-stp",
+                                             "bridge-fd",
+                                             "bridge-hw",
+                                             "bridge-maxwait",
+                                             "bridge-waitport",
+                                             "bridge-ageing",
+                                             "bridge-bridgeprio",
+                                             "bridge-hello",
+                                             "bridge-maxage",
+                                             "bridge-vlan-aware",
+                                             "bridge-vids",
+                                             "bridge-pvid",
+                                             "bridge-access",
+                                             "bridge-mcsnoop",
+                                             "bond-slaves",
+                                             "bond-master",
+                                             "bond-mode",
+                                             "bond-miimon",
+                                             "bond-primary",
+                                             "bond-updelay",
+                                             "bond-downdelay",
+                                             "bond-lacp-rate",
+                                             "bond-min-links",
+                                             "bond-xmit-hash-policy",
+                                             "vlan-id",
+                                             "vlan-raw-device",
+                                             "vlan-protocol",
+                                             "vxlan-id",
+                                             "vxlan-local-tunnelip",
+                                             "vxlan-remoteip",
+                                             "vxlan-port",
+                                             "vxlan-physdev",
+                                             NULL};
+
+/* One letter is missing, extra or wrong, or two neighbours are swapped. */
+static gboolean is_one_typo_apart(const char *a, const char *b)
+{
+    while (*a && *a == *b)
+        a++, b++;
+    return (*a && strcmp(a + 1, b) == 0) || (*b && strcmp(a, b + 1) == 0) ||
+           (*a && *b &&
+            (strcmp(a + 1, b + 1) == 0 ||
+             (a[0] == b[1] && a[1] == b[0] && strcmp(a + 2, b + 2) == 0)));
+}
+
+static gboolean check_known(NetPlan *plan, const char *option, GError **error)
+{
+    if (g_strv_contains(common_options, option))
+        return TRUE;
+    for (const char *const *known = common_options; *known; known++)
+        if (is_one_typo_apart(option, *known))
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, "options",
+                                   "there is no option %s: did you mean %s?", option, *known);
+    net_plan_warn(plan,
+                  "Gantry does not know the option %s and cannot check that it takes effect.",
+                  option);
+    return TRUE;
+}
+
+/* Why the value is wrong, or NULL. */
+static const char *fault_of(const char *option, const char *value)
+{
+    static const char *const methods[] = {"static", "dhcp", "manual", "auto", NULL};
+    int family;
+    guint8 bytes[16];
+    guint prefix;
+    gboolean address = net_address_parse(value, &family, bytes, &prefix);
+    if (strcmp(option, "address") == 0 && !address)
+        return "not an address with its prefix, as 192.0.2.10/24 is one";
+    if (strcmp(option, "gateway") == 0 && !address)
+        return "not an address, as 192.0.2.1 is one";
+    if (strcmp(option, "gateway") == 0 && strchr(value, '/'))
+        return "a gateway has no prefix";
+    if (strcmp(option, "method") == 0 && !g_strv_contains(methods, value))
+        return "static, dhcp, manual, or auto with inet6";
+    if (strcmp(option, "mtu") == 0 &&
+        !g_ascii_string_to_unsigned(value, 10, MTU_MIN, MTU_MAX, NULL, NULL))
+        return "not a number of bytes from 68 to 65535";
+    if (strcmp(option, "vlan-id") == 0 &&
+        !g_ascii_string_to_unsigned(value, 10, 1, TAG_MAX, NULL, NULL))
+        return "not a number from 1 to 4094";
+    /* ifupdown's scripts hand these to a shell. */
+    if (g_regex_match_simple("^(bridge-ports|bond-slaves|vlan-raw-device)$", option, 0, 0) &&
+        g_regex_match_simple("(^|\\s)-|[/:,;$`]", value, G_REGEX_RAW, 0))
+        return "not names of links with blanks between them";
+    return NULL;
+}
+
+gboolean net_plan_check_option(NetPlan *plan, const char *option, const char *value,
+                               GError **error)
+{
+    if (!interfaces_check_option(option, value, error))
+        return FALSE;
+    if (!*value)
+        return TRUE;
+    const char *fault = fault_of(option, value);
+    if (fault)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "options", "%s %s: %s", option, value,
+                               fault);
+    return check_known(plan, option, error);
+}
+
+gboolean net_plan_check_name(const char *name, GError **error)
+{
+    size_t length = strlen(name);
+    return (length > 0 && length < IFNAMSIZ && *name != '-' && *name != '.' &&
+            strspn(name, G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "._-") == length) ||
+           wire_fail_field(error, WIRE_ERROR_PARAMS, "network",
+                           "'%s' is no name of a network: up to 15 letters, digits, dots and "
+                           "dashes, as vmbr1, eno1.20 or bond0",
+                           name);
+}
+
+/* ---- the result ---- */
+
+static const char *value_after(const NetPlan *plan, const char *option)
+{
+    return net_config_value(plan->after, plan->network, NULL, option);
+}
+
+static gboolean is_changed(const NetPlan *plan, const char *family, const char *option)
+{
+    return g_strcmp0(net_config_value(plan->before, plan->network, family, option),
+                     net_config_value(plan->after, plan->network, family, option)) != 0;
+}
+
+/* The first option of a row says nothing without the second. */
+static gboolean check_complete(const NetPlan *plan, GError **error)
+{
+    static const char *const pairs[][2] = {{"vlan-id", "vlan-raw-device"},
+                                           {"bond-mode", "bond-slaves"},
+                                           {"bridge-vlan-aware", "bridge-ports"},
+                                           {"vxlan-local-tunnelip", "vxlan-id"},
+                                           {"vxlan-remoteip", "vxlan-id"}};
+    g_auto(GStrv) ports = net_config_ports(plan->after, plan->network);
+    for (size_t i = 0; i < G_N_ELEMENTS(pairs) && !*ports; i++)
+        if (value_after(plan, pairs[i][0]) && is_changed(plan, NULL, pairs[i][0]) &&
+            !value_after(plan, pairs[i][1]))
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, "options",
+                                   "%s is given without %s", pairs[i][0], pairs[i][1]);
+    return TRUE;
+}
+
+static gboolean check_link(const NetPlan *plan, GError **error)
+{
+    const char *name = plan->network, *kind = net_config_kind(plan->after, name);
+    const char *old_kind = net_config_kind(plan->before, name);
+    const json_t *link = net_kernel_link(plan->kernel, name);
+    const char *master = net_config_master(plan->after, name);
+    if (!kind && !link && !value_after(plan, "pre-up") && !value_after(plan, "link-type") &&
+        !value_after(plan, "ovs-type") && !value_after(plan, "vrf-table"))
+        return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "network",
+                               "this node has no link %s, and no option creates one: for a "
+                               "bridge add bridge-ports=NIC or bridge-ports=none",
+                               name);
+    if (!kind && old_kind && net_config_has(plan->before, name))
+        return wire_fail_field(
+            error, WIRE_ERROR_STATE, "options",
+            "%s would no longer be a %s: 'gantry network remove' removes it, "
+            "and bridge-ports=none leaves a bridge without ports",
+            name, old_kind);
+    if (kind && link && strcmp(kind, net_kernel_kind(link)) != 0)
+        return wire_fail_field(error, WIRE_ERROR_STATE, "options",
+                               "%s exists and is not a %s: give the %s a name of its own", name,
+                               kind, kind);
+    if (master && is_changed(plan, NULL, "address") && value_after(plan, "address"))
+        return wire_fail_field(
+            error, WIRE_ERROR_STATE, "options",
+            "%s is a port of %s, where an address has no effect: give it to %s", name, master,
+            master);
+    return TRUE;
+}
+
+static const char *metric_of(const InterfaceStanza *stanza)
+{
+    const char *metric = interface_stanza_value(stanza, "metric");
+    return metric ? metric : "0";
+}
+
+static gboolean check_gateway(NetPlan *plan, const InterfaceStanza *stanza, GError **error)
+{
+    const char *gateway = interface_stanza_value(stanza, "gateway");
+    g_autoptr(GPtrArray) all = net_config_stanzas(plan->after, NULL, stanza->family);
+    g_auto(GStrv) addresses = net_config_addresses(plan->after, plan->network, stanza->family);
+    if (!gateway)
+        return TRUE;
+    gboolean is_new = is_changed(plan, stanza->family, "gateway");
+    if (is_new && !interface_stanza_value(stanza, "address"))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "options",
+                               "the gateway %s needs a static address of its family on %s",
+                               gateway, plan->network);
+    for (guint i = 0; i < all->len && is_new; i++) {
+        const InterfaceStanza *other = all->pdata[i];
+        const char *theirs = interface_stanza_value(other, "gateway");
+        if (other != stanza && theirs && strcmp(metric_of(other), metric_of(stanza)) == 0 &&
+            !interface_stanza_value(other, "vrf") && !interface_stanza_value(stanza, "vrf"))
+            return wire_fail_field(
+                error, WIRE_ERROR_STATE, "options",
+                "%s has the default gateway already, %s: remove it there, or "
+                "add metric=100 to make %s a fallback",
+                other->name, theirs, gateway);
+    }
+    gboolean near =
+        interface_stanza_value(stanza, "pointopoint") || net_address_in(gateway, "fe80::/10");
+    /* A single host's address has every gateway on the link. */
+    for (char **address = addresses; *address; address++)
+        near |= net_address_in(gateway, *address) ||
+                g_str_has_suffix(*address, strchr(*address, ':') ? "/128" : "/32");
+    if (!near)
+        net_plan_warn(plan,
+                      "The gateway %s is in no network of %s. It works only if it is on the "
+                      "same link.",
+                      gateway, plan->network);
+    return TRUE;
+}
+
+static void warn_of_missing(NetPlan *plan, const char *lower)
+{
+    if (lower && !net_kernel_link(plan->kernel, lower) && !net_config_kind(plan->after, lower))
+        net_plan_warn(plan, "This node has no link %s, which is to be a part of %s.", lower,
+                      plan->network);
+}
+
+/* A running guest's port on it, or NULL. */
+static const char *find_guest_port(const NetPlan *plan)
+{
+    const char *name;
+    json_t *link;
+    json_object_foreach(json_object_get(plan->kernel, "links"), name, link)
+    {
+        if (strcmp(wire_get_string(link, "master", ""), plan->network) == 0 &&
+            net_kernel_is_guest_kind(link) && !net_config_master(plan->before, name))
+            return name;
+    }
+    return NULL;
+}
+
+static void warn_of_directives(NetPlan *plan, const NetConfigFile *file)
+{
+    const char *known = plan->manager == NET_MANAGER_IFUPDOWN2
+                            ? "^(auto|allow-.*|source|vlan)$"
+                            : "^(auto|allow-.*|source(-directory)?|mapping|no-.*|rename)$";
+    for (guint i = 0; i < file->read->directives->len; i++) {
+        const InterfaceLine *line = file->read->directives->pdata[i];
+        if (!g_regex_match_simple(known, line->name, G_REGEX_RAW, 0))
+            net_plan_warn(plan,
+                          "%s, line %u: %s does not understand '%s' and reports an error "
+                          "at boot.",
+                          file->path, line->number, net_manager_name(plan->manager),
+                          line->name);
+    }
+}
+
+static void warn_of_oddities(NetPlan *plan)
+{
+    const char *name = plan->network;
+    g_auto(GStrv) ports = net_config_ports(plan->after, name);
+    g_auto(GStrv) addresses = net_config_addresses(plan->after, name, NULL);
+    g_autofree char *parent = net_config_parent(plan->after, name);
+    for (char **port = ports; *port; port++)
+        warn_of_missing(plan, *port);
+    warn_of_missing(plan, parent);
+    for (char **address = addresses; *address; address++)
+        if (!strchr(*address, '/'))
+            net_plan_warn(plan, "The address %s has no prefix, such as /24.", *address);
+    if (!net_config_is_automatic(plan->after, name) && !net_config_master(plan->after, name))
+        net_plan_warn(plan, "No 'auto' line names %s, so it does not come up at boot.", name);
+    if (is_changed(plan, NULL, "mtu") && find_guest_port(plan))
+        net_plan_warn(plan, "Running guests on %s see the new MTU when they next start.", name);
+    if (plan->manager == NET_MANAGER_IFUPDOWN && *ports &&
+        net_value_is_true(value_after(plan, "bridge-vlan-aware")))
+        net_plan_warn(plan,
+                      "ifupdown does not put VLANs on %s, so tagged traffic stays inside this "
+                      "node. Install ifupdown2 for that.",
+                      *ports);
+    for (guint i = 0; i < plan->after->files->len; i++)
+        warn_of_directives(plan, plan->after->files->pdata[i]);
+}
+
+gboolean net_plan_check_result(NetPlan *plan, GError **error)
+{
+    g_autoptr(GPtrArray) stanzas = net_config_stanzas(plan->after, plan->network, NULL);
+    if (!check_complete(plan, error) || !check_link(plan, error))
+        return FALSE;
+    for (guint i = 0; i < stanzas->len; i++)
+        if (!check_gateway(plan, stanzas->pdata[i], error))
+            return FALSE;
+    warn_of_oddities(plan);
+    return TRUE;
+}
+
+gboolean net_plan_check_removal(NetPlan *plan, GError **error)
+{
+    const char *name = plan->network, *port = find_guest_port(plan);
+    g_autoptr(GPtrArray) stanzas = net_config_stanzas(plan->after, NULL, NULL);
+    g_auto(GStrv) addresses = net_kernel_addresses(net_kernel_link(plan->kernel, name), NULL);
+    if (port)
+        return wire_fail_field(error, WIRE_ERROR_STATE, "network",
+                               "%s is plugged into %s: stop that guest, or give it another "
+                               "bridge",
+                               port, name);
+    for (guint i = 0; i < stanzas->len; i++) {
+        const char *upper = ((const InterfaceStanza *)stanzas->pdata[i])->name;
+        if (net_config_is_on(plan->after, upper, name))
+            return wire_fail_field(error, WIRE_ERROR_STATE, "network",
+                                   "%s is built on %s: change or remove %s first", upper, name,
+                                   upper);
+    }
+    for (char **address = addresses; *address; address++)
+        net_plan_warn(plan, "This node loses the address %s.", *address);
+    return TRUE;
+}

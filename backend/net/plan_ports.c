@@ -1,0 +1,291 @@
+/* What a change of a bridge or a bond means for the stanzas of its ports. */
+#include "backend/net/plan_private.h"
+
+#include "backend/net/address.h"
+#include "backend/net/kernel.h"
+#include "backend/wire/error.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+
+enum { MTU_DEFAULT = 1500, DEPTH_MAX = 8 };
+
+/* ---- addresses move up ---- */
+
+static gboolean matches(const char *pattern, const char *text)
+{
+    return g_regex_match_simple(pattern, text, G_REGEX_RAW, 0);
+}
+
+/* Whether the option is about the hardware or the link, and not about its addresses. */
+static gboolean stays_on_port(const InterfaceLine *line)
+{
+    if (net_option_is_hook(line->name))
+        return matches("\\b(ethtool|mii-tool|tc|ip +l(ink)?) ", line->value);
+    return matches("^(mtu|hwaddress|alias|description|slaves)$|"
+                   "^(bond|bridge|vlan|vxlan|link|offload|ethernet|hardware)-|-offload$",
+                   line->name);
+}
+
+static gboolean is_address_option(const char *option)
+{
+    return matches("^(address|netmask|broadcast|network|pointopoint|scope)$", option);
+}
+
+/* A command that names the port must name the master, which has its routes now. */
+static char *moved_value(NetPlan *plan, const InterfaceLine *line, const char *port)
+{
+    g_autofree char *escaped = g_regex_escape_string(port, -1);
+    g_autofree char *word = g_strdup_printf("(?<![\\w.-])%s(?![\\w.-])", escaped);
+    g_autoptr(GRegex) regex = g_regex_new(word, G_REGEX_RAW, 0, NULL);
+    if (!regex || !net_option_is_hook(line->name))
+        return g_strdup(line->value);
+    net_plan_warn(plan, "The command '%s' moves from %s to %s: check it.", line->value, port,
+                  plan->network);
+    return g_regex_replace_literal(regex, line->value, -1, 0, plan->network, 0, NULL);
+}
+
+static void append_option(NetPlan *plan, const char *family, guint nth, const char *option,
+                          const char *value)
+{
+    const InterfaceStanza *stanza = net_config_stanza(plan->after, plan->network, family, nth);
+    g_autoptr(GPtrArray) values = g_ptr_array_new_null_terminated(1, NULL, TRUE);
+    for (guint i = 0; i < stanza->options->len; i++) {
+        InterfaceLine *line = stanza->options->pdata[i];
+        if (strcmp(line->name, option) == 0)
+            g_ptr_array_add(values, line->value);
+    }
+    g_ptr_array_add(values, (gpointer)(gintptr)value);
+    net_config_set_all(plan->after, stanza, option, (const char *const *)values->pdata);
+}
+
+/* Which of the master's stanzas of that family takes the addresses: one that has none. */
+static guint find_vacancy(NetPlan *plan, const char *family)
+{
+    const InterfaceStanza *stanza;
+    guint nth = 0;
+    while ((stanza = net_config_stanza(plan->after, plan->network, family, nth)) &&
+           net_stanza_has_address(stanza))
+        nth++;
+    if (!stanza)
+        net_config_add(plan->after, plan->network, family, FALSE);
+    return nth;
+}
+
+static gboolean reaches(const NetPlan *plan, const char *gateway)
+{
+    g_auto(GStrv) addresses = net_config_addresses(plan->after, plan->network, NULL);
+    for (char **address = addresses; *address; address++)
+        if (net_address_in(gateway, *address) || net_address_in(gateway, "fe80::/10"))
+            return TRUE;
+    return FALSE;
+}
+
+/* from is a stanza of plan->before. replaced: the master has been given other addresses. */
+static void copy_stanza(NetPlan *plan, const InterfaceStanza *from, const char *port,
+                        gboolean replaced)
+{
+    const char *family = from->family, *master = plan->network;
+    gboolean dynamic = !interface_stanza_value(from, "address");
+    replaced |= dynamic && net_config_uses_method(plan->after, master, family, from->method);
+    guint nth = replaced ? 0 : find_vacancy(plan, family);
+    if (!replaced)
+        net_config_set_method(plan->after, net_config_stanza(plan->after, master, family, nth),
+                              *from->method ? from->method : "static");
+    for (guint i = 0; i < from->options->len; i++) {
+        const InterfaceLine *line = from->options->pdata[i];
+        gboolean given = !net_option_is_hook(line->name) && !is_address_option(line->name) &&
+                         net_config_value(plan->after, master, family, line->name);
+        gboolean obsolete =
+            replaced && (is_address_option(line->name) ||
+                         (strcmp(line->name, "gateway") == 0 && !reaches(plan, line->value)));
+        if (stays_on_port(line) || given || obsolete || !*line->value)
+            continue;
+        g_autofree char *value = moved_value(plan, line, port);
+        append_option(plan, family, nth, line->name, value);
+    }
+}
+
+/* Leaves in the port's nth stanza what stays on a port. */
+static void strip_stanza(NetPlan *plan, const char *port, guint nth)
+{
+    const InterfaceStanza *old = net_config_stanza(plan->before, port, NULL, nth);
+    for (guint i = 0; i < old->options->len; i++) {
+        const InterfaceLine *line = old->options->pdata[i];
+        g_autoptr(GStrvBuilder) kept = g_strv_builder_new();
+        for (guint k = 0; k < old->options->len; k++) {
+            const InterfaceLine *other = old->options->pdata[k];
+            if (strcmp(other->name, line->name) == 0 && stays_on_port(other))
+                g_strv_builder_add(kept, other->value);
+        }
+        g_auto(GStrv) values = g_strv_builder_end(kept);
+        net_config_set_all(plan->after, net_config_stanza(plan->after, port, NULL, nth),
+                           line->name, (const char *const *)values);
+    }
+    const InterfaceStanza *stanza = net_config_stanza(plan->after, port, NULL, nth);
+    if (nth > 0 && !stanza->options->len)
+        net_config_remove_stanza(plan->after, stanza);
+    else
+        net_config_set_method(plan->after, stanza, "manual");
+}
+
+/* Switches, DHCP servers and providers know the node by its MAC address. */
+static void keep_mac(NetPlan *plan, const char *port)
+{
+    const char *master = plan->network;
+    const char *mac = wire_get_string(net_kernel_link(plan->kernel, port), "address", NULL);
+    g_auto(GStrv) own = net_kernel_addresses(net_kernel_link(plan->kernel, master), NULL);
+    if (!mac || *own || net_config_value(plan->after, master, NULL, "hwaddress"))
+        return;
+    net_config_set(plan->after, net_config_stanza(plan->after, master, NULL, 0), "hwaddress",
+                   mac);
+    /* ifupdown sets hwaddress only after the bridge has begun to send. */
+    if (plan->manager == NET_MANAGER_IFUPDOWN &&
+        g_strcmp0(net_config_kind(plan->after, master), "bridge") == 0)
+        net_config_set(plan->after, net_config_stanza(plan->after, master, NULL, 0),
+                       "bridge-hw", mac);
+}
+
+static void warn_of_losses(NetPlan *plan, const char *port)
+{
+    g_auto(GStrv) old = net_config_addresses(plan->before, port, NULL);
+    g_auto(GStrv) now = net_config_addresses(plan->after, plan->network, NULL);
+    for (char **address = old; *address; address++)
+        if (!g_strv_contains((const char *const *)now, *address))
+            net_plan_warn(plan, "%s loses the address %s, and %s does not get it.", port,
+                          *address, plan->network);
+    if (!net_config_uses_method(plan->before, port, NULL, "dhcp"))
+        return;
+    if (net_config_uses_method(plan->after, plan->network, NULL, "dhcp"))
+        net_plan_warn(plan,
+                      "%s asks the DHCP server in the name of %s. If it gets another address, "
+                      "run 'gantry network confirm' there.",
+                      plan->network, port);
+    else
+        net_plan_warn(plan, "%s gives up the address that it has from DHCP.", port);
+}
+
+static gboolean adopt(NetPlan *plan, const char *port, gboolean inet, gboolean inet6,
+                      GError **error)
+{
+    g_autoptr(GPtrArray) all = net_config_stanzas(plan->before, NULL, NULL);
+    g_autofree char *alias = g_strconcat(port, ":", NULL);
+    g_auto(GStrv) live = net_kernel_addresses(net_kernel_link(plan->kernel, port), "inet");
+    gboolean moved = FALSE;
+    for (guint i = 0; i < all->len; i++) {
+        const InterfaceStanza *stanza = all->pdata[i];
+        gboolean is_alias = g_str_has_prefix(stanza->name, alias);
+        if ((!is_alias && strcmp(stanza->name, port) != 0) || !net_stanza_has_address(stanza))
+            continue;
+        copy_stanza(plan, stanza, port,
+                    !is_alias && (strcmp(stanza->family, "inet6") == 0 ? inet6 : inet));
+        if (is_alias)
+            net_config_remove(plan->after, stanza->name);
+        moved = TRUE;
+    }
+    g_autoptr(GPtrArray) own = net_config_stanzas(plan->before, port, NULL);
+    for (guint i = own->len; i-- > 0;)
+        if (net_stanza_has_address(own->pdata[i]))
+            strip_stanza(plan, port, i);
+    if (!moved && *live && !inet)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s has the address %s, which is in no interfaces file and would stop "
+                         "working: add it first with 'gantry network %s %s address=%s'",
+                         port, *live, own->len ? "set" : "add", port, *live);
+    if (moved || *live)
+        keep_mac(plan, port);
+    warn_of_losses(plan, port);
+    const char *mtu = net_config_value(plan->before, port, NULL, "mtu");
+    if (mtu && !net_config_has(plan->before, plan->network) &&
+        !net_config_value(plan->after, plan->network, NULL, "mtu"))
+        net_config_set(plan->after, net_config_stanza(plan->after, plan->network, NULL, 0),
+                       "mtu", mtu);
+    return TRUE;
+}
+
+static gboolean check_port(const NetPlan *plan, const char *port, GError **error)
+{
+    const json_t *link = net_kernel_link(plan->kernel, port);
+    const char *master = net_config_master(plan->before, port);
+    master = master ? master : wire_get_string(link, "master", NULL);
+    if (master && strcmp(master, plan->network) != 0)
+        return wire_fail_field(error, WIRE_ERROR_STATE, "options",
+                               "%s is a port of %s already: use %s, or take %s out of it first",
+                               port, master, master, port);
+    const char *what = strcmp(port, plan->network) == 0               ? "the same link"
+                       : strcmp(net_kernel_kind(link), "bridge") == 0 ? "a bridge"
+                       : strcmp(wire_get_string(link, "link_type", "ether"), "ether") != 0
+                           ? "not Ethernet"
+                       : net_config_value(plan->before, port, NULL, "wpa-ssid") ||
+                               net_config_value(plan->before, port, NULL, "wpa-conf")
+                           ? "wireless"
+                           : NULL;
+    return !what ||
+           wire_fail_field(error, WIRE_ERROR_STATE, "options",
+                           "%s cannot be a port of %s: it is %s", port, plan->network, what);
+}
+
+gboolean net_plan_adopt_ports(NetPlan *plan, gboolean inet, gboolean inet6, GError **error)
+{
+    g_auto(GStrv) old = net_config_ports(plan->before, plan->network);
+    g_auto(GStrv) ports = net_config_ports(plan->after, plan->network);
+    for (char **port = ports; *port; port++)
+        if (!g_strv_contains((const char *const *)old, *port) &&
+            (!check_port(plan, *port, error) || !adopt(plan, *port, inet, inet6, error)))
+            return FALSE;
+    return TRUE;
+}
+
+/* ---- the MTU goes down ---- */
+
+static guint64 mtu_value(const char *text)
+{
+    return text ? g_ascii_strtoull(text, NULL, 10) : MTU_DEFAULT;
+}
+
+static void write_mtu(NetConfig *config, const char *name, const char *mtu)
+{
+    const InterfaceStanza *stanza;
+    gboolean written = FALSE;
+    if (mtu_value(net_config_value(config, name, NULL, "mtu")) == mtu_value(mtu))
+        return;
+    if (!net_config_has(config, name))
+        net_config_add(config, name, "inet", TRUE);
+    for (guint i = 0; (stanza = net_config_stanza(config, name, NULL, i)); i++) {
+        if (!interface_stanza_value(stanza, "mtu"))
+            continue;
+        net_config_set(config, stanza, "mtu", mtu);
+        written = TRUE;
+    }
+    if (!written)
+        net_config_set(config, net_config_stanza(config, name, NULL, 0), "mtu", mtu);
+}
+
+/* Ports get the same MTU. The link below a VLAN has other users, so its MTU is only raised. */
+void net_plan_spread_mtu(NetPlan *plan)
+{
+    g_autofree char *mtu = g_strdup(net_config_value(plan->after, plan->network, NULL, "mtu"));
+    g_autoptr(GPtrArray) level = g_ptr_array_new_with_free_func(g_free);
+    g_auto(GStrv) had = net_config_ports(plan->before, plan->network);
+    g_auto(GStrv) has = net_config_ports(plan->after, plan->network);
+    if (g_strcmp0(mtu, net_config_value(plan->before, plan->network, NULL, "mtu")) == 0 &&
+        (!mtu || g_strv_equal((const char *const *)had, (const char *const *)has)))
+        return;
+    g_ptr_array_add(level, g_strdup(plan->network));
+    for (int depth = 0; depth < DEPTH_MAX; depth++) {
+        GPtrArray *below = g_ptr_array_new_with_free_func(g_free);
+        for (guint i = 0; i < level->len; i++) {
+            g_auto(GStrv) ports = net_config_ports(plan->after, level->pdata[i]);
+            g_autofree char *parent = net_config_parent(plan->after, level->pdata[i]);
+            for (char **port = ports; *port; port++)
+                g_ptr_array_add(below, g_strdup(*port));
+            if (parent &&
+                mtu_value(net_config_value(plan->after, parent, NULL, "mtu")) < mtu_value(mtu))
+                g_ptr_array_add(below, g_steal_pointer(&parent));
+        }
+        for (guint i = 0; i < below->len; i++)
+            write_mtu(plan->after, below->pdata[i], mtu);
+        g_ptr_array_unref(level);
+        level = below;
+    }
+}

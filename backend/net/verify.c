@@ -1,0 +1,223 @@
+/* Compares the kernel with a configuration. Where ifup is known to skip a setting on a link
+ * that exists, the mismatch comes with its repair. */
+#include "backend/net/apply.h"
+
+#include "backend/net/address.h"
+#include "backend/net/kernel.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+
+#define MTU_DEFAULT "1500"
+
+typedef struct {
+    const NetTransition *step;
+    const char *const *names;
+} Goal;
+
+/* One network that is being compared. */
+typedef struct {
+    const NetTransition *step;
+    const json_t *state, *link;
+    const char *name;
+    NetMismatches *list;
+} Subject;
+
+static const char *wanted(const Subject *subject, const char *option)
+{
+    return net_config_value(subject->step->to, subject->name, NULL, option);
+}
+
+static const char *former(const Subject *subject, const char *option)
+{
+    return net_config_value(subject->step->from, subject->name, NULL, option);
+}
+
+static gboolean has_number(const json_t *object, const char *member, const char *number)
+{
+    return wire_get_integer(object, member, -1) == g_ascii_strtoll(number, NULL, 10);
+}
+
+static void compare_up(const Subject *subject, const char *name)
+{
+    if (!net_kernel_is_up(net_kernel_link(subject->state, name)))
+        net_mismatch(subject->list, NET_IP("link", "set", "dev", name, "up"), "%s is down",
+                     name);
+}
+
+static void compare_mtu_of(const Subject *subject, const char *name, const char *mtu)
+{
+    if (!has_number(net_kernel_link(subject->state, name), "mtu", mtu))
+        net_mismatch(subject->list, NET_IP("link", "set", "dev", name, "mtu", mtu),
+                     "%s does not take the MTU %s", name, mtu);
+}
+
+/* Guests' ports follow the bridge, unless they have an MTU of their own. */
+static void compare_mtu(const Subject *subject)
+{
+    const char *mtu = wanted(subject, "mtu"), *port;
+    const json_t *before = net_kernel_link(subject->step->kernel, subject->name);
+    json_t *link;
+    if (!mtu && !former(subject, "mtu"))
+        return;
+    json_object_foreach(json_object_get(subject->step->kernel, "links"), port, link)
+    {
+        if (strcmp(wire_get_string(link, "master", ""), subject->name) == 0 &&
+            net_kernel_is_guest_kind(link) && net_kernel_link(subject->state, port) &&
+            json_equal(json_object_get(link, "mtu"), json_object_get(before, "mtu")))
+            compare_mtu_of(subject, port, mtu ? mtu : MTU_DEFAULT);
+    }
+    compare_mtu_of(subject, subject->name, mtu ? mtu : MTU_DEFAULT);
+}
+
+static void compare_ports(const Subject *subject)
+{
+    g_auto(GStrv) ports = net_config_ports(subject->step->to, subject->name);
+    g_auto(GStrv) old = net_config_ports(subject->step->from, subject->name);
+    for (char **port = ports; *port; port++) {
+        const json_t *link = net_kernel_link(subject->state, *port);
+        if (strcmp(wire_get_string(link, "master", ""), subject->name) == 0)
+            compare_up(subject, *port);
+        /* A NIC that was dead before does not stand in the way of other changes. */
+        else if (link || !g_strv_contains((const char *const *)old, *port))
+            net_mismatch(subject->list, NULL, "%s is not a port of %s", *port, subject->name);
+    }
+    for (char **port = old; *port; port++)
+        if (!g_strv_contains((const char *const *)ports, *port) &&
+            strcmp(wire_get_string(net_kernel_link(subject->state, *port), "master", ""),
+                   subject->name) == 0)
+            net_mismatch(subject->list, NULL, "%s is still a port of %s", *port, subject->name);
+}
+
+static void compare_bridge(const Subject *subject)
+{
+    static const char *const switches[][2] = {{"bridge-vlan-aware", "vlan_filtering"},
+                                              {"bridge-stp", "stp_state"}};
+    for (size_t i = 0; i < G_N_ELEMENTS(switches); i++) {
+        const char *option = switches[i][0], *setting = switches[i][1];
+        gboolean on = net_value_is_true(wanted(subject, option));
+        if ((wanted(subject, option) || former(subject, option)) &&
+            on != (wire_get_integer(net_kernel_settings(subject->link), setting, 0) != 0))
+            net_mismatch(subject->list,
+                         NET_IP("link", "set", "dev", subject->name, "type", "bridge", setting,
+                                on ? "1" : "0"),
+                         "%s of %s is not %s", option, subject->name, on ? "on" : "off");
+    }
+}
+
+static void compare_bond(const Subject *subject)
+{
+    static const char *const modes[] = {"balance-rr", "active-backup", "balance-xor",
+                                        "broadcast",  "802.3ad",       "balance-tlb",
+                                        "balance-alb"};
+    const char *mode = wanted(subject, "bond-mode");
+    guint64 number;
+    if (mode && g_ascii_string_to_unsigned(mode, 10, 0, G_N_ELEMENTS(modes) - 1, &number, NULL))
+        mode = modes[number];
+    if (mode &&
+        strcmp(wire_get_string(net_kernel_settings(subject->link), "mode", ""), mode) != 0)
+        net_mismatch(subject->list, NULL, "%s is not in the mode %s", subject->name, mode);
+}
+
+static void compare_kind(const Subject *subject)
+{
+    const char *name = subject->name, *kind = net_config_kind(subject->step->to, name);
+    if (!kind)
+        return;
+    if (strcmp(kind, net_kernel_kind(subject->link)) != 0) {
+        net_mismatch(subject->list, NULL, "%s is not a %s", name, kind);
+    } else if (strcmp(kind, "bridge") == 0) {
+        compare_bridge(subject);
+    } else if (strcmp(kind, "bond") == 0) {
+        compare_bond(subject);
+    } else {
+        const char *id = wanted(subject, strcmp(kind, "vlan") == 0 ? "vlan-id" : "vxlan-id");
+        id = id || !strchr(name, '.') ? id : strrchr(name, '.') + 1;
+        if (id && !has_number(net_kernel_settings(subject->link), "id", id))
+            net_mismatch(subject->list, NULL, "%s does not have the ID %s", name, id);
+    }
+    compare_ports(subject);
+}
+
+static void compare_mac(const Subject *subject)
+{
+    const char *value = wanted(subject, "hwaddress");
+    const char *mac = value && strrchr(value, ' ') ? strrchr(value, ' ') + 1 : value;
+    if (mac && strchr(mac, ':') && !json_object_get(subject->link, "master") &&
+        g_ascii_strcasecmp(mac, wire_get_string(subject->link, "address", "")) != 0)
+        net_mismatch(subject->list, NULL, "%s does not have the MAC address %s", subject->name,
+                     mac);
+}
+
+static gboolean is_among(GStrv addresses, const char *address)
+{
+    for (; *addresses; addresses++)
+        if (net_address_equal(*addresses, address))
+            return TRUE;
+    return FALSE;
+}
+
+static void compare_family(const Subject *subject, const char *family)
+{
+    const NetTransition *step = subject->step;
+    const char *name = subject->name, *device = wire_get_string(subject->link, "ifname", name);
+    g_auto(GStrv) configured = net_config_addresses(step->to, name, family);
+    g_auto(GStrv) old = net_config_addresses(step->from, name, family);
+    g_auto(GStrv) present = net_kernel_addresses(subject->link, family);
+    gboolean dhcp = net_config_uses_method(step->to, name, family, "dhcp"), leased = FALSE;
+    for (char **text = configured; *text; text++) {
+        const json_t *address = net_kernel_address(subject->link, *text);
+        if (!address)
+            net_mismatch(subject->list, NULL, "%s does not have the address %s", name, *text);
+        else if (wire_get_boolean(address, "dadfailed", FALSE))
+            net_mismatch(subject->list, NULL, "another machine has the address %s", *text);
+        else if (wire_get_boolean(address, "tentative", FALSE) &&
+                 strcmp(wire_get_string(subject->link, "operstate", ""), "UP") == 0)
+            net_mismatch_pending(subject->list, "the address %s is still tentative", *text);
+    }
+    for (char **text = present; *text; text++) {
+        leased |= !is_among(configured, *text);
+        if (!dhcp && !is_among(configured, *text) && is_among(old, *text))
+            net_mismatch(subject->list, NULL, "%s still has the address %s", name, *text);
+    }
+    if (dhcp && !leased)
+        net_mismatch_pending(subject->list, "no DHCP server has given %s an address", name);
+    const char *gateway = net_config_value(step->to, name, family, "gateway");
+    if (gateway && *configured &&
+        !net_kernel_has_default_route(subject->state, device, gateway))
+        net_mismatch(subject->list, NULL,
+                     "%s has no default route via %s (does another link have one?)", name,
+                     gateway);
+}
+
+static void compare(const json_t *state, gconstpointer data, NetMismatches *list)
+{
+    const Goal *goal = data;
+    for (const char *const *name = goal->names; *name; name++) {
+        const Subject subject = {goal->step, state, net_kernel_link(state, *name), *name, list};
+        gboolean defined = net_config_has(goal->step->to, *name);
+        if (!defined && !net_config_master(goal->step->to, *name) && !strchr(*name, ':') &&
+            net_config_kind(goal->step->from, *name) && subject.link)
+            net_mismatch(list, NULL, "%s still exists", *name);
+        if (defined && !subject.link)
+            net_mismatch(list, NULL, "there is no link %s", *name);
+        if (!subject.link)
+            continue;
+        compare_mtu(&subject);
+        compare_family(&subject, "inet");
+        compare_family(&subject, "inet6");
+        if (!defined)
+            continue;
+        compare_up(&subject, *name);
+        compare_kind(&subject);
+        compare_mac(&subject);
+    }
+}
+
+gboolean net_verify(const NetTransition *transition, const char *const *names, GError **error)
+{
+    if (net_kernel_converge(compare, &(Goal){transition, names}, transition->job, error))
+        return TRUE;
+    g_prefix_error(error, "the change did not take effect: ");
+    return FALSE;
+}

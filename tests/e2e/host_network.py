@@ -1,0 +1,208 @@
+"""host_network.py - what the tests of a node's networks share: Debian's other network packages, the kernel's state, and
+the first day of a server whose only NIC is as Debian's installer leaves it."""
+import fcntl
+import json
+import os
+import shutil
+import subprocess
+import tempfile
+
+import lib
+from lib import check, eventually, holds, refused, same, succeeds
+
+FILE = "/etc/network/interfaces"
+CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "gantry-lab")
+PACKAGES = ("ifupdown", "ifenslave", "isc-dhcp-client")
+HEAD = "source /etc/network/interfaces.d/*\n\nauto lo\niface lo inet loopback\n\n# The primary network interface\n"
+
+
+def unpack():
+    """ifupdown conflicts with the machine's ifupdown2, so these are only unpacked. Returns their name in the cache."""
+    name = "network-packages"
+    os.makedirs(CACHE, exist_ok=True)
+    with open(f"{CACHE}/{name}.lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not os.path.isdir(f"{CACHE}/{name}"):
+            with tempfile.TemporaryDirectory(dir=CACHE) as work:
+                subprocess.run(["apt-get", "-qq", "-o", "APT::Sandbox::User=root", "download", *PACKAGES], cwd=work,
+                               check=True, stdout=subprocess.DEVNULL)
+                os.mkdir(f"{work}/all")
+                for package in PACKAGES:
+                    subprocess.run(f"dpkg-deb -x {package}_*.deb all/{package}", shell=True, cwd=work, check=True)
+                shutil.move(f"{work}/all", f"{CACHE}/{name}")
+    return name
+
+
+def install(lab, directory, *packages):
+    """Puts the programs and scripts of unpacked packages into the node."""
+    lab.sh("""cd "$1"; shift; mkdir -p /var/lib/dhcp /run/network /etc/network/if-up.d
+              for package; do
+                  [ $package != ifupdown ] || rm -f /sbin/ifup /sbin/ifdown /sbin/ifquery /sbin/ifreload
+                  for part in sbin usr/sbin lib/ifupdown usr/libexec etc/dhcp etc/network; do
+                      [ ! -d $package/$part ] || { mkdir -p /$part/; cp -a $package/$part/. /$part/; } || exit
+                  done
+              done
+              rm -f /etc/network/if-*.d/resolved""", directory, *packages)
+
+
+def ip(lab, *words):
+    return json.loads(lab.run("ip", "-json", *words))
+
+
+def state(lab):
+    """For each link: what a change may alter and an undo must restore."""
+    links = {link["ifname"]: {
+        "up": "UP" in link["flags"], "mtu": link["mtu"], "master": link.get("master"), "mac": link.get("address"),
+        "addresses": sorted(f"{a['local']}/{a['prefixlen']}" for a in link["addr_info"] if a["scope"] == "global"),
+        "routes": []} for link in ip(lab, "address")}
+    for route in ip(lab, "route", "show", "table", "all"):
+        if "gateway" in route:
+            links[route["dev"]]["routes"].append(f"{route['dst']} via {route['gateway']}")
+            links[route["dev"]]["routes"].sort()
+    return links
+
+
+def write(lab, text, path=FILE):
+    lab.run("sh", "-c", 'cat >"$0"', path, input=text)
+
+
+def on_trial(rpc, method, **params):
+    """Starts a change and waits until it can be confirmed, or has ended; its task."""
+    task = rpc.call(method, **params)["task"]
+    eventually(lambda: (rpc.call("network.list")["trial"] or {}).get("in_force")
+               or rpc.call("task.show", task=task).get("ended"))
+    return task
+
+
+def kept(what, rpc, method, **params):
+    task = on_trial(rpc, method, **params)
+    rpc.refusal("network.confirm", task=task)
+    ended = rpc.call("task.wait", task=task)
+    return check(what, ended["state"] == "done", ended)
+
+
+def cancelled(what, rpc, task):
+    rpc.refusal("task.cancel", task=task)
+    ended = rpc.call("task.wait", task=task)
+    check(what, ended["state"] == "cancelled" and "the earlier network is back" in ended["error"], ended)
+
+
+class Server:
+    """node1, reached over SSH from the workstation."""
+
+    def __init__(self, lab):
+        self.lab, self.rpc = lab, lab.rpc()
+        self.net = lab("addr", "node1").rpartition(".")[0]
+
+    def boot(self, text=None):
+        """Takes everything down and starts the networks as a boot does."""
+        if text:
+            write(self.lab, text)
+        self.lab.sh("""cat /run/dhclient*.pid 2>/dev/null | xargs -r kill
+                       rm -rf /run/dhclient*.pid /run/network/ifstate* /var/tmp/network
+                       for link in vmbr0 vmbr1; do ip link delete $link 2>/dev/null; done
+                       ip address flush dev eth0; ip link set eth0 down mtu 1500
+                       ifup -a; ! grep -q '^allow-hotplug eth0' /etc/network/interfaces || ifup eth0""")
+
+    def gantry(self, *words):
+        return self.lab.command("gantry", "-H", "node1", *words)
+
+    def reached(self):
+        return eventually(lambda: not self.lab.command("ws", "ssh", "-oConnectTimeout=5", "node1", "true").returncode)
+
+    def snapshot(self):
+        return self.lab.run("cat", FILE), state(self.lab)
+
+
+def undone(server):
+    lab, rpc, before = server.lab, server.rpc, server.snapshot()
+    task = on_trial(rpc, "network.add", network="vmbr0", options=["bridge-ports=eth0"])
+    same("a NIC that becomes a port hands its addresses over", before[1]["eth0"]["addresses"],
+         state(lab).get("vmbr0", {}).get("addresses"))
+    cancelled("the change is cancelled", rpc, task)
+    same("the file, links, addresses and routes are as before, also those set by hand", before, server.snapshot())
+    refused("a command that fails ends the change", "failed", "the earlier network is back", rpc, "network.set",
+            network="eth0", options=["address=198.51.100.1/24", "pre-up=false"])
+    refused("so does what the kernel does not show, though ifup is content", "failed",
+            "did not take effect: eth0 does not have the address 198.51.100.1/24", rpc, "network.set", network="eth0",
+            options=["address=198.51.100.1/24", "post-up=ip -4 address flush dev eth0"])
+    same("and all is as before", before, server.snapshot())
+    check("the node is reached", server.reached())
+
+
+def bridged(server):
+    lab, before = server.lab, state(server.lab)["eth0"]
+    made = server.gantry("network", "bridge", "eth0", "--yes")
+    check("one command turns the NIC into a bridge", made.returncode == 0 and "vmbr0 is changed" in made.stdout, made)
+    now = state(lab)
+    same("the bridge has its addresses, routes and MAC address", before, now.get("vmbr0"))
+    same("the NIC is a bare port", {**before, "master": "vmbr0", "addresses": [], "routes": []}, now["eth0"])
+    holds("in the file too", "iface eth0 inet manual\n\nauto vmbr0\n", lab.run("cat", FILE))
+    return made
+
+
+def with_guest(server):
+    lab, rpc = server.lab, server.rpc
+    lab.sh("ip link add guest type veth peer name vnet7 && ip link set vnet7 master vmbr0 up")
+    addresses = [f"{server.net}.1/24", "198.51.100.1/24", "2001:db8::11/64"]
+    before = server.snapshot()
+    task = on_trial(rpc, "network.set", network="vmbr0", options=["mtu=1400", *(f"address={a}" for a in addresses)])
+    now = state(lab)
+    same("each address goes to its family", sorted(addresses), now["vmbr0"]["addresses"])
+    same("an MTU reaches the NIC and the guest's port", [("vmbr0", 1400)] * 2,
+         [(now[port]["master"], now[port]["mtu"]) for port in ("eth0", "vnet7")])
+    cancelled("that is cancelled", rpc, task)
+    same("and all is as before", before, server.snapshot())
+    lab.run("ip", "link", "delete", "guest")
+
+
+def static(server):
+    lab, net = server.lab, server.net
+    server.boot(f"{HEAD}allow-hotplug eth0\niface eth0 inet static\n\taddress {net}.1/24\n\tgateway {net}.254\n"
+                f"\tpost-up ip route add 192.0.2.0/24 via {net}.253 dev eth0\n\n"
+                "iface eth0 inet6 static\n\taddress 2001:db8::10/64\n\tgateway 2001:db8::1\n")
+    kept("a hotplugged NIC is changed", server.rpc, "network.set", network="eth0", options=["gateway=" + f"{net}.252"])
+    holds("and the kernel has the change", f"default via {net}.252", state(lab)["eth0"]["routes"])
+    configured = state(lab)["eth0"]
+    lab.run("ip", "route", "add", "203.0.113.0/24", "via", f"{net}.251")
+    undone(server)
+    holds("a route that no file has is pointed out", "203.0.113.0/24 is in no interfaces file", bridged(server).stderr)
+    with_guest(server)
+    server.boot()
+    same("after a boot the bridge is the same", configured, state(lab).get("vmbr0"))
+    check("and the node is reached", server.reached())
+
+
+def dhcp(server):
+    lab, net, leases = server.lab, server.net, f"{lib.LAB_DIRECTORY}/ws/leases"
+    lab.popen("ws", "dnsmasq", "--no-daemon", "--conf-file=/dev/null", "--port=0", "--no-ping", "--dhcp-authoritative",
+              f"--dhcp-range={net}.1,{net}.1,1h", f"--dhcp-leasefile={leases}", stderr=subprocess.DEVNULL)
+
+    def identity():
+        with open(leases) as file:
+            return [line.split()[1:] for line in file]
+
+    def clients():
+        return lab.sh("ps -o stat=,args= -C dhclient | awk '$1 !~ /Z/ {print $NF}'").split()
+
+    eventually(lambda: os.path.exists(leases))
+    server.boot(f"{HEAD}allow-hotplug eth0\niface eth0 inet dhcp\n")
+    before, known_as = server.snapshot(), eventually(identity)
+    same("a NIC has its address by DHCP", [f"{net}.1/24"], before[1]["eth0"]["addresses"])
+    cancelled("its bridge is cancelled", server.rpc, on_trial(server.rpc, "network.bridge", network="eth0"))
+    same("the NIC has the address again, and its DHCP client", (before, ["eth0"]), (server.snapshot(), clients()))
+    bridged(server)
+    same("only the bridge has a DHCP client", ["vmbr0"], clients())
+    same("and the server knows it as the same machine", known_as, identity())
+    succeeds("the address is made static",
+             server.gantry("network", "set", "vmbr0", f"address={net}.1/24", f"gateway={net}.254", "--yes"))
+    same("which ends the client", (before[1]["eth0"], []), (state(lab)["vmbr0"], clients()))
+
+
+def first_day(lab, manager):
+    install(lab, f"/srv/lab/{unpack()}", "isc-dhcp-client", *(["ifupdown"] if manager == "ifupdown" else []))
+    server = Server(lab)
+    same("the node's manager", manager, server.rpc.call("network.list")["manager"])
+    static(server)
+    dhcp(server)
+    return server
