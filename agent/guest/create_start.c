@@ -3,6 +3,7 @@
 
 #include "agent/guest/configure.h"
 #include "agent/guest/guests.h"
+#include "agent/net/bridges.h"
 #include "agent/task/board.h"
 #include "agent/task/start.h"
 #include "backend/guest/driver.h"
@@ -128,6 +129,8 @@ static gboolean decide_create(Beginning *beginning, GError **error)
     const Request *request = beginning->request;
     json_t *params = beginning->params;
     (void)guest_kind_from_name(wire_get_string(params, "type", ""), &beginning->kind);
+    if (!net_bridge_resolve(params, TRUE, error))
+        return FALSE;
     wire_method_fill(request->method, params);
     choose_addresses(beginning->kind, params);
     if (!check_name(beginning->name, error) || !check_source(beginning->kind, params, error) ||

@@ -7,6 +7,7 @@
 #include "agent/guest/marks.h"
 #include "agent/ha/keeper_client.h"
 #include "agent/ha/manager.h"
+#include "agent/net/bridges.h"
 #include "agent/storage/catalog.h"
 #include "agent/task/needs.h"
 #include "agent/task/start.h"
@@ -219,7 +220,13 @@ static gboolean check_define(TaskStart *start, GError **error)
 static gboolean check_device(TaskStart *start, GError **error)
 {
     return guest_permits(start->guest, GUEST_ACT_CONFIGURE, error) &&
+           net_bridge_resolve(start->params, FALSE, error) &&
            guest_configure_prepare(start->params, error);
+}
+
+static gboolean check_new_nic(TaskStart *start, GError **error)
+{
+    return net_bridge_resolve(start->params, TRUE, error) && check_device(start, error);
 }
 
 static gboolean check_configure(TaskStart *start, GError **error)
@@ -293,7 +300,7 @@ const TaskKind guest_task_kinds[] = {
      .changed = guest_take_changed,
      .ended = guest_take_ended},
     FIELDS("configure", check_configure, guest_configure_run),
-    FIELDS("nic_add", check_device, guest_card_add_run),
+    FIELDS("nic_add", check_new_nic, guest_card_add_run),
     FIELDS("nic_set", check_device, guest_configure_run),
     FIELDS("nic_remove", check_device, guest_card_remove_run),
     FIELDS("disk_set", check_device, guest_configure_run),

@@ -465,6 +465,23 @@ static const WireMethod network_add_method = {
     "creates a bridge, bond, VLAN or other network; reverted unless confirmed",
     "node and network"};
 
+static const WireParameter network_bridge_parameters[] = {
+    {"network", WIRE_TYPE_STRING, true, 1, 15, .help = "the NIC, bond or VLAN, e.g. eth0"},
+    {"name", WIRE_TYPE_STRING, false, 1, 15,
+     .help = "the new bridge's name; default: vmbr0, or the next free one"},
+    {"yes", WIRE_TYPE_BOOLEAN, false,
+     .help = "do not ask; keep the change if the node is still reachable"},
+    {.name = NULL}};
+
+static const WireMethod network_bridge_method = {
+    "network.bridge",
+    WIRE_ROLE_ADMIN,
+    true,
+    true,
+    network_bridge_parameters,
+    "turns a NIC into a bridge for guests, with its addresses; reverted unless confirmed",
+    "node and network"};
+
 static const WireParameter network_remove_parameters[] = {
     {"network", WIRE_TYPE_STRING, true, 1, 64, .help = "the network's name"},
     {"yes", WIRE_TYPE_BOOLEAN, false,
@@ -562,6 +579,8 @@ static const Command commands[] = {
      "lists the networks that /etc/network/interfaces describes"},
     {"network", "add", COMMAND_NETWORK_SET, "network.add", NULL, NULL, OBJECT_NODE, NULL,
      &network_add_method},
+    {"network", "bridge", COMMAND_NETWORK_SET, "network.bridge", NULL, NULL, OBJECT_NODE, NULL,
+     &network_bridge_method},
     {"network", "remove", COMMAND_NETWORK_SET, "network.remove", NULL, NULL, OBJECT_NODE, NULL,
      &network_remove_method},
     {"network", "set", COMMAND_NETWORK_SET, "network.set", NULL, NULL, OBJECT_NODE, NULL,
