@@ -7,6 +7,79 @@
 
 enum { SECONDS = 20 };
 
+/* ---- Proxmox VE's spellings ---- */
+
+typedef struct {
+    guint first, last;
+} Range;
+
+/* One value of a list. A star with a step counts from the first value, and systemd wants a
+ * step to come at least once. */
+static void append_value(GString *out, const char *value, Range range)
+{
+    const char *slash = strchr(value, '/'), *dots = strstr(value, "..");
+    guint64 step;
+    if (!slash || !g_ascii_string_to_unsigned(slash + 1, 10, 1, range.last, &step, NULL)) {
+        g_string_append(out, value);
+        return;
+    }
+    g_autofree char *head = g_str_has_prefix(value, "*/")
+                                ? g_strdup_printf("%u", range.first)
+                                : g_strndup(value, (gsize)(slash - value));
+    gboolean repeats =
+        dots || strchr(head, '.') || g_ascii_strtoull(head, NULL, 10) + step <= range.last;
+    g_string_append_printf(out, "%s%s", head, repeats ? slash : "");
+}
+
+/* Hours, minutes and seconds; or year, month and day. Each is a list of values. */
+static void append_fields(GString *out, const char *word, const char *separator,
+                          const Range *ranges, guint count)
+{
+    g_auto(GStrv) fields = g_strsplit(word, separator, (gint)count);
+    for (guint f = 0; fields[f]; f++) {
+        g_auto(GStrv) values = g_strsplit(fields[f], ",", 0);
+        g_string_append(out, f ? separator : "");
+        for (guint v = 0; values[v]; v++) {
+            g_string_append(out, v ? "," : "");
+            append_value(out, values[v], ranges[f]);
+        }
+    }
+}
+
+static void append_word(GString *out, const char *word)
+{
+    static const Range time[] = {{0, 23}, {0, 59}, {0, 59}};
+    static const Range date[] = {{2000, 2199}, {1, 12}, {1, 31}};
+    const char *dash = strchr(word, '-');
+    if (g_ascii_isalpha(*word)) {
+        g_autoptr(GRegex) from_sunday =
+            g_regex_new("\\b(sun(?:day)?)\\.\\.(?!sun)", G_REGEX_CASELESS, 0, NULL);
+        g_autofree char *days = g_regex_replace(from_sunday, word, -1, 0, "\\1,mon..", 0, NULL);
+        g_string_append(out, days ? days : word);
+    } else if ((!g_ascii_isdigit(*word) && *word != '*') || strchr(word, '~')) {
+        g_string_append(out, word);
+    } else if (dash) {
+        guint no_year = dash == strrchr(word, '-');
+        append_fields(out, word, "-", date + no_year, 3 - no_year);
+    } else {
+        g_autofree char *with_hour = g_strconcat(strchr(word, ':') ? "" : "*:", word, NULL);
+        append_fields(out, with_hour, ":", time, 3);
+    }
+}
+
+char *calendar_to_systemd(const char *event)
+{
+    g_auto(GStrv) words = g_strsplit(event, " ", 0);
+    GString *out = g_string_new(NULL);
+    for (char **word = words; *word; word++) {
+        g_string_append(out, **word && out->len ? " " : "");
+        append_word(out, *word);
+    }
+    return g_string_free(out, FALSE);
+}
+
+/* ---- the next time ---- */
+
 /* "Next elapse: Mon 2026-12-21 02:30:00 UTC". Where the machine has another time zone, the
  * line after it says "(in UTC): ...". */
 static gboolean read_time(const char *line, gint64 *next)
@@ -24,21 +97,14 @@ static gboolean read_time(const char *line, gint64 *next)
     return time != NULL;
 }
 
-gboolean calendar_next(const char *words, gint64 after, gint64 *next, GError **error)
+static gboolean ask_systemd(const char *words, gint64 after, gint64 *next, GError **error)
 {
     g_autoptr(GError) failure = NULL;
     g_autofree char *base = g_strdup_printf("--base-time=@%" G_GINT64_FORMAT, after);
     g_autofree char *said = NULL;
     const char *const program[] = {"systemd-analyze", "calendar", base, "--", words, NULL};
     if (!program_run(program, SECONDS, &said, &failure)) {
-        if (wire_error_code(failure) != WIRE_ERROR_FAILED) {
-            g_propagate_error(error, g_steal_pointer(&failure));
-            return FALSE;
-        }
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "when",
-                             "systemd does not understand the time '%s': say it as daily, "
-                             "02:30, mon..fri 22:00 or *:0/15 (see systemd.time(7))",
-                             words);
+        g_propagate_error(error, g_steal_pointer(&failure));
         return FALSE;
     }
     g_auto(GStrv) lines = g_strsplit(said, "\n", 0);
@@ -53,5 +119,54 @@ gboolean calendar_next(const char *words, gint64 after, gint64 *next, GError **e
     }
     wire_error_set(error, WIRE_ERROR_FAILED,
                    "systemd-analyze did not say when '%s' comes next: %s", words, said);
+    return FALSE;
+}
+
+/* The time zone that ends the event, which is then cut off; or the node's. */
+static GTimeZone *take_zone(char *event)
+{
+    char *space = strrchr(event, ' ');
+    if (!space || !g_ascii_isalpha(space[1]))
+        return g_time_zone_new_identifier(g_getenv("TZ"));
+    *space = '\0';
+    return g_time_zone_new_identifier(space + 1);
+}
+
+/* systemd passes over a time that the clock never shows. Asked in UTC, with the wall clock's
+ * reading as the base, it says which reading comes next, whether that exists or not. */
+static gint64 next_skipped(const char *event, gint64 after)
+{
+    g_autofree char *bare = g_strdup(event);
+    g_autoptr(GTimeZone) zone = *event == '@' ? NULL : take_zone(bare);
+    int now = zone ? g_time_zone_find_interval(zone, G_TIME_TYPE_UNIVERSAL, after) : -1;
+    if (now < 0 ||
+        now == g_time_zone_find_interval(zone, G_TIME_TYPE_UNIVERSAL, G_MAXINT64 / 2))
+        return CALENDAR_NEVER; /* its clocks do not change any more */
+    g_autofree char *in_utc = g_strconcat(bare, " UTC", NULL);
+    gint64 wall;
+    if (!ask_systemd(in_utc, after + g_time_zone_get_offset(zone, now), &wall, NULL) ||
+        wall == CALENDAR_NEVER ||
+        g_time_zone_find_interval(zone, G_TIME_TYPE_STANDARD, wall) >= 0)
+        return CALENDAR_NEVER;
+    int interval = g_time_zone_adjust_time(zone, G_TIME_TYPE_STANDARD, &wall);
+    return wall - g_time_zone_get_offset(zone, interval);
+}
+
+gboolean calendar_next(const char *event, gint64 after, gint64 *next, GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    g_autofree char *spelled = calendar_to_systemd(event);
+    gint64 regular;
+    if (ask_systemd(spelled, after, &regular, &failure)) {
+        gint64 skipped = next_skipped(spelled, after);
+        *next = MIN(regular, skipped);
+        return TRUE;
+    }
+    if (wire_error_code(failure) == WIRE_ERROR_FAILED)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "when",
+                               "systemd does not understand the time '%s': say it as daily, "
+                               "02:30, mon..fri 22:00, */15 or */2:00 (see systemd.time(7))",
+                               event);
+    g_propagate_error(error, g_steal_pointer(&failure));
     return FALSE;
 }
