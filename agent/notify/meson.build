@@ -1,4 +1,5 @@
 agent_sources += files(
+  'message.c',
   'methods.c',
   'notifier.c',
   'outbox.c',

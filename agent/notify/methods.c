@@ -1,6 +1,7 @@
 /* notify.*: who is told of what needs attention. */
 #include "agent/agent.h"
 #include "agent/cluster/document.h"
+#include "agent/notify/message.h"
 #include "agent/notify/notifier.h"
 #include "agent/rpc/audit.h"
 #include "agent/rpc/handlers.h"
@@ -8,22 +9,31 @@
 
 #include <string.h>
 
-/* The path of a web address is what a service knows its client by: https://host/... */
+/* A service knows its client by a URL's user, path or query: https://host/... */
 static char *show_address(const char *to)
 {
-    const char *host = strstr(to, "://");
-    const char *path = host ? strchr(host + 3, '/') : NULL;
-    return path ? g_strdup_printf("%.*s/...", (int)(path - to), to) : g_strdup(to);
+    const char *start = strstr(to, "://");
+    if (!start)
+        return g_strdup(to);
+    start += strlen("://");
+    const char *end = start + strcspn(start, "/?#");
+    const char *at = g_strrstr_len(start, end - start, "@"), *host = at ? at + 1 : start;
+    return g_strdup_printf("%.*s%.*s%s", (int)(start - to), to, (int)(end - host), host,
+                           *end ? "/..." : "");
 }
 
 static gboolean add_row(const StoreDocument *document, gpointer user)
 {
     g_autoptr(json_t) content = document_parse(document->content);
-    g_autofree char *to = show_address(wire_get_string(content, "to", ""));
+    const char *address = wire_get_string(content, "to", "");
+    const NotifyFormat *format =
+        notify_format_find(wire_get_string(content, "format", NULL), address);
+    g_autofree char *to = show_address(address);
     json_array_append_new(
-        user, json_pack("{s:s,s:o,s:o}", "name", document->path + strlen(NOTIFY_FOLDER "/"),
+        user, json_pack("{s:s,s:o,s:o,s:s}", "name", document->path + strlen(NOTIFY_FOLDER "/"),
                         "to", wire_string(to), "severity",
-                        wire_string(wire_get_string(content, "severity", "error"))));
+                        wire_string(wire_get_string(content, "severity", "error")), "format",
+                        notify_format_name(format)));
     return TRUE;
 }
 
@@ -68,9 +78,15 @@ static StoreTransaction *build_new(const Store *store, gpointer user, GError **e
                              "ops@example.org, root, https://example.org/hook");
         return NULL;
     }
+    json_t *format = json_object_get(request->params, "format");
+    if (format && !notify_is_url(to)) {
+        wire_error_set_field(error, WIRE_ERROR_PARAMS, "format",
+                             "only a webhook has a format: leave it out for mail");
+        return NULL;
+    }
     g_autoptr(json_t) content =
-        json_pack("{s:s,s:s}", "to", to, "severity",
-                  wire_get_string(request->params, "severity", "error"));
+        json_pack("{s:s,s:s,s:O*}", "to", to, "severity",
+                  wire_get_string(request->params, "severity", "error"), "format", format);
     return document_replace(store, path, content);
 }
 

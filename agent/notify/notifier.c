@@ -5,7 +5,7 @@
 #include "agent/cluster/store.h"
 #include "agent/core/alarms.h"
 #include "agent/core/inventory.h"
-#include "agent/notify/outbox.h"
+#include "agent/notify/message.h"
 #include "agent/rpc/request.h"
 #include "backend/wire/message.h"
 
@@ -13,14 +13,22 @@
 
 /* LOOK: what happens within it is one message. SETTLE: until then alarms of before the agent's
  * start may come back. AGAIN and AGAIN_MAX: until what could not be sent is tried again. */
-enum { LOOK = 5, SETTLE = 90, AGAIN = 60, AGAIN_MAX = 3600 /* s */, TEXT_MAX = 16384 };
+enum { LOOK = 5, SETTLE = 90, AGAIN = 60, AGAIN_MAX = 3600 /* s */ };
+enum { LINE_BYTES = 8000, WAITING_MAX = 500 /* lines for one recipient */ };
+
+/* A line begins with its time. */
+#define CLOCK_LENGTH strlen("2026-12-21 02:30 ")
 
 /* Somebody who is told; the document is in the store. */
 typedef struct {
-    char *name, *subject; /* subject: of the first line that waits */
-    GString *text;        /* what waits for being sent, or is on its way */
-    gsize sent;           /* bytes of it that are on their way */
-    char *task;           /* NULL: none is */
+    char *name;
+    guint64 revision; /* of the document */
+    json_t *lines;    /* what waits for being sent, oldest first, without newlines */
+    guint sent;       /* of them are on their way */
+    guint singly;     /* of them go one to a message, as they were refused together */
+    guint lost;       /* lines were dropped, which the recipient has not heard yet */
+    guint lost_sent;  /* the message on its way says so of so many */
+    char *task;       /* NULL: none is on its way */
     gboolean is_asking;
     gint64 not_before; /* monotonic */
     guint failures;
@@ -32,22 +40,22 @@ struct Notifier {
     InventoryWatch *watch;
     GHashTable *targets; /* by name */
     guint timer;
-    gboolean is_ready; /* what comes now is new */
+    gboolean is_changed; /* lines have come or gone since they were written down */
+    gboolean is_ready;   /* what comes now is new */
 };
 
 static void target_free(gpointer data)
 {
     Target *target = data;
     g_free(target->name);
-    g_free(target->subject);
     g_free(target->task);
-    g_string_free(target->text, TRUE);
+    json_decref(target->lines);
     g_free(target);
 }
 
-static char *state_path(const Notifier *notifier)
+static char *state_path(const Notifier *notifier, const char *file)
 {
-    return g_build_filename(notifier->agent->config->state, "notified.json", NULL);
+    return g_build_filename(notifier->agent->config->state, file, NULL);
 }
 
 /* ---- what the inventory says ---- */
@@ -70,8 +78,7 @@ static void take_task(const Notifier *notifier, const json_t *task)
 static void take_alarm(const Notifier *notifier, const char *id, const json_t *alarm)
 {
     gboolean grave = strcmp(wire_get_string(alarm, "severity", ""), "error") == 0;
-    if (strcmp(id, "notify") != 0)
-        outbox_raise(notifier->outbox, id, grave, wire_get_string(alarm, "text", id));
+    outbox_raise(notifier->outbox, id, grave, wire_get_string(alarm, "text", id));
 }
 
 static void on_line(const char *line, size_t length, gpointer user)
@@ -99,6 +106,25 @@ static void on_line(const char *line, size_t length, gpointer user)
     notifier->is_ready |= wire_get_boolean(params, "ready", FALSE);
 }
 
+static gboolean note_one(const StoreDocument *document, gpointer user)
+{
+    *(gboolean *)user = TRUE;
+    return FALSE;
+}
+
+static gboolean has_recipients(const Notifier *notifier)
+{
+    gboolean found = FALSE;
+    store_each(notifier->agent->store, NOTIFY_FOLDER, note_one, &found);
+    return found;
+}
+
+void notifier_report(Notifier *notifier, OutboxLevel level, const char *alarm, const char *text)
+{
+    if (notifier && has_recipients(notifier))
+        outbox_report(notifier->outbox, level, alarm, text, g_get_real_time() / G_USEC_PER_SEC);
+}
+
 static size_t no_backlog(gpointer user)
 {
     return 0;
@@ -119,21 +145,34 @@ static gboolean is_ours(const Notifier *notifier, const char *key)
            !view->quorate;
 }
 
+/* The key of the alarm that a recipient can't be reached. It is told to the others. */
+static char *alarm_key(const Target *target)
+{
+    return g_strconcat(NOTIFY_FOLDER "/", target->name, NULL);
+}
+
 static void add_lines(const Notifier *notifier, Target *target, gboolean grave_only,
                       const GPtrArray *lines)
 {
     g_autoptr(GDateTime) now = g_date_time_new_now_local();
     g_autofree char *clock = g_date_time_format(now, "%Y-%m-%d %H:%M");
+    g_autofree char *own = alarm_key(target);
     for (guint i = 0; i < lines->len; i++) {
         const OutboxLine *line = lines->pdata[i];
-        if ((grave_only && !line->grave) || !is_ours(notifier, line->key) ||
-            target->text->len > TEXT_MAX)
+        if ((grave_only && !line->grave && !line->info) || !is_ours(notifier, line->key) ||
+            strcmp(line->key, own) == 0)
             continue;
-        const char *word = line->over ? "over" : line->grave ? "error" : "warning";
-        if (!target->text->len)
-            target->subject = g_strdup_printf("%s: %s", word, line->text);
-        g_string_append_printf(target->text, "%s %s: %s\n", clock, word, line->text);
+        const char *word = line->over    ? "over"
+                           : line->grave ? "error"
+                           : line->info  ? "info"
+                                         : "warning";
+        g_autofree char *text =
+            g_strdup_printf("%s %s: %.*s%s", clock, word, LINE_BYTES, line->text,
+                            strlen(line->text) > LINE_BYTES ? "..." : "");
+        json_array_append_new(target->lines, wire_string(text));
     }
+    for (; json_array_size(target->lines) > target->sent + WAITING_MAX; target->lost++)
+        json_array_remove(target->lines, target->sent);
 }
 
 static Target *take_target(const Notifier *notifier, const char *name)
@@ -142,7 +181,7 @@ static Target *take_target(const Notifier *notifier, const char *name)
     if (!target) {
         target = g_new0(Target, 1);
         target->name = g_strdup(name);
-        target->text = g_string_new(NULL);
+        target->lines = json_array();
         g_hash_table_insert(notifier->targets, target->name, target);
     }
     return target;
@@ -150,24 +189,36 @@ static Target *take_target(const Notifier *notifier, const char *name)
 
 /* ---- sending ---- */
 
-static void end_sending(const Notifier *notifier, Target *target, const char *problem)
+/* problem: NULL when it has arrived. is_final: it would be refused again. */
+static void end_sending(Notifier *notifier, Target *target, const char *problem,
+                        gboolean is_final)
 {
     AlarmTable *alarms = notifier->agent->alarms;
+    g_autofree char *key = alarm_key(target);
+    guint sent = target->sent;
+    target->sent = 0;
     g_clear_pointer(&target->task, g_free);
-    if (problem) {
+    if (problem)
+        alarms_raise(alarms, EVENT_ERROR, key, target->name,
+                     "%s can't be notified of what needs attention: %s", target->name, problem);
+    else
+        alarms_clear(alarms, key);
+    if (problem && !is_final) {
         gint64 pause = MIN((gint64)AGAIN << MIN(target->failures, 6), AGAIN_MAX);
         target->failures++;
         target->not_before = g_get_monotonic_time() + pause * G_USEC_PER_SEC;
-        alarms_raise(alarms, EVENT_WARNING, "notify", target->name,
-                     "%s can't be notified of what needs attention: %s", target->name, problem);
         return;
     }
-    g_string_erase(target->text, 0, (gssize)target->sent);
-    g_clear_pointer(&target->subject, g_free);
-    if (target->text->len)
-        target->subject = g_strndup(target->text->str, strcspn(target->text->str, "\n"));
     target->failures = 0;
-    alarms_clear(alarms, "notify");
+    if (problem && sent > 1) {
+        target->singly = sent;
+        return;
+    }
+    target->singly -= MIN(target->singly, sent);
+    target->lost = problem ? target->lost + sent : target->lost - target->lost_sent;
+    while (sent-- > 0)
+        json_array_remove(target->lines, 0);
+    notifier->is_changed = TRUE;
 }
 
 typedef struct {
@@ -185,19 +236,39 @@ static void on_asked(const json_t *result, const GError *error, gpointer user)
     target->is_asking = FALSE;
     target->task = g_strdup(wire_get_string(result, "task", NULL));
     if (error)
-        end_sending(asking->notifier, target, error->message);
+        end_sending(asking->notifier, target, error->message, FALSE);
 }
 
-static void send_text(Notifier *notifier, Target *target)
+/* As many lines as fit into one message, and at least one. */
+static void send_lines(Notifier *notifier, Target *target, const NotifyFormat *format)
 {
+    const char *first = json_string_value(json_array_get(target->lines, 0));
+    g_autofree char *heading =
+        g_utf8_substring(first, (glong)CLOCK_LENGTH, MIN(g_utf8_strlen(first, -1), 500));
+    g_autofree char *subject = notify_subject(notifier->agent->node, heading);
+    g_autoptr(GString) text = g_string_new(NULL);
+    target->lost_sent = target->lost;
+    if (target->lost)
+        g_string_printf(
+            text, "%u earlier notifications could not be delivered: see gantry event ls\n",
+            target->lost);
+    while (target->sent < (target->singly ? 1 : json_array_size(target->lines))) {
+        gsize before = text->len;
+        g_string_append_printf(text, "%s\n",
+                               json_string_value(json_array_get(target->lines, target->sent)));
+        NotifyMessage message = {.subject = subject, .text = text->str};
+        if (target->sent && notify_message_fit(format, &message) < text->len) {
+            g_string_truncate(text, before);
+            break;
+        }
+        target->sent++;
+    }
     Asking *asking = g_new(Asking, 1);
     *asking = (Asking){notifier, g_strdup(target->name)};
     target->is_asking = TRUE;
-    target->sent = target->text->len;
     request_call(notifier->agent, "notifier", "notify.send",
                  json_pack("{s:s,s:o,s:o}", "name", target->name, "subject",
-                           wire_string(target->subject), "text",
-                           wire_string(target->text->str)),
+                           wire_string(heading), "text", wire_string(text->str)),
                  on_asked, asking);
 }
 
@@ -209,30 +280,44 @@ void notifier_note_sent(Notifier *notifier, const TaskInfo *info)
         end_sending(notifier, target,
                     info->state == TASK_DONE ? NULL
                     : info->error            ? info->error
-                                             : "the task was cancelled");
+                                             : "the task was cancelled",
+                    g_strcmp0(info->field, NOTIFY_REFUSED) == 0);
 }
 
 /* ---- once in a while ---- */
 
 typedef struct {
     Notifier *notifier;
-    GPtrArray *lines; /* NULL: nothing new */
-    guint count;
+    const GPtrArray *lines;
 } Round;
 
 static gboolean tell_target(const StoreDocument *document, gpointer user)
 {
-    Round *round = user;
+    const Round *round = user;
     g_autoptr(json_t) content = document_parse(document->content);
     Target *target = take_target(round->notifier, document->path + strlen(NOTIFY_FOLDER "/"));
     gboolean grave_only = strcmp(wire_get_string(content, "severity", "error"), "error") == 0;
-    round->count++;
-    if (!round->lines)
-        return TRUE;
+    guint64 revision = document_revision(round->notifier->agent->store, document->path);
+    if (revision != target->revision) /* a corrected address is tried at once */
+        target->not_before = 0;
+    target->revision = revision;
     add_lines(round->notifier, target, grave_only, round->lines);
-    if (target->text->len && !target->task && !target->is_asking &&
+    if (json_array_size(target->lines) && !target->task && !target->is_asking &&
         g_get_monotonic_time() >= target->not_before)
-        send_text(round->notifier, target);
+        send_lines(round->notifier, target,
+                   notify_format_find(wire_get_string(content, "format", NULL),
+                                      wire_get_string(content, "to", "")));
+    return TRUE;
+}
+
+static gboolean forget_if_removed(gpointer name, gpointer value, gpointer user)
+{
+    Notifier *notifier = user;
+    g_autofree char *path = alarm_key(value);
+    if (store_get(notifier->agent->store, path))
+        return FALSE;
+    alarms_clear(notifier->agent->alarms, path);
+    notifier->is_changed = TRUE;
     return TRUE;
 }
 
@@ -255,11 +340,10 @@ static gpointer write_memory(gpointer data, GError **error)
     return NULL;
 }
 
-static void remember(const Notifier *notifier)
+static void write_state(const Notifier *notifier, const char *file, const json_t *content)
 {
-    g_autoptr(json_t) told = outbox_told(notifier->outbox);
     Memory *memory = g_new(Memory, 1);
-    *memory = (Memory){state_path(notifier), json_dumps(told, JSON_COMPACT)};
+    *memory = (Memory){state_path(notifier, file), json_dumps(content, JSON_COMPACT)};
     worker_submit(notifier->agent->workers, &(WorkerJob){.key = "notified",
                                                          .deadline = 10000,
                                                          .run = write_memory,
@@ -267,29 +351,59 @@ static void remember(const Notifier *notifier)
                                                          .free_data = memory_free});
 }
 
+/* notified.json: outbox_told(). unsent.json: {RECIPIENT: [LINE, ...]}. */
+static void remember(Notifier *notifier)
+{
+    g_autoptr(json_t) told = outbox_told(notifier->outbox), unsent = json_object();
+    GHashTableIter iterator;
+    gpointer name, target;
+    g_hash_table_iter_init(&iterator, notifier->targets);
+    while (g_hash_table_iter_next(&iterator, &name, &target))
+        json_object_set(unsent, name, ((Target *)target)->lines);
+    write_state(notifier, "unsent.json", unsent);
+    write_state(notifier, "notified.json", told);
+    notifier->is_changed = FALSE;
+}
+
 /* Nothing counts as told while there is nobody to tell. */
 static gboolean on_tick(gpointer user)
 {
     Notifier *notifier = user;
-    const Store *store = notifier->agent->store;
-    Round round = {.notifier = notifier};
-    store_each(store, NOTIFY_FOLDER, tell_target, &round);
-    if (!round.count)
-        return G_SOURCE_CONTINUE;
-    g_autoptr(GPtrArray) lines =
-        outbox_take(notifier->outbox, g_get_real_time() / G_USEC_PER_SEC);
-    round.lines = lines;
-    store_each(store, NOTIFY_FOLDER, tell_target, &round);
-    if (lines->len)
+    g_hash_table_foreach_remove(notifier->targets, forget_if_removed, notifier);
+    if (has_recipients(notifier)) {
+        g_autoptr(GPtrArray) lines =
+            outbox_take(notifier->outbox, g_get_real_time() / G_USEC_PER_SEC);
+        store_each(notifier->agent->store, NOTIFY_FOLDER, tell_target,
+                   &(Round){notifier, lines});
+        notifier->is_changed |= lines->len > 0;
+    }
+    if (notifier->is_changed)
         remember(notifier);
     return G_SOURCE_CONTINUE;
 }
 
-/* A few bytes of the agent's own, once. */
-static json_t *read_memory(const Notifier *notifier)
+/* A small file of the agent's own, once. */
+static json_t *read_state(const Notifier *notifier, const char *file)
 {
-    g_autofree char *path = state_path(notifier);
+    g_autofree char *path = state_path(notifier, file);
     return json_load_file(path, JSON_REJECT_DUPLICATES, NULL);
+}
+
+static void recall_unsent(const Notifier *notifier)
+{
+    g_autoptr(json_t) unsent = read_state(notifier, "unsent.json");
+    const char *name;
+    json_t *lines, *line;
+    size_t index;
+    json_object_foreach(unsent, name, lines)
+    {
+        json_array_foreach(lines, index, line)
+        {
+            if (json_is_string(line) &&
+                g_utf8_strlen(json_string_value(line), -1) > (glong)CLOCK_LENGTH)
+                json_array_append(take_target(notifier, name)->lines, line);
+        }
+    }
 }
 
 Notifier *notifier_new(Agent *agent)
@@ -297,10 +411,11 @@ Notifier *notifier_new(Agent *agent)
     static const InventoryWatcher watcher = {on_line, no_backlog};
     Notifier *notifier = g_new0(Notifier, 1);
     notifier->agent = agent;
-    g_autoptr(json_t) told = read_memory(notifier);
+    g_autoptr(json_t) told = read_state(notifier, "notified.json");
     notifier->outbox =
         outbox_new(NOTIFY_PAUSE, told, g_get_real_time() / G_USEC_PER_SEC + SETTLE);
     notifier->targets = g_hash_table_new_full(g_str_hash, g_str_equal, NULL, target_free);
+    recall_unsent(notifier);
     notifier->watch = inventory_watch(agent->inventory, 1U << OBJECT_ALARM | 1U << OBJECT_TASK,
                                       0, &watcher, notifier);
     notifier->timer = g_timeout_add_seconds(LOOK, on_tick, notifier);

@@ -13,6 +13,7 @@ typedef struct {
 
 struct Outbox {
     GHashTable *things; /* key -> Thing */
+    GPtrArray *reports; /* of OutboxLine */
     gint64 pause, settled;
 };
 
@@ -22,6 +23,14 @@ static void thing_free(gpointer data)
     g_free(thing->text);
     g_free(thing->said);
     g_free(thing);
+}
+
+static void line_free(gpointer data)
+{
+    OutboxLine *line = data;
+    g_free(line->key);
+    g_free(line->text);
+    g_free(line);
 }
 
 static Thing *take_thing(Outbox *outbox, const char *key)
@@ -40,6 +49,7 @@ Outbox *outbox_new(guint pause, const json_t *told, gint64 settled)
     const char *key;
     const json_t *entry;
     outbox->things = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, thing_free);
+    outbox->reports = g_ptr_array_new_with_free_func(line_free);
     outbox->pause = pause;
     outbox->settled = settled;
     json_object_foreach((json_t *)(gintptr)told, key, entry)
@@ -54,6 +64,7 @@ Outbox *outbox_new(guint pause, const json_t *told, gint64 settled)
 void outbox_free(Outbox *outbox)
 {
     g_hash_table_unref(outbox->things);
+    g_ptr_array_unref(outbox->reports);
     g_free(outbox);
 }
 
@@ -80,12 +91,22 @@ void outbox_fail(Outbox *outbox, const char *key, const char *text)
     take_thing(outbox, key)->is_failure = TRUE;
 }
 
-static void line_free(gpointer data)
+void outbox_report(Outbox *outbox, OutboxLevel level, const char *key, const char *text,
+                   gint64 now)
 {
-    OutboxLine *line = data;
-    g_free(line->key);
-    g_free(line->text);
-    g_free(line);
+    OutboxLine *line = g_new(OutboxLine, 1);
+    *line = (OutboxLine){.info = level == OUTBOX_INFO,
+                         .grave = level == OUTBOX_ERROR,
+                         .key = g_strdup(key ? key : ""),
+                         .text = g_strdup(text)};
+    g_ptr_array_add(outbox->reports, line);
+    if (!key)
+        return;
+    Thing *thing = take_thing(outbox, key);
+    g_free(thing->said);
+    thing->said = g_strdup(text);
+    thing->grave = line->grave;
+    thing->last = now;
 }
 
 static int gravest_first(gconstpointer a, gconstpointer b)
@@ -124,7 +145,10 @@ GPtrArray *outbox_take(Outbox *outbox, gint64 now)
             g_clear_pointer(&thing->text, g_free);
     }
     g_ptr_array_sort(lines, gravest_first);
-    return lines;
+    GPtrArray *all = outbox->reports;
+    outbox->reports = g_ptr_array_new_with_free_func(line_free);
+    g_ptr_array_extend_and_steal(all, lines);
+    return all;
 }
 
 json_t *outbox_told(const Outbox *outbox)

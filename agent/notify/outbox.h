@@ -11,7 +11,11 @@
 
 typedef struct Outbox Outbox;
 
+/* OUTBOX_INFO was asked for, so it goes to every recipient. */
+typedef enum { OUTBOX_INFO, OUTBOX_WARNING, OUTBOX_ERROR } OutboxLevel;
+
 typedef struct {
+    gboolean info; /* neither an error nor a warning */
     gboolean grave, over;
     char *key, *text;
 } OutboxLine;
@@ -26,8 +30,13 @@ void outbox_raise(Outbox *outbox, const char *key, gboolean grave, const char *t
 void outbox_clear(Outbox *outbox, const char *key);
 /* Something failed, which has no end. */
 void outbox_fail(Outbox *outbox, const char *key, const char *text);
+/* An event of which each one counts: it is said whatever the pause. key: the alarm that is
+ * raised for it, which then counts as said; or NULL. */
+void outbox_report(Outbox *outbox, OutboxLevel level, const char *key, const char *text,
+                   gint64 now);
 
-/* What is to be said now, of OutboxLine, which counts as said from then on; the gravest first.
+/* What is to be said now, of OutboxLine, which counts as said from then on: reports in their
+ * order, then the rest, the gravest first.
  */
 GPtrArray *outbox_take(Outbox *outbox, gint64 now);
 /* The things that people know to hold: a new object. */

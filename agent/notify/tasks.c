@@ -1,7 +1,11 @@
-/* notify/tasks - the tasks notify.send and notify.test: a message to one target, or a trial to
- * all of them. Mail goes by the node's own sendmail(1), the rest by curl(1). */
+/* notify/tasks - the tasks notify.send and notify.test, a message to one recipient or to all,
+ * and notify.ping, a sign of life to a schedule's monitor. Mail goes by the node's own
+ * sendmail(1), the rest by curl(1). A message that was refused for good fails with the field
+ * NOTIFY_REFUSED. */
 #include "agent/cluster/document.h"
+#include "agent/notify/message.h"
 #include "agent/notify/notifier.h"
+#include "agent/schedule/schedules.h"
 #include "agent/task/kind.h"
 #include "agent/task/start.h"
 #include "backend/proc/program.h"
@@ -9,15 +13,20 @@
 #include "backend/wire/method.h"
 
 #include <string.h>
+#include <sysexits.h>
 
-enum { SECONDS = 60, SUBJECT_MAX = 160 };
+enum { SECONDS = 120 };
 
 /* ---- who: found in the store, where the process does not look ---- */
 
 static gboolean add_target(const StoreDocument *document, gpointer user)
 {
     g_autoptr(json_t) content = document_parse(document->content);
-    json_array_append_new(user, wire_string(wire_get_string(content, "to", "")));
+    json_array_append_new(json_object_get(user, "to"),
+                          wire_string(wire_get_string(content, "to", "")));
+    json_array_append_new(json_object_get(user, "recipients"),
+                          json_pack("{s:s,s:O*}", "name", strchr(document->path, '/') + 1,
+                                    "format", json_object_get(content, "format")));
     return TRUE;
 }
 
@@ -25,58 +34,66 @@ static gboolean check_send(TaskStart *start, GError **error)
 {
     const char *name = wire_get_string(start->params, "name", NULL);
     g_autofree char *path = g_strjoin("/", NOTIFY_FOLDER, name, NULL);
-    json_t *to = json_array();
-    json_object_set_new(start->params, "to", to);
-    store_each(start->agent->store, path, add_target, to);
-    if (!json_array_size(to)) {
+    json_object_update_new(start->params, json_pack("{s:[],s:[]}", "to", "recipients"));
+    store_each(start->agent->store, path, add_target, start->params);
+    if (!json_array_size(json_object_get(start->params, "to"))) {
         wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "name",
                              name ? "nobody called %s is notified"
                                   : "nobody is notified: add somebody with gantry notify add%s",
                              name ? name : "");
         return FALSE;
     }
-    g_free(start->object);
-    start->object = g_strdup(""); /* messages do not wait for each other */
-    g_free(start->name);
-    start->name = g_strdup(name ? name : "all");
+    task_start_set_object(start, "", name ? name : "all", ""); /* none waits for another */
     return TRUE;
 }
 
-static void on_ended(Agent *agent, const TaskInfo *info)
+static void on_sent(Agent *agent, const TaskInfo *info)
 {
     notifier_note_sent(agent->notifier, info);
 }
 
-/* ---- sending ---- */
-
-typedef struct {
-    const char *node, *text;
-    char *subject; /* one line */
-} Message;
-
-/* Anything but ASCII is encoded as RFC 2047 wants it. */
-static char *encode_subject(const char *subject)
+static gboolean check_ping(TaskStart *start, GError **error)
 {
-    if (g_str_is_ascii(subject))
-        return g_strdup(subject);
-    g_autofree char *coded = g_base64_encode((const guchar *)subject, strlen(subject));
-    return g_strdup_printf("=?UTF-8?B?%s?=", coded);
+    const char *name = wire_get_string(start->params, "schedule", "");
+    g_autofree char *path = g_strdup_printf(SCHEDULE_FOLDER "/%s", name);
+    g_autoptr(json_t) schedule =
+        store_path_check(path, NULL) ? document_read(start->agent->store, path, NULL) : NULL;
+    const char *url = wire_get_string(schedule, "ping", NULL);
+    if (!url)
+        return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "schedule",
+                               "no schedule %s has a monitor: give it one with --ping URL",
+                               name);
+    json_object_set_new(start->params, "to", json_pack("[s]", url));
+    task_start_set_object(start, "", name, "");
+    return TRUE;
 }
 
-static gboolean send_mail(const char *to, const Message *message, GError **error)
+static void on_pinged(Agent *agent, const TaskInfo *info)
 {
-    const char *const words[] = {"sendmail", "-i", "--", to, NULL};
-    g_autofree char *subject = encode_subject(message->subject);
-    g_autofree char *mail = g_strdup_printf("To: %s\n"
-                                            "Subject: %s\n"
-                                            "Auto-Submitted: auto-generated\n"
-                                            "MIME-Version: 1.0\n"
-                                            "Content-Type: text/plain; charset=UTF-8\n"
-                                            "Content-Transfer-Encoding: 8bit\n"
-                                            "\n"
-                                            "%s",
-                                            to, subject, message->text);
-    return program_feed(words, mail, SECONDS, NULL, error);
+    if (info->state != TASK_FAILED)
+        return;
+    g_autofree char *text = g_strdup_printf("the monitor of the schedule %s was not pinged: %s",
+                                            info->name, info->error ? info->error : "?");
+    notifier_report(agent->notifier, OUTBOX_WARNING, NULL, text);
+}
+
+/* ---- sending ---- */
+
+static gboolean send_mail(const char *to, const NotifyMessage *message, GError **error)
+{
+    static const int final[] = {EX_DATAERR, EX_NOUSER, EX_NOHOST};
+    const char *const argv[] = {"sendmail", "-i", "--", to, NULL};
+    g_autofree char *mail = notify_message_mail(to, message);
+    g_autoptr(GError) failure = NULL;
+    if (program_feed(argv, mail, SECONDS, NULL, &failure))
+        return TRUE;
+    const char *field = NULL;
+    for (size_t i = 0; i < G_N_ELEMENTS(final); i++) {
+        g_autofree char *status = g_strdup_printf("exited with code %d", final[i]);
+        if (strstr(failure->message, status))
+            field = NOTIFY_REFUSED;
+    }
+    return wire_fail_field(error, WIRE_ERROR_FAILED, field, "%s", failure->message);
 }
 
 static void append_quoted(GString *config, const char *key, const char *value)
@@ -84,71 +101,117 @@ static void append_quoted(GString *config, const char *key, const char *value)
     g_autoptr(GString) quoted = g_string_new(value);
     g_string_replace(quoted, "\\", "\\\\", 0);
     g_string_replace(quoted, "\"", "\\\"", 0);
+    g_string_replace(quoted, "\n", "\\n", 0);
+    g_string_replace(quoted, "\r", "\\r", 0);
     g_string_append_printf(config, "%s = \"%s\"\n", key, quoted->str);
 }
 
-/* The address may hold a secret, so it does not stand among the program's words. "text" is what
- * Slack and Mattermost show, "content" what Discord does. */
-static gboolean send_web(const char *to, const Message *message, GError **error)
+/* A GET when post is NULL. The URL may hold a secret, so it is not among the program's
+ * arguments, and what the server answers, which may quote it, is not kept. curl itself waits
+ * out a short rate limit or outage. */
+static gboolean request_url(const char *url, const NotifyPost *post, GError **error)
 {
-    const char *const words[] = {"curl", "--config", "-", NULL};
-    g_autofree char *all = g_strdup_printf("%s\n%s", message->subject, message->text);
-    g_autoptr(json_t) object = json_pack(
-        "{s:o,s:o,s:o,s:o}", "node", wire_string(message->node), "subject",
-        wire_string(message->subject), "text", wire_string(all), "content", wire_string(all));
-    char *body = json_dumps(object, JSON_COMPACT);
+    const char *const argv[] = {"curl", "--config", "-", NULL};
     g_autoptr(GString) config =
-        g_string_new("globoff\nsilent\nshow-error\nfail\nmax-time = 30\n"
-                     "proto = \"=http,https\"\noutput = \"/dev/null\"\n");
-    append_quoted(config, "url", to);
-    append_quoted(config, "header", "Content-Type: application/json");
-    append_quoted(config, "data-raw", body);
-    free(body);
-    return program_feed(words, config->str, SECONDS, NULL, error);
+        g_string_new("globoff\nsilent\nshow-error\nmax-time = 30\nretry = 2\n"
+                     "retry-max-time = 30\nproto = \"=http,https\"\noutput = \"/dev/null\"\n"
+                     "write-out = \"%{http_code}\"\n");
+    g_autofree char *output = NULL;
+    append_quoted(config, "url", url);
+    for (guint i = 0; post && i < post->headers->len; i++)
+        append_quoted(config, "header", post->headers->pdata[i]);
+    if (post)
+        append_quoted(config, "data-raw", post->body);
+    if (!program_feed(argv, config->str, SECONDS, &output, error))
+        return FALSE;
+    guint64 status = g_ascii_strtoull(output, NULL, 10);
+    if (status >= 200 && status < 300)
+        return TRUE;
+    gboolean passes = status >= 500 || status == 408 || status == 425 || status == 429;
+    return wire_fail_field(error, WIRE_ERROR_FAILED, passes ? NULL : NOTIFY_REFUSED,
+                           "the server answered with HTTP status %s%s", output,
+                           passes         ? ""
+                           : status < 400 ? ", a redirection: use the URL that it leads to"
+                                          : ": check the URL, its token and the format");
 }
 
-static gboolean send_all(const TaskRequest *request, const Message *message, GError **error)
+static gboolean send_to(const char *address, const char *format, const NotifyMessage *message,
+                        GError **error)
 {
+    if (!strstr(address, "://"))
+        return send_mail(address, message, error);
+    g_autoptr(GPtrArray) posts =
+        notify_message_posts(notify_format_find(format, address), message);
+    for (guint i = 0; i < posts->len; i++)
+        if (!request_url(address, posts->pdata[i], error))
+            return FALSE;
+    return TRUE;
+}
+
+/* A program may quote the address, and all who see the task read its error. */
+static void append_problem(GString *problems, const GError *failure, const char *address)
+{
+    g_autoptr(GString) text = g_string_new(failure->message);
+    g_string_replace(text, address, WIRE_REDACTED, 0);
+    g_string_append(problems, text->str);
+}
+
+static gboolean send_all(const TaskRequest *request, const char *subject, const char *text,
+                         GError **error)
+{
+    const char *node = wire_get_string(request->settings, "node", "");
+    const json_t *all = json_object_get(request->params, "to"), *to;
+    g_autofree char *line = notify_subject(node, subject);
+    const NotifyMessage message = {node, line, text, g_str_has_prefix(subject, "error")};
     g_autoptr(GString) problems = g_string_new(NULL);
+    gboolean refused = TRUE;
     size_t index;
-    const json_t *to;
-    json_array_foreach(json_object_get(request->params, "to"), index, to)
+    json_array_foreach(all, index, to)
     {
+        const json_t *recipient =
+            json_array_get(json_object_get(request->params, "recipients"), index);
         g_autoptr(GError) failure = NULL;
-        const char *address = json_string_value(to);
-        if (strstr(address, "://") ? send_web(address, message, &failure)
-                                   : send_mail(address, message, &failure))
+        if (send_to(json_string_value(to), wire_get_string(recipient, "format", NULL), &message,
+                    &failure))
             continue;
-        g_string_append_printf(problems, "%s%s", problems->len ? "; " : "", failure->message);
-        /* A program may quote the address, and all who see the task read its error. */
-        g_string_replace(problems, address, WIRE_REDACTED, 0);
+        refused = refused && wire_error_field(failure);
+        if (json_array_size(all) > 1)
+            g_string_append_printf(problems, "%s%s: ", problems->len ? "; " : "",
+                                   wire_get_string(recipient, "name", "?"));
+        append_problem(problems, failure, json_string_value(to));
     }
-    if (problems->len)
-        wire_error_set(error, WIRE_ERROR_FAILED, "%s", problems->str);
-    return !problems->len;
+    return !problems->len ||
+           wire_fail_field(error, WIRE_ERROR_FAILED, refused ? NOTIFY_REFUSED : NULL, "%s",
+                           problems->str);
 }
 
 static gboolean run_send(const TaskRequest *request, const Job *job, json_t **result,
                          GError **error)
 {
-    const char *node = wire_get_string(request->settings, "node", "");
-    g_autofree char *subject =
-        g_strdup_printf("[gantry %s] %.*s", node, SUBJECT_MAX,
-                        wire_get_string(request->params, "subject", "what needs attention"));
-    g_autofree char *line = g_utf8_make_valid(g_strdelimit(subject, "\r\n", ' '), -1);
-    const Message message = {node, wire_get_string(request->params, "text", ""), line};
-    return send_all(request, &message, error);
+    return send_all(request,
+                    wire_get_string(request->params, "subject", "what needs attention"),
+                    wire_get_string(request->params, "text", ""), error);
 }
 
 static gboolean run_test(const TaskRequest *request, const Job *job, json_t **result,
                          GError **error)
 {
-    const char *node = wire_get_string(request->settings, "node", "");
-    g_autofree char *subject = g_strdup_printf("[gantry %s] this is a test", node);
-    const Message message = {
-        node, "This is a test. What needs attention on this node would be told like this.\n",
-        subject};
-    return send_all(request, &message, error);
+    return send_all(
+        request, "this is a test",
+        "This is a test. What needs attention on this node would be told like this.\n", error);
+}
+
+static gboolean run_ping(const TaskRequest *request, const Job *job, json_t **result,
+                         GError **error)
+{
+    const char *url =
+        json_string_value(json_array_get(json_object_get(request->params, "to"), 0));
+    g_autoptr(GError) failure = NULL;
+    g_autoptr(GString) problem = g_string_new(NULL);
+    if (request_url(url, NULL, &failure))
+        return TRUE;
+    append_problem(problem, failure, url);
+    return wire_fail(error, WIRE_ERROR_FAILED, "%s", problem->str);
 }
 
 const TaskKind notify_task_kinds[] = {
@@ -156,7 +219,12 @@ const TaskKind notify_task_kinds[] = {
      .lane = TASK_LANE_PATIENT,
      .check = check_send,
      .run = run_send,
-     .ended = on_ended},
+     .ended = on_sent},
     {.method = "notify.test", .lane = TASK_LANE_PATIENT, .check = check_send, .run = run_test},
+    {.method = "notify.ping",
+     .lane = TASK_LANE_PATIENT,
+     .check = check_ping,
+     .run = run_ping,
+     .ended = on_pinged},
     {.method = NULL},
 };

@@ -1,4 +1,5 @@
 /* Changes of the documents of schedules. */
+#include "agent/notify/message.h"
 #include "agent/rpc/audit.h"
 #include "agent/schedule/calendar.h"
 #include "agent/schedule/schedules.h"
@@ -26,29 +27,40 @@ static char *path_of(const Request *request, GError **error)
     return NULL;
 }
 
+static gboolean is_empty(const json_t *value)
+{
+    return json_is_null(value) || (json_is_string(value) && !json_string_length(value)) ||
+           (json_is_array(value) && !json_array_size(value)) ||
+           (json_is_integer(value) && !json_integer_value(value));
+}
+
 /* What all schedules have. The time counts from now: what lies before is not made up for. */
 static void take_common(json_t *schedule, const Request *request)
 {
     const json_t *when = json_object_get(request->params, "when");
     const json_t *enabled = json_object_get(request->params, "enabled");
     const char *node = wire_get_string(request->params, "node", NULL);
-    if (when)
-        json_object_set(schedule, "when", (json_t *)(gintptr)when);
+    if (when) {
+        g_autofree char *spelled = calendar_to_systemd(json_string_value(when));
+        json_object_set_new(schedule, "when", wire_string(spelled));
+        json_object_set(schedule, "typed", (json_t *)(gintptr)when);
+    }
+    static const char *const reporting[] = {"notify", "ping", "grace"};
+    for (size_t i = 0; i < G_N_ELEMENTS(reporting); i++) {
+        json_t *value = json_object_get(request->params, reporting[i]);
+        if (value && is_empty(value))
+            json_object_del(schedule, reporting[i]);
+        else if (value)
+            json_object_set(schedule, reporting[i], value);
+    }
     if (enabled)
         json_object_set_new(schedule, "off", json_boolean(json_is_false(enabled)));
-    if (when || enabled)
+    if (when || enabled || node)
         json_object_set_new(schedule, "since", json_integer((json_int_t)now_seconds()));
     if (node && (!*node || strcmp(node, "all") == 0))
         json_object_del(schedule, "node");
     else if (node)
         json_object_set_new(schedule, "node", json_string(node));
-}
-
-static gboolean is_empty(const json_t *value)
-{
-    return json_is_null(value) || (json_is_string(value) && !json_string_length(value)) ||
-           (json_is_array(value) && !json_array_size(value)) ||
-           (json_is_integer(value) && !json_integer_value(value));
 }
 
 /* What would be called must be a task that people may start, with parameters that it takes. */
@@ -167,6 +179,15 @@ void schedule_change(Request *request, DocumentBuild build)
 {
     const char *when = wire_get_string(request->params, "when", NULL);
     request->object = g_strdup(wire_get_string(request->params, "name", NULL));
+    const char *ping = wire_get_string(request->params, "ping", "");
+    if (*ping && !notify_is_url(ping)) {
+        GError *error = NULL;
+        wire_error_set_field(&error, WIRE_ERROR_PARAMS, "ping",
+                             "a monitor's address begins with https:// or http:// and has no "
+                             "spaces");
+        request_fail(request, error);
+        return;
+    }
     if (!when) {
         audit_change(request, build, on_written);
         return;

@@ -1,7 +1,10 @@
 #include "agent/schedule/schedules.h"
 
+#include "agent/cluster/cluster.h"
+#include "agent/cluster/store.h"
 #include "agent/core/alarms.h"
 #include "agent/guest/guests.h"
+#include "agent/notify/notifier.h"
 #include "agent/schedule/calendar.h"
 #include "agent/task/board.h"
 #include "backend/wire/error.h"
@@ -10,19 +13,35 @@
 
 /* SETTLE: after its start the agent waits so long before it makes up for what was missed, so
  * that libvirt and the storages are there. AGAIN: until what was refused for a passing reason
- * is tried again, and until a result that could not be written is. All in seconds. */
-enum { SETTLE = 5, AGAIN = 60, DEADLINE = 30000 /* ms */ };
+ * is tried again, and until a result that could not be written is. GRACE: the default of
+ * "grace". OVERDUE: a run may begin so late, or "grace" if that is less. All in seconds. */
+enum { SETTLE = 5, AGAIN = 60, GRACE = 3600, OVERDUE = 600, DEADLINE = 30000 /* ms */ };
+
+/* A run that is due and has not begun. */
+typedef struct {
+    gint64 due;   /* seconds since 1970; 0: there is none */
+    gint64 since; /* monotonic: when this agent noticed */
+    gboolean is_reported;
+} Awaited;
 
 /* A schedule as this node sees it. */
 typedef struct {
     ScheduleTable *table;
     char *name;
     json_t *document;
-    json_t *run;        /* how the last run here went: schedule/NAME/NODE */
-    gint64 next;        /* seconds since 1970; 0: not known yet */
-    gint64 not_before;  /* monotonic */
-    gboolean is_asking; /* for the next time */
+    json_t *run;         /* how the last run here went: schedule/NAME/NODE */
+    gint64 next;         /* seconds since 1970; 0: not known yet */
+    gint64 after;        /* next is the first time after it; 0: after the last run */
+    Awaited own, others; /* this node's run, and those of the other nodes */
+    char *obstacle;      /* why this node's could not begin; or NULL */
+    char *progress;      /* of the running task, as it was seen last; or NULL */
+    gint64 progressed;   /* monotonic: since when it is so; 0: that was reported */
+    gint64 not_before;   /* monotonic */
+    gint64 ask_again;    /* monotonic */
+    gboolean is_asking;  /* for the next time */
+    gboolean is_lost;    /* that the next time can't be found was reported */
     gboolean is_calling;
+    gboolean wants_ping; /* once run is in the store */
     gboolean is_unsaved; /* run is not in the store yet */
     gint64 save_again;   /* monotonic */
 } Schedule;
@@ -49,6 +68,8 @@ static void schedule_free(gpointer data)
     Schedule *schedule = data;
     json_decref(schedule->document);
     json_decref(schedule->run);
+    g_free(schedule->obstacle);
+    g_free(schedule->progress);
     g_free(schedule->name);
     g_free(schedule);
 }
@@ -62,7 +83,7 @@ static Schedule *find(const ScheduleTable *table, const char *name)
 typedef struct {
     ScheduleTable *table;
     char *name, *when;
-    gint64 after;
+    gint64 after, since;
 } Question;
 
 static Question *question_new(const Schedule *schedule)
@@ -81,6 +102,123 @@ static void question_free(gpointer data)
     g_free(question);
 }
 
+/* ---- reports ---- */
+
+/* The alarms of a schedule, by the end of their keys. */
+static const char FAILED[] = "", STUCK[] = "/stuck", MISSED[] = "/missed";
+
+static char *alarm_key(const Schedule *schedule, const char *alarm)
+{
+    return g_strconcat("schedule/", schedule->name, alarm, NULL);
+}
+
+static void clear_alarm(const Schedule *schedule, const char *alarm)
+{
+    g_autofree char *key = alarm_key(schedule, alarm);
+    alarms_clear(schedule->table->agent->alarms, key);
+}
+
+static void report(const Schedule *schedule, OutboxLevel level, const char *alarm,
+                   const char *format, ...) G_GNUC_PRINTF(4, 5);
+
+/* Notifies people of "the schedule NAME ...", each time. alarm, unless NULL, is raised too. */
+static void report(const Schedule *schedule, OutboxLevel level, const char *alarm,
+                   const char *format, ...)
+{
+    Agent *agent = schedule->table->agent;
+    va_list values;
+    va_start(values, format);
+    g_autofree char *what = g_strdup_vprintf(format, values);
+    va_end(values);
+    g_autofree char *text = g_strdup_printf("the schedule %s %s", schedule->name, what);
+    g_autofree char *key = alarm ? alarm_key(schedule, alarm) : NULL;
+    notifier_report(agent->notifier, level, key, text);
+    if (key)
+        alarms_raise(agent->alarms, EVENT_ERROR, key, schedule->name, "%s", text);
+    else if (level != OUTBOX_INFO)
+        event_log_add(agent->events, EVENT_WARNING, schedule->name, NULL, "%s", text);
+}
+
+static char *format_time(gint64 seconds)
+{
+    g_autoptr(GDateTime) time = g_date_time_new_from_unix_local(seconds);
+    return time ? g_date_time_format(time, "%Y-%m-%d %H:%M:%S") : g_strdup("?");
+}
+
+static gint64 grace_of(const Schedule *schedule)
+{
+    return wire_get_integer(schedule->document, "grace", GRACE);
+}
+
+/* ---- the runs of all nodes ---- */
+
+static gboolean add_run(const StoreDocument *document, gpointer user)
+{
+    const char *slash = strchr(document->path + strlen(SCHEDULE_FOLDER "/"), '/');
+    if (slash)
+        json_object_set_new(user, slash + 1, document_parse(document->content));
+    return TRUE;
+}
+
+/* The last runs by node: a new object. */
+static json_t *runs_of(const Schedule *schedule)
+{
+    g_autofree char *path = g_strdup_printf(SCHEDULE_FOLDER "/%s", schedule->name);
+    json_t *runs = json_object();
+    store_each(schedule->table->agent->store, path, add_run, runs);
+    return runs;
+}
+
+/* The guest on whose node it runs; NULL: it runs on one node, or on all. */
+static const char *followed_guest(const Schedule *schedule)
+{
+    return json_object_get(schedule->document, "node")
+               ? NULL
+               : wire_get_string(json_object_get(schedule->document, "params"), "guest", NULL);
+}
+
+/* The nodes that must run it: new strings. None when it runs wherever its guest is. */
+static GPtrArray *nodes_of(const Schedule *schedule)
+{
+    const Agent *agent = schedule->table->agent;
+    const CorosyncText *conf = cluster_part_conf(agent->cluster);
+    const char *node = wire_get_string(schedule->document, "node", NULL);
+    GPtrArray *names = g_ptr_array_new_with_free_func(g_free);
+    if (followed_guest(schedule))
+        return names;
+    if (node || !conf) {
+        g_ptr_array_add(names, g_strdup(node ? node : agent->node));
+        return names;
+    }
+    g_autoptr(GPtrArray) nodes = corosync_conf_nodes(conf);
+    for (guint i = 0; i < nodes->len; i++)
+        g_ptr_array_add(names, g_strdup(((const CorosyncNode *)nodes->pdata[i])->name));
+    return names;
+}
+
+static void on_ping_asked(const json_t *result, const GError *error, gpointer user)
+{
+    if (error)
+        g_warning("a schedule's monitor is not pinged: %s", error->message);
+}
+
+/* One node's success must not hide that another has failed, or is down. */
+static void ping_if_all_done(const Schedule *schedule)
+{
+    g_autoptr(json_t) runs = runs_of(schedule);
+    g_autoptr(GPtrArray) nodes = nodes_of(schedule);
+    for (guint i = 0; i < nodes->len; i++) {
+        const json_t *run = json_object_get(runs, nodes->pdata[i]);
+        if (strcmp(wire_get_string(run, "state", ""), "done") != 0 ||
+            wire_get_integer(run, "began", 0) < wire_get_integer(schedule->run, "due", 0) ||
+            wire_get_integer(run, "asked", 0) < wire_get_integer(schedule->run, "asked", 0))
+            return;
+    }
+    g_autofree char *who = g_strdup_printf("schedule %s", schedule->name);
+    request_call(schedule->table->agent, who, "notify.ping",
+                 json_pack("{s:s}", "schedule", schedule->name), on_ping_asked, NULL);
+}
+
 /* ---- how the last run went ---- */
 
 static char *run_path(const Schedule *schedule)
@@ -94,12 +232,14 @@ static void on_saved(guint64 revision, const GError *error, gpointer user)
     g_autofree char *name = ((Question *)user)->name;
     ScheduleTable *table = ((Question *)user)->table;
     g_free(user);
-    if (!error || wire_error_code(error) == WIRE_ERROR_CANCELLED)
-        return;
-    Schedule *schedule = find(table, name);
-    if (schedule) {
+    Schedule *schedule =
+        error && wire_error_code(error) == WIRE_ERROR_CANCELLED ? NULL : find(table, name);
+    if (schedule && error) {
         schedule->is_unsaved = TRUE;
         schedule->save_again = monotonic_in(AGAIN);
+    } else if (schedule && schedule->wants_ping) {
+        schedule->wants_ping = FALSE;
+        ping_if_all_done(schedule);
     }
 }
 
@@ -112,27 +252,65 @@ static void save(Schedule *schedule)
                  on_saved, question_new(schedule));
 }
 
-/* A failure needs attention until a run ends well, also after the agent was started anew. */
-static void tell(const Schedule *schedule)
+static void report_success(const Schedule *schedule, const TaskInfo *task)
 {
-    AlarmTable *alarms = schedule->table->agent->alarms;
-    g_autofree char *key = g_strdup_printf("schedule/%s", schedule->name);
-    const char *state = wire_get_string(schedule->run, "state", "");
-    if (strcmp(state, "failed") == 0)
-        alarms_raise(alarms, EVENT_ERROR, key, schedule->name, "the schedule %s failed: %s",
-                     schedule->name, wire_get_string(schedule->run, "error", "see its task"));
-    else if (strcmp(state, "running") != 0)
-        alarms_clear(alarms, key);
+    g_autoptr(GString) warnings = g_string_new(NULL);
+    size_t index;
+    const json_t *warning;
+    json_array_foreach(json_object_get(task->result, "warnings"), index, warning)
+    {
+        g_string_append_printf(warnings, "%s%s", index ? "; " : ", with warnings: ",
+                               json_is_string(warning) ? json_string_value(warning) : "?");
+    }
+    gboolean always = strcmp(wire_get_string(schedule->document, "notify", ""), "always") == 0;
+    if (always || warnings->len)
+        report(schedule, always ? OUTBOX_INFO : OUTBOX_WARNING, NULL,
+               "succeeded in %.0f s (task %s)%s", MAX(task->ended - task->created, 0), task->id,
+               warnings->str);
 }
 
-static void end_run(Schedule *schedule, const char *state, const char *error)
+/* task: NULL when there is none; then the run has failed with `error`. A failure needs
+ * attention until a run ends well. */
+static void end_run(Schedule *schedule, const TaskInfo *task, const char *error)
 {
-    json_object_set_new(schedule->run, "state", json_string(state));
+    TaskState state = task ? task->state : TASK_FAILED;
+    json_object_set_new(schedule->run, "state", json_string(task_state_name(state)));
     json_object_set_new(schedule->run, "ended", json_integer((json_int_t)now_seconds()));
-    if (error)
+    g_clear_pointer(&schedule->progress, g_free);
+    clear_alarm(schedule, STUCK);
+    if (state == TASK_DONE) {
+        clear_alarm(schedule, FAILED);
+        report_success(schedule, task);
+    } else if (state == TASK_CANCELLED) {
+        report(schedule, OUTBOX_ERROR, NULL, "was cancelled (task %s)", task->id);
+    } else {
+        error = error ? error : "see its task";
         json_object_set_new(schedule->run, "error", wire_string(error));
+        report(schedule, OUTBOX_ERROR, FAILED, "failed: %s", error);
+    }
+    schedule->wants_ping = state == TASK_DONE && json_object_get(schedule->document, "ping");
     save(schedule);
-    tell(schedule);
+}
+
+/* A task that hangs in a dead storage can't be ended from here, and a slow one should not be.
+ */
+static void watch_progress(Schedule *schedule, const TaskInfo *task)
+{
+    g_autofree char *progress =
+        g_strdup_printf("%d %a %" G_GUINT64_FORMAT " %s", (int)task->state, task->progress,
+                        task->log_size, task->doing ? task->doing : "");
+    if (g_strcmp0(progress, schedule->progress) != 0) {
+        g_free(schedule->progress);
+        schedule->progress = g_steal_pointer(&progress);
+        schedule->progressed = g_get_monotonic_time();
+    } else if (schedule->progressed &&
+               schedule->progressed < monotonic_in(-grace_of(schedule))) {
+        schedule->progressed = 0;
+        report(schedule, OUTBOX_ERROR, STUCK,
+               "seems to hang: its task has made no progress for %" G_GINT64_FORMAT
+               " s. Check its storage and guests, and see gantry task log %s",
+               grace_of(schedule), task->id);
+    }
 }
 
 /* Whether its last run goes on; takes note of an end. */
@@ -141,15 +319,14 @@ static gboolean is_running(Schedule *schedule)
     if (strcmp(wire_get_string(schedule->run, "state", ""), "running") != 0)
         return FALSE;
     const TaskEngine *engine = task_board_engine(schedule->table->agent->tasks);
-    const TaskInfo *task =
-        engine ? task_engine_find(engine, wire_get_string(schedule->run, "task", "")) : NULL;
-    if (!engine || (task && !task_info_ended(task)))
+    if (!engine)
         return TRUE;
-    if (!task)
-        end_run(schedule, "failed", "its task is not on record any more");
-    else
-        end_run(schedule, task_state_name(task->state),
-                task->state == TASK_FAILED ? task->error : NULL);
+    const TaskInfo *task = task_engine_find(engine, wire_get_string(schedule->run, "task", ""));
+    if (task && !task_info_ended(task)) {
+        watch_progress(schedule, task);
+        return TRUE;
+    }
+    end_run(schedule, task, task ? task->error : "its task is not on record any more");
     return FALSE;
 }
 
@@ -164,19 +341,30 @@ static void on_called(const json_t *result, const GError *error, gpointer user)
     if (!schedule)
         return;
     schedule->is_calling = FALSE;
+    g_clear_pointer(&schedule->obstacle, g_free);
     if (refusal && (wire_error_code(refusal) == WIRE_ERROR_UNAVAILABLE ||
                     wire_error_code(refusal) == WIRE_ERROR_CANCELLED)) {
+        schedule->obstacle = g_strdup(refusal->message);
         schedule->not_before = monotonic_in(AGAIN);
         return;
     }
+    gint64 due = schedule->own.due;
+    if (due && !schedule->own.is_reported &&
+        now_seconds() - due > MIN(grace_of(schedule), OVERDUE)) {
+        g_autofree char *time = format_time(due);
+        report(schedule, OUTBOX_ERROR, NULL,
+               "missed its run of %s on this node, and makes up for it now", time);
+    }
+    schedule->own = (Awaited){0};
+    schedule->wants_ping = FALSE;
+    clear_alarm(schedule, STUCK);
     json_decref(schedule->run);
-    schedule->run = json_pack("{s:I,s:I,s:s,s:o*}", "began", (json_int_t)now_seconds(), "asked",
-                              (json_int_t)wire_get_integer(schedule->document, "asked", 0),
-                              "state", "running", "task",
-                              result ? wire_string(wire_get_string(result, "task", "")) : NULL);
-    schedule->next = 0;
+    schedule->run = json_pack(
+        "{s:I,s:I,s:I,s:s,s:o*}", "began", (json_int_t)now_seconds(), "due", (json_int_t)due,
+        "asked", (json_int_t)wire_get_integer(schedule->document, "asked", 0), "state",
+        "running", "task", result ? wire_string(wire_get_string(result, "task", "")) : NULL);
     if (refusal)
-        end_run(schedule, "failed", refusal->message);
+        end_run(schedule, NULL, refusal->message);
     else
         save(schedule);
 }
@@ -205,28 +393,10 @@ static gboolean concerns_us(const Schedule *schedule)
 {
     const Agent *agent = schedule->table->agent;
     const char *node = wire_get_string(schedule->document, "node", NULL);
-    const char *guest =
-        wire_get_string(json_object_get(schedule->document, "params"), "guest", NULL);
+    const char *guest = followed_guest(schedule);
     if (node)
         return strcmp(node, agent->node) == 0;
     return !guest || guest_table_resolve(agent->guests, guest, NULL);
-}
-
-static gboolean add_run(const StoreDocument *document, gpointer user)
-{
-    const char *slash = strchr(document->path + strlen(SCHEDULE_FOLDER "/"), '/');
-    if (slash)
-        json_object_set_new(user, slash + 1, document_parse(document->content));
-    return TRUE;
-}
-
-/* The last runs by node: a new object. */
-static json_t *runs_of(const Schedule *schedule)
-{
-    g_autofree char *path = g_strdup_printf(SCHEDULE_FOLDER "/%s", schedule->name);
-    json_t *runs = json_object();
-    store_each(schedule->table->agent->store, path, add_run, runs);
-    return runs;
 }
 
 /* From when on a time is due. A guest that came from another node was seen to there. */
@@ -264,17 +434,32 @@ static void on_next(gpointer result, const GError *error, gpointer user)
     if (!schedule)
         return;
     schedule->is_asking = FALSE;
-    if (!next)
-        schedule->not_before = monotonic_in(AGAIN);
-    else if (strcmp(question->when, wire_get_string(schedule->document, "when", "")) == 0)
+    if (strcmp(question->when, wire_get_string(schedule->document, "when", "")) != 0 ||
+        question->since != wire_get_integer(schedule->document, "since", 0))
+        return;
+    if (next) {
+        if (schedule->is_lost)
+            clear_alarm(schedule, STUCK);
         schedule->next = *next;
+        schedule->ask_again = 0;
+        schedule->is_lost = FALSE;
+        return;
+    }
+    /* Once is chance; at the second time in a row people must know that nothing will run. */
+    if (schedule->ask_again && !schedule->is_lost && concerns_us(schedule)) {
+        schedule->is_lost = TRUE;
+        report(schedule, OUTBOX_ERROR, STUCK, "does not run, as its next time is not known: %s",
+               error ? error->message : "no answer");
+    }
+    schedule->ask_again = monotonic_in(AGAIN);
 }
 
 static void ask_next(Schedule *schedule)
 {
     Question *question = question_new(schedule);
     question->when = g_strdup(wire_get_string(schedule->document, "when", ""));
-    question->after = concerns_us(schedule) ? counts_from(schedule) : now_seconds();
+    question->after = schedule->after ? schedule->after : counts_from(schedule);
+    question->since = wire_get_integer(schedule->document, "since", 0);
     schedule->is_asking = TRUE;
     worker_submit(schedule->table->agent->workers, &(WorkerJob){.key = "calendar",
                                                                 .deadline = DEADLINE,
@@ -286,6 +471,114 @@ static void ask_next(Schedule *schedule)
                                                                 .user = question});
 }
 
+static Awaited awaited_from(gint64 due)
+{
+    return (Awaited){.due = due, .since = g_get_monotonic_time()};
+}
+
+static gboolean becomes_overdue(const Schedule *schedule, Awaited *awaited)
+{
+    if (!awaited->due || awaited->is_reported ||
+        awaited->since > monotonic_in(-MIN(grace_of(schedule), OVERDUE)))
+        return FALSE;
+    awaited->is_reported = TRUE;
+    return TRUE;
+}
+
+/* The next time has come. Runs that can't begin become one, which begins as soon as it can. */
+static void take_due(Schedule *schedule, gboolean running)
+{
+    g_autofree char *time = format_time(schedule->next);
+    gboolean is_skipped = running || (schedule->own.due && schedule->obstacle);
+    if (!schedule->others.due || schedule->others.is_reported)
+        schedule->others = awaited_from(schedule->next);
+    if (concerns_us(schedule)) {
+        schedule->own = awaited_from(schedule->next);
+        schedule->own.is_reported = is_skipped;
+    }
+    if (running)
+        report(schedule, OUTBOX_ERROR, STUCK,
+               "skipped its run of %s: the previous one has not ended. See gantry task log %s",
+               time, wire_get_string(schedule->run, "task", ""));
+    else if (is_skipped)
+        report(schedule, OUTBOX_ERROR, STUCK, "skipped its run of %s: %s", time,
+               schedule->obstacle);
+    schedule->after = now_seconds();
+    schedule->next = 0;
+}
+
+/* A run that goes on counts, as its own node reports what it makes it skip; but a node that
+ * died in a run has left it "running". */
+static gboolean has_begun(const Schedule *schedule, const char *node, const json_t *run)
+{
+    const MembershipView *view =
+        membership_view(cluster_part_membership(schedule->table->agent->cluster));
+    const MembershipNode *seen = view ? membership_view_named(view, node) : NULL;
+    return wire_get_integer(run, "began", 0) >= schedule->others.due ||
+           (seen && seen->member && strcmp(wire_get_string(run, "state", ""), "running") == 0);
+}
+
+/* Where else the awaited run has not begun, as a clause; NULL: nowhere. */
+static char *find_missing(const Schedule *schedule)
+{
+    g_autoptr(json_t) runs = runs_of(schedule);
+    g_autoptr(GPtrArray) nodes = nodes_of(schedule);
+    g_autoptr(GString) names = g_string_new(NULL);
+    const char *node;
+    const json_t *run;
+    for (guint i = 0; i < nodes->len; i++) {
+        node = nodes->pdata[i];
+        if (strcmp(node, schedule->table->agent->node) != 0 &&
+            !has_begun(schedule, node, json_object_get(runs, node)))
+            g_string_append_printf(names, "%s%s", names->len ? ", " : "", node);
+    }
+    if (nodes->len)
+        return names->len ? g_strdup_printf("on %s: check that the node and its agent are up",
+                                            names->str)
+                          : NULL;
+    json_object_set(runs, schedule->table->agent->node, schedule->run);
+    json_object_foreach(runs, node, run)
+    {
+        if (has_begun(schedule, node, run))
+            return NULL;
+    }
+    return g_strdup_printf(
+        "on any node: check that the guest %s exists and that its node is up",
+        followed_guest(schedule));
+}
+
+static void watch_others(Schedule *schedule)
+{
+    Awaited *others = &schedule->others;
+    const ClusterStore *store = cluster_part_store(schedule->table->agent->cluster);
+    if (!others->due)
+        return;
+    g_autofree char *missing = find_missing(schedule);
+    gboolean has_guest = missing && followed_guest(schedule) && concerns_us(schedule);
+    if (has_guest && !schedule->own.due) /* it has come here since the run was due */
+        schedule->own = *others;
+    if (!missing || has_guest) {
+        *others = (Awaited){0};
+        clear_alarm(schedule, MISSED);
+    } else if (cluster_store_leads(store) && becomes_overdue(schedule, others)) {
+        g_autofree char *time = format_time(others->due);
+        report(schedule, OUTBOX_ERROR, MISSED, "is overdue: its run of %s has not begun %s",
+               time, missing);
+    }
+}
+
+static void watch_own(Schedule *schedule)
+{
+    if (schedule->own.due && !concerns_us(schedule)) { /* its guest has migrated */
+        schedule->own = (Awaited){0};
+        clear_alarm(schedule, STUCK);
+    } else if (schedule->obstacle && becomes_overdue(schedule, &schedule->own)) {
+        g_autofree char *time = format_time(schedule->own.due);
+        report(schedule, OUTBOX_ERROR, STUCK, "is overdue: its run of %s can't begin: %s", time,
+               schedule->obstacle);
+    }
+}
+
 static gboolean look(gpointer name, gpointer value, gpointer user)
 {
     Schedule *schedule = value;
@@ -293,19 +586,22 @@ static gboolean look(gpointer name, gpointer value, gpointer user)
     const json_t *document = schedule->document;
     if (schedule->is_unsaved && now >= schedule->save_again)
         save(schedule);
-    if (schedule->is_calling || schedule->is_asking || is_running(schedule) ||
-        now < schedule->not_before)
+    if (schedule->is_calling)
         return FALSE;
-    gboolean is_ours = concerns_us(schedule);
-    gboolean is_due = schedule->next && schedule->next <= now_seconds();
-    if (is_ours &&
-        wire_get_integer(document, "asked", 0) > wire_get_integer(schedule->run, "asked", 0))
-        call(schedule);
-    else if (wire_get_boolean(document, "off", FALSE))
-        return FALSE;
-    else if (!schedule->next || (is_due && !is_ours))
-        ask_next(schedule);
-    else if (is_due && now - schedule->table->began >= (gint64)SETTLE * G_USEC_PER_SEC)
+    gboolean running = is_running(schedule);
+    if (!wire_get_boolean(document, "off", FALSE)) {
+        if (schedule->next && schedule->next <= now_seconds() &&
+            now - schedule->table->began >= (gint64)SETTLE * G_USEC_PER_SEC)
+            take_due(schedule, running);
+        if (!schedule->next && !schedule->is_asking && now >= schedule->ask_again)
+            ask_next(schedule);
+        watch_own(schedule);
+        watch_others(schedule);
+    }
+    gboolean is_asked =
+        wire_get_integer(document, "asked", 0) > wire_get_integer(schedule->run, "asked", 0);
+    if (!running && now >= schedule->not_before &&
+        (schedule->own.due || (is_asked && concerns_us(schedule))))
         call(schedule);
     return FALSE;
 }
@@ -317,6 +613,17 @@ static gboolean on_tick(gpointer user)
 }
 
 /* ---- the documents ---- */
+
+static gboolean has_same_times(const json_t *a, const json_t *b)
+{
+    static const char *const keys[] = {"when", "since", "off", "node"};
+    for (size_t i = 0; i < G_N_ELEMENTS(keys); i++) {
+        const json_t *x = json_object_get(a, keys[i]), *y = json_object_get(b, keys[i]);
+        if (x != y && !json_equal(x, y))
+            return FALSE;
+    }
+    return TRUE;
+}
 
 static void take(ScheduleTable *table, const StoreDocument *document)
 {
@@ -332,11 +639,22 @@ static void take(ScheduleTable *table, const StoreDocument *document)
         g_autofree char *path = run_path(schedule);
         schedule->run = document_read(table->agent->store, path, NULL);
         g_tree_insert(table->schedules, schedule->name, schedule);
-        tell(schedule);
+        g_autofree char *key = alarm_key(schedule, FAILED);
+        if (strcmp(wire_get_string(schedule->run, "state", ""), "failed") == 0)
+            alarms_raise(table->agent->alarms, EVENT_ERROR, key, name,
+                         "the schedule %s failed: %s", name,
+                         wire_get_string(schedule->run, "error", "see its task"));
+    }
+    if (!has_same_times(schedule->document, content)) {
+        schedule->next = schedule->after = schedule->ask_again = 0;
+        schedule->own = schedule->others = (Awaited){0};
+        schedule->is_lost = FALSE;
+        clear_alarm(schedule, MISSED);
+        if (!schedule->progress)
+            clear_alarm(schedule, STUCK);
     }
     json_decref(schedule->document);
     schedule->document = content;
-    schedule->next = 0;
     schedule->not_before = 0;
 }
 
@@ -348,8 +666,9 @@ static void on_changed(const char *path, const StoreDocument *document, guint64 
     if (document) {
         take(table, document);
     } else if (!strchr(name, '/') && find(table, name)) {
-        g_autofree char *key = g_strdup_printf("schedule/%s", name);
-        alarms_clear(table->agent->alarms, key);
+        clear_alarm(find(table, name), FAILED);
+        clear_alarm(find(table, name), STUCK);
+        clear_alarm(find(table, name), MISSED);
         g_tree_remove(table->schedules, name);
     }
 }
@@ -435,6 +754,14 @@ static gboolean add_row(gpointer name, gpointer value, gpointer user)
                             schedule->next && schedule->next != CALENDAR_NEVER && !off
                                 ? json_integer((json_int_t)schedule->next)
                                 : json_null());
+    const char *typed = wire_get_string(document, "typed", "");
+    g_autofree char *spelled = calendar_to_systemd(typed);
+    if (*typed && strcmp(spelled, wire_get_string(document, "when", "")) == 0)
+        json_object_set_new(row, "when", wire_string(typed));
+    json_object_update_new(row, json_pack("{s:s,s:I,s:b}", "notify",
+                                          wire_get_string(document, "notify", "failure"),
+                                          "grace", (json_int_t)grace_of(schedule), "pings",
+                                          json_object_get(document, "ping") != NULL));
     sum_up(row, runs);
     json_array_append_new(listing->rows, row);
     return FALSE;

@@ -2,10 +2,14 @@
  *
  * Documents of the cluster:
  *
- *   schedule/NAME       {"when": "mon..fri 02:30", "method": "backup.all", "params": {...},
- *                        "node": N, "off": true, "owner": "anna", "since": T, "asked": T}
- *   schedule/NAME/NODE  {"began": T, "ended": T, "task": ID, "state": "running", "error": S,
- *                        "asked": T}: how the last run on that node went
+ *   schedule/NAME       {"when": "mon..fri 02:30", "typed": S, "method": "backup.all",
+ *                        "params": {...}, "node": N, "off": true, "owner": "anna", "since": T,
+ *                        "asked": T, "notify": "always", "ping": URL, "grace": SECONDS}
+ *   schedule/NAME/NODE  {"began": T, "ended": T, "due": T, "task": ID, "state": "running",
+ *                        "error": S, "asked": T}: how the last run on that node went
+ *
+ * `when` is in systemd's spelling, which every version reads. `typed` is what the user wrote;
+ * it is shown while it still means `when`. `due` is 0 or absent for a run that was asked for.
  *
  * Who runs it: the node that `node` names; without one the node that has the guest of the
  * parameter "guest"; without such a parameter each node of the cluster.
@@ -18,6 +22,12 @@
  * The method is called as people call it, by "schedule NAME": with the same checks, and in the
  * same audit. Only methods that start tasks can be scheduled. A run that failed is an alarm
  * until the next one ends well. Without a majority runs go on; how they went is written later.
+ *
+ * Silence means health. People are notified of each run that fails, is cancelled, ends with
+ * warnings, is skipped because the last one goes on, makes no progress for `grace`, or is
+ * overdue. The node concerned says so; of runs that another node or no node has begun, the
+ * node that leads the store does. The monitor is pinged by the node whose run is the last of
+ * all to end well.
  */
 #pragma once
 
@@ -35,7 +45,8 @@ ScheduleTable *schedule_table_new(Agent *agent);
 void schedule_table_free(ScheduleTable *table);
 
 /* Rows of all schedules, or of one method, in the order of their names: a new array of {name,
- * when, method, params, node, enabled, owner, next, last, state, error}. */
+ * when, method, params, node, enabled, owner, next, last, state, error, notify, grace, pings}.
+ */
 json_t *schedule_table_list(const ScheduleTable *table, const char *method);
 
 /* ---- for the methods that change them ---- */

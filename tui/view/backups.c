@@ -148,7 +148,7 @@ static void backups_draw(gpointer data, Screen *screen, Box box)
 static json_t *fields_of(const json_t *job)
 {
     json_t *fields = json_copy(json_object_get(job, "params"));
-    static const char *const own[] = {"name", "when", "enabled", "node"};
+    static const char *const own[] = {"name", "when", "enabled", "node", "notify", "grace"};
     for (size_t i = 0; fields && i < G_N_ELEMENTS(own); i++) {
         json_t *value = json_object_get(job, own[i]);
         if (value && !json_is_null(value))

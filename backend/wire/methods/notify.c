@@ -15,10 +15,11 @@
 static const WireParameter add_parameters[] = {
     NAME(true, "a name for the recipient"),
     {"to", WIRE_TYPE_STRING, true, 1, 2048, .secret = true, .label = "To",
-     .help = "a mail address (delivered by each node's sendmail) or a webhook URL (receives "
-             "JSON with subject and text)"},
+     .help = "a mail address (delivered by each node's sendmail) or a webhook URL"},
     {"severity", WIRE_TYPE_STRING, false, .choices = "error|warning", .label = "From",
      .help = "the lowest severity to report; default: error"},
+    {"format", WIRE_TYPE_STRING, false, .choices = "json|discord|slack|ntfy|gotify",
+     .label = "Format", .help = "what a webhook receives; default: by its URL, else json"},
     END_OF_PARAMETERS};
 
 static const WireParameter name_parameters[] = {NAME(true, "the recipient to remove"),
@@ -34,6 +35,11 @@ static const WireParameter send_parameters[] = {
     TO,
     END_OF_PARAMETERS};
 
+static const WireParameter ping_parameters[] = {
+    {"schedule", WIRE_TYPE_STRING, true, 1, 64, .help = "the schedule or backup job"},
+    TO,
+    END_OF_PARAMETERS};
+
 const WireMethod wire_methods_notify[] = {
     READ_STORE("notify.list", NULL, "the recipients of notifications", "targets"),
     STORED_COMMAND("notify.add", ADMIN, add_parameters,
@@ -45,5 +51,7 @@ const WireMethod wire_methods_notify[] = {
                  "sends a test notification and reports why if it fails"),
     TASK_COMMAND("notify.send", ADMIN, send_parameters,
                  "sends a notification; the agent calls it for alarms and failed tasks"),
+    TASK_COMMAND("notify.ping", ADMIN, ping_parameters,
+                 "pings a schedule's monitor; the agent calls it after a successful run"),
     {.name = NULL},
 };

@@ -16,6 +16,7 @@ static const WireParameter add_parameters[] = {
     SCHEDULE_NODE("the node that runs the task, or all; default: the guest's node, or the one "
                   "you connect to"),
     SCHEDULE_ENABLED("true"),
+    SCHEDULE_REPORTING,
     END_OF_PARAMETERS};
 
 static const WireParameter set_parameters[] = {
@@ -24,6 +25,7 @@ static const WireParameter set_parameters[] = {
     WITH("parameters to change, e.g. memory=yes; an empty value removes one"),
     SCHEDULE_NODE("the node that runs the task; all: every node, or the guest's node"),
     SCHEDULE_ENABLED(NULL),
+    SCHEDULE_REPORTING,
     END_OF_PARAMETERS};
 
 static const WireParameter name_parameters[] = {SCHEDULE_KNOWN, END_OF_PARAMETERS};

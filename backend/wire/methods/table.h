@@ -37,7 +37,7 @@ enum { SECONDS_MAX = 86400 };
     {                                                                                          \
         "when", WIRE_TYPE_STRING, (needed), 1, 256,                                            \
             .label = "When",                                                                   \
-            .help = "daily, 02:30, mon..fri 22:00, *:0/15: see systemd.time(7)"                \
+            .help = "daily, 02:30, mon..fri 22:00, */15, */2:00: as in Proxmox VE or systemd"  \
     }
 #define SCHEDULE_NODE(text)                                                                    \
     {                                                                                          \
@@ -48,6 +48,26 @@ enum { SECONDS_MAX = 86400 };
     {                                                                                          \
         "enabled", WIRE_TYPE_BOOLEAN, false, .label = "Switched on", .initial = (value),       \
                                              .help = "whether the schedule starts its task"    \
+    }
+#define SCHEDULE_REPORTING                                                                     \
+    {"notify",                                                                                 \
+     WIRE_TYPE_STRING,                                                                         \
+     false,                                                                                    \
+     .choices = "failure|always",                                                              \
+     .label = "Notify",                                                                        \
+     .help = "always: also report runs that succeed; default: failure"},                       \
+        {"ping",                                                                               \
+         WIRE_TYPE_STRING,                                                                     \
+         false,                                                                                \
+         0,                                                                                    \
+         2048,                                                                                 \
+         .secret = true,                                                                       \
+         .label = "Ping",                                                                      \
+         .help = "a monitor's URL, fetched when a run has succeeded on all its nodes"},        \
+    {                                                                                          \
+        "grace", WIRE_TYPE_INTEGER, false, 0, SECONDS_MAX,                                     \
+            .unit = "s", .label = "Grace",                                                     \
+            .help = "report a run that makes no progress for this long; default: 3600"         \
     }
 
 /* See agent/cluster/document.h. */
