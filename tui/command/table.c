@@ -114,8 +114,11 @@ static const CommandColumn prune_columns[] = {{"id", "BACKUP", AS_TEXT},
                                               {"why", "WHY", AS_TEXT},
                                               END};
 
-static const CommandColumn notify_columns[] = {
-    {"name", "NAME", AS_TEXT}, {"to", "TO", AS_TEXT}, {"severity", "FROM", AS_TEXT}, END};
+static const CommandColumn notify_columns[] = {{"name", "NAME", AS_TEXT},
+                                               {"to", "TO", AS_TEXT},
+                                               {"severity", "FROM", AS_TEXT},
+                                               {"format", "FORMAT", AS_TEXT},
+                                               END};
 
 static const CommandColumn schedule_columns[] = {
     {"name", "SCHEDULE", AS_TEXT}, {"when", "WHEN", AS_TEXT},

@@ -127,11 +127,12 @@ static const WireParameter all_parameters[] = {CHOICE, PROTECTED, RETENTION, END
 
 #define JOB_NODE SCHEDULE_NODE("run the job on this node only; default: all nodes")
 static const WireParameter job_add_parameters[] = {
-    SCHEDULE_NAME, SCHEDULE_WHEN(true), CHOICE, JOB_NODE, SCHEDULE_ENABLED("true"),
+    SCHEDULE_NAME, SCHEDULE_WHEN(true),      CHOICE,
+    JOB_NODE,      SCHEDULE_ENABLED("true"), SCHEDULE_REPORTING,
     RETENTION,     END_OF_PARAMETERS};
 static const WireParameter job_set_parameters[] = {
-    SCHEDULE_KNOWN, SCHEDULE_WHEN(false), CHOICE, JOB_NODE, SCHEDULE_ENABLED(NULL),
-    RETENTION,      END_OF_PARAMETERS};
+    SCHEDULE_KNOWN,         SCHEDULE_WHEN(false), CHOICE,    JOB_NODE,
+    SCHEDULE_ENABLED(NULL), SCHEDULE_REPORTING,   RETENTION, END_OF_PARAMETERS};
 
 static const WireParameter list_parameters[] = {
     {"of", WIRE_TYPE_STRING, false, 1, 256, .names = WIRE_NAMES_GUEST,
