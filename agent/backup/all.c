@@ -30,6 +30,9 @@ typedef struct {
     const Job *job;
     json_t *list;
     GPtrArray *saves; /* of Save */
+    json_t
+        *other_jobs; /* their names, when this is a job's run: it leaves their backups alone */
+    char *stale;     /* what is wrong with the selection, or NULL */
     guint parallel, deleted;
 } All;
 
@@ -44,6 +47,8 @@ static void save_free(gpointer data)
 static void all_clear(All *all)
 {
     json_decref(all->list);
+    json_decref(all->other_jobs);
+    g_free(all->stale);
     g_ptr_array_unref(all->saves);
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(All, all_clear)
@@ -56,12 +61,42 @@ static guint count(const All *all, SaveState state)
     return found;
 }
 
+/* Each node backs up its own guests, so one that has none of them can't tell from its own list
+ * that anything is wrong. */
+static gboolean check_selection(All *all, GError **error)
+{
+    const char *own = backup_task_job(all->request), *node = NULL;
+    size_t index;
+    const json_t *job;
+    g_autoptr(json_t) jobs = task_ask(all->request, "backup.jobs", json_object(), error);
+    g_autoptr(json_t) cluster =
+        jobs ? task_ask(all->request, "cluster.guests", json_object(), error) : NULL;
+    if (!cluster)
+        return FALSE;
+    all->other_jobs = json_array();
+    json_array_foreach(json_object_get(jobs, "jobs"), index, job)
+    {
+        if (g_strcmp0(wire_get_string(job, "name", ""), own) == 0)
+            node = wire_get_string(job, "node", NULL);
+        else if (own)
+            json_array_append(all->other_jobs, json_object_get(job, "name"));
+    }
+    /* The cluster may not have heard of this node's newest guests yet. */
+    json_t *guests = json_object_get(cluster, "guests");
+    (void)json_array_extend(guests, json_object_get(all->list, "guests"));
+    all->stale = backup_choice_problem(all->request->params, guests, node);
+    g_autofree char *unmatched = backup_choice_unmatched(all->request->params, guests);
+    if (unmatched)
+        job_warn(all->job, "no guest matches: %s", unmatched);
+    return TRUE;
+}
+
 static gboolean choose(All *all, GError **error)
 {
     size_t index;
     const json_t *guest;
     all->list = task_ask(all->request, "guest.list", json_object(), error);
-    if (!all->list)
+    if (!all->list || !check_selection(all, error))
         return FALSE;
     json_array_foreach(json_object_get(all->list, "guests"), index, guest)
     {
@@ -86,13 +121,14 @@ static void fail(const All *all, Save *save, const char *why)
 
 static void begin(const All *all, Save *save)
 {
-    static const char *const passed[] = {"storage", "namespace", "chunk_size", "notes",
-                                         "protected"};
+    static const char *const passed[] = {"storage",   "namespace",      "chunk_size",
+                                         "notes",     "protected",      "full",
+                                         "full_days", "freeze_timeout", "no_freeze"};
     g_autoptr(GError) refusal = NULL;
     json_t *params = json_pack("{s:s}", "guest", save->id);
     for (size_t i = 0; i < G_N_ELEMENTS(passed); i++) {
         json_t *value = json_object_get(all->request->params, passed[i]);
-        if (json_string_length(value) || json_is_true(value))
+        if (json_string_length(value) || json_is_true(value) || json_integer_value(value))
             json_object_set(params, passed[i], value);
     }
     g_autoptr(json_t) begun = task_ask(all->request, "backup.run", params, &refusal);
@@ -119,7 +155,8 @@ static void prune(All *all, const Save *save)
         return;
     g_autoptr(Datastore) store = backup_task_open(all->request, FALSE, NULL, &failure);
     g_autofree char *group = backup_task_group(all->request, save->id);
-    g_autoptr(json_t) rows = store ? backup_prune(store, &keep, group, FALSE, &failure) : NULL;
+    g_autoptr(json_t) rows =
+        store ? backup_prune(store, &keep, group, all->other_jobs, FALSE, &failure) : NULL;
     size_t index;
     const json_t *row;
     json_array_foreach(rows, index, row)
@@ -130,7 +167,7 @@ static void prune(All *all, const Save *save)
         job_log(all->job, "%s is deleted", wire_get_string(row, "id", "?"));
     }
     if (failure)
-        job_log(all->job, "the old backups of %s stay: %s", save->id, failure->message);
+        job_warn(all->job, "the old backups of %s stay: %s", save->id, failure->message);
 }
 
 static void look(All *all, Save *save)
@@ -144,6 +181,7 @@ static void look(All *all, Save *save)
         fail(all, save, failure->message);
     } else if (strcmp(state, "done") == 0) {
         save->state = SAVED;
+        backup_task_pass_warnings(all->job, task, save->name);
         prune(all, save);
     } else if (strcmp(state, "running") != 0 && strcmp(state, "queued") != 0) {
         fail(all, save, wire_get_string(task, "error", state));
@@ -225,11 +263,14 @@ static gboolean tell(const All *all, json_t **result, GError **error)
         named++;
         g_string_append_printf(text, "; %s %s: %s", save->id, save->name, save->error);
     }
-    if (failed) {
-        wire_error_set(error, WIRE_ERROR_FAILED, "%u of %u guests are not saved%s%s", failed,
-                       all->saves->len, text->str, failed > named ? "; and more" : "");
-        return FALSE;
-    }
+    if (failed)
+        return wire_fail(error, WIRE_ERROR_FAILED, "%u of %u guests are not saved%s%s%s%s",
+                         failed, all->saves->len, text->str, failed > named ? "; and more" : "",
+                         all->stale ? "; and " : "", all->stale ? all->stale : "");
+    if (all->stale)
+        return wire_fail(error, WIRE_ERROR_NOT_FOUND,
+                         "%s: correct the selection. Guests backed up on this node: %u",
+                         all->stale, all->saves->len);
     *result =
         json_pack("{s:i,s:i}", "saved", (int)count(all, SAVED), "deleted", (int)all->deleted);
     return TRUE;

@@ -84,3 +84,56 @@ char *backup_choice_words(const json_t *params)
     add_words(text, " but ", json_object_get(params, "except"));
     return g_string_free(text, FALSE);
 }
+
+static gboolean takes_any(const json_t *params, const json_t *guests, const char *node)
+{
+    for (size_t i = 0; i < json_array_size(guests); i++) {
+        const json_t *guest = json_array_get(guests, i);
+        if (backup_choice_takes(params, guest) &&
+            (!node || g_str_equal(node, wire_get_string(guest, "node", ""))))
+            return TRUE;
+    }
+    return FALSE;
+}
+
+/* Adds those words of the list `key` that, alone as the filter `as`, choose no guest. */
+static void add_unmatched(GString *text, const char *noun, const json_t *params,
+                          const char *key, const char *as, const json_t *guests,
+                          const char *node)
+{
+    size_t index;
+    json_t *word;
+    json_array_foreach(json_object_get(params, key), index, word)
+    {
+        g_autoptr(json_t) alone = json_pack("{s:[O]}", as, word);
+        if (!takes_any(alone, guests, node))
+            g_string_append_printf(text, "%s%s'%s'", text->len ? ", " : "", noun,
+                                   json_string_value(word));
+    }
+}
+
+char *backup_choice_problem(const json_t *params, const json_t *guests, const char *node)
+{
+    g_autoptr(GString) missing = g_string_new(NULL);
+    add_unmatched(missing, "", params, "guests", "guests", guests, node);
+    if (missing->len)
+        return g_strdup_printf("%s has no guest %s (renamed, %s?)", node ? node : "the cluster",
+                               missing->str, node ? "migrated or deleted" : "or deleted");
+    gboolean filters = json_array_size(json_object_get(params, "guests")) ||
+                       json_array_size(json_object_get(params, "tags")) ||
+                       json_array_size(json_object_get(params, "pools"));
+    if (!filters || takes_any(params, guests, node))
+        return NULL;
+    g_autofree char *choice = backup_choice_words(params);
+    return g_strdup_printf("the selection '%s' matches no guest of %s", choice,
+                           node ? node : "the cluster");
+}
+
+char *backup_choice_unmatched(const json_t *params, const json_t *guests)
+{
+    GString *text = g_string_new(NULL);
+    add_unmatched(text, "tag ", params, "tags", "tags", guests, NULL);
+    add_unmatched(text, "pool ", params, "pools", "pools", guests, NULL);
+    add_unmatched(text, "exception ", params, "except", "guests", guests, NULL);
+    return g_string_free(text, text->len == 0);
+}

@@ -3,6 +3,7 @@
 #include "agent/agent.h"
 #include "agent/backup/choice.h"
 #include "agent/guest/guests.h"
+#include "agent/guest/pools.h"
 #include "agent/rpc/handlers.h"
 #include "agent/schedule/schedules.h"
 #include "agent/storage/catalog.h"
@@ -63,6 +64,10 @@ static void serve_jobs(Request *request)
         const json_t *params = json_object_get(job, "params");
         g_autofree char *choice = backup_choice_words(params);
         g_autofree char *keeps = keeps_words(params);
+        g_autofree char *problem =
+            backup_choice_problem(params, guests, wire_get_string(job, "node", NULL));
+        if (problem && !wire_get_string(job, "error", NULL))
+            json_object_set_new(job, "error", wire_string(problem));
         json_object_set_new(job, "guests", wire_string(choice));
         json_object_set_new(job, "keeps", wire_string(keeps));
         json_object_set_new(job, "storage",
@@ -85,6 +90,10 @@ static gboolean check_names(const Request *request, GError **error)
     g_autofree char *path = g_strdup_printf(STORAGE_CATALOG_PATH "/%s", storage);
     const char *node = wire_get_string(request->params, "node", "all");
     gboolean here = !*node || strcmp(node, "all") == 0 || strcmp(node, agent->node) == 0;
+    const json_t *pools = json_object_get(request->params, "pools");
+    for (size_t i = 0; i < json_array_size(pools); i++)
+        if (!pools_check(agent->store, json_string_value(json_array_get(pools, i)), error))
+            return FALSE;
     if (guest)
         wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "guests",
                              "the cluster has no guest '%s'", guest);

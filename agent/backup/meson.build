@@ -7,7 +7,9 @@ agent_sources += files(
   'old.c',
   'place.c',
   'restore.c',
+  'restore_all.c',
   'run.c',
+  'settings.c',
   'tasks.c',
   'verify.c',
 )

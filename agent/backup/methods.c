@@ -4,6 +4,8 @@
 #include "agent/backup/old.h"
 #include "agent/backup/place.h"
 #include "agent/backup/restore.h"
+#include "agent/backup/settings.h"
+#include "agent/guest/guests.h"
 #include "agent/rpc/handlers.h"
 #include "agent/storage/catalog.h"
 #include "agent/task/start.h"
@@ -20,7 +22,7 @@ typedef json_t *(*Change)(Datastore *store, const json_t *params, GError **error
 typedef struct {
     Request *request;
     json_t *params, *storages;
-    char *node;
+    char *node, *state;
     Change change;
 } Work;
 
@@ -30,6 +32,7 @@ static void work_free(gpointer data)
     json_decref(work->params);
     json_decref(work->storages);
     g_free(work->node);
+    g_free(work->state);
     g_free(work);
 }
 
@@ -45,6 +48,7 @@ static void submit(Request *request, WorkerFunction run, Change change, WorkerDo
     work->params = json_deep_copy(request->params);
     work->storages = storage_catalog(request->agent);
     work->node = g_strdup(request->agent->node);
+    work->state = g_strdup(request->agent->config->state);
     work->change = change;
     g_autofree char *key =
         g_strdup_printf("backups %s", wire_get_string(request->params, "storage", ""));
@@ -62,7 +66,7 @@ static gpointer run_change(gpointer data, GError **error)
 {
     const Work *work = data;
     g_autofree char *path = backup_place(
-        work->storages, wire_get_string(work->params, "storage", NULL), NULL, error);
+        work->storages, backup_place_named(work->storages, work->params), NULL, error);
     g_autoptr(Datastore) store = path ? datastore_open(path, error) : NULL;
     return store ? work->change(store, work->params, error) : NULL;
 }
@@ -92,7 +96,9 @@ static json_t *entry_json(const Backup *backup, const char *storage)
                      wire_string(wire_get_string(words, "name", NULL)), "state", state, "size",
                      json_integer((json_int_t)size), "protected", backup->kept, "checked",
                      wire_string(wire_get_string(check, "state", NULL)), "notes",
-                     wire_string(notes), "problem", wire_string(backup->problem));
+                     wire_string(notes), "problem",
+                     wire_string(backup->future && !backup->problem ? "dated in the future"
+                                                                    : backup->problem));
 }
 
 static gboolean list_storage(const Work *work, const char *storage, json_t *backups,
@@ -113,6 +119,9 @@ static gboolean list_storage(const Work *work, const char *storage, json_t *back
             !(strchr(of, '/') && g_str_has_suffix(backup->group, of)))
             continue;
         json_t *row = entry_json(all->pdata[i], storage);
+        json_object_set_new(
+            row, "job",
+            wire_string(wire_get_string(backup_words(backup->manifest), "job", NULL)));
         json_object_set_new(row, "node", json_string(work->node));
         json_array_append_new(backups, row);
     }
@@ -182,13 +191,35 @@ static void serve_set(Request *request)
     submit(request, run_change, set_one, on_worked);
 }
 
+/* A list shows the backups of all nodes, and each node has storages of its own. */
+static GError *say_where_to_look(const Request *request, const GError *error)
+{
+    g_autofree char *group = g_path_get_dirname(wire_get_string(request->params, "backup", ""));
+    g_autofree char *number = g_path_get_basename(group), *node = NULL;
+    g_free(guest_table_definition(request->agent->guests, number, &node));
+    GError *told = NULL;
+    if (node)
+        wire_error_set(&told, WIRE_ERROR_NOT_FOUND,
+                       "%s: %s; its guest is on %s, so try 'gantry -H %s backup restore'",
+                       request->agent->node, error->message, node, node);
+    else
+        wire_error_set(
+            &told, WIRE_ERROR_NOT_FOUND,
+            "%s: %s; 'gantry backup ls' shows on which node each backup can be restored",
+            request->agent->node, error->message);
+    return told;
+}
+
 static void on_looked(gpointer result, const GError *error, gpointer user)
 {
+    Request *request = ((const Work *)user)->request;
     g_autoptr(json_t) saved = result;
-    if (error)
-        on_worked(NULL, error, user);
+    if (!error)
+        backup_restore_begin(request, saved);
+    else if (wire_error_code(error) == WIRE_ERROR_NOT_FOUND && !wire_error_field(error))
+        request_fail(request, say_where_to_look(request, error));
     else
-        backup_restore_begin(((const Work *)user)->request, saved);
+        on_worked(NULL, error, user);
 }
 
 /* A new guest needs a name before its task begins, and the backup knows it. */
@@ -198,6 +229,28 @@ static void serve_restore(Request *request)
         task_start_serve(request);
     else
         submit(request, run_change, backup_restore_look, on_looked);
+}
+
+static void on_settings_read(gpointer result, const GError *error, gpointer user)
+{
+    if (error)
+        on_worked(NULL, error, user);
+    else
+        backup_settings_add(((const Work *)user)->request, result);
+}
+
+static gpointer run_read_settings(gpointer data, GError **error)
+{
+    const Work *work = data;
+    g_autofree char *path = backup_place(
+        work->storages, backup_place_named(work->storages, work->params), NULL, error);
+    g_autoptr(Datastore) store = path ? datastore_open(path, error) : NULL;
+    return store ? backup_settings_read(store, work->params, work->state, error) : NULL;
+}
+
+static void serve_restore_settings(Request *request)
+{
+    submit(request, run_read_settings, NULL, on_settings_read);
 }
 
 /* ---- pruning ---- */
@@ -210,7 +263,7 @@ static json_t *prune(Datastore *store, const json_t *params, GError **error)
                              "say what to keep: last, hourly, daily, weekly, monthly, yearly");
         return NULL;
     }
-    json_t *rows = backup_prune(store, &keep, wire_get_string(params, "of", NULL),
+    json_t *rows = backup_prune(store, &keep, wire_get_string(params, "of", NULL), NULL,
                                 wire_get_boolean(params, "preview", FALSE), error);
     return rows ? json_pack("{s:o}", "backups", rows) : NULL;
 }
@@ -221,7 +274,12 @@ static void serve_prune(Request *request)
 }
 
 const HandlerRow handlers_backup[] = {
-    {"backup.list", serve_list},     {"backup.restore", serve_restore},
-    {"backup.delete", serve_delete}, {"backup.set", serve_set},
-    {"backup.prune", serve_prune},   {NULL, NULL},
+    {"backup.list", serve_list},
+    {"backup.restore", serve_restore},
+    {"backup.delete", serve_delete},
+    {"backup.set", serve_set},
+    {"backup.prune", serve_prune},
+    {"backup.settings", backup_settings_serve},
+    {"backup.restore_settings", serve_restore_settings},
+    {NULL, NULL},
 };

@@ -59,8 +59,17 @@ static gboolean are_of_one_guest(const Backup *one, const Backup *other)
            (!one->manifest || !other->manifest || first == second || json_equal(first, second));
 }
 
+static gboolean is_spared(const Backup *backup, const json_t *jobs)
+{
+    const json_t *job = json_object_get(backup_words(backup->manifest), "job");
+    for (size_t i = 0; i < json_array_size(jobs); i++)
+        if (json_equal(json_array_get(jobs, i), job))
+            return TRUE;
+    return FALSE;
+}
+
 json_t *backup_prune(const Datastore *store, const PruneKeep *keep, const char *of,
-                     gboolean preview, GError **error)
+                     const json_t *spared, gboolean preview, GError **error)
 {
     g_autoptr(GPtrArray) all = backup_list(store, NULL, error);
     if (!all)
@@ -74,7 +83,8 @@ json_t *backup_prune(const Datastore *store, const PruneKeep *keep, const char *
                 break;
             if (!first->manifest)
                 first = all->pdata[to];
-            g_ptr_array_add(group, all->pdata[to]);
+            if (!is_spared(all->pdata[to], spared))
+                g_ptr_array_add(group, all->pdata[to]);
         }
         if (backup_is_of(first, of) && !prune_group(store, keep, group, preview, rows, error))
             return NULL;

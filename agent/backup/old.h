@@ -8,6 +8,7 @@ gboolean backup_is_of(const Backup *backup, const char *guest);
 /* The parameters last, hourly, ... with a prefix: "keep_". */
 PruneKeep backup_keep_read(const json_t *params, const char *prefix);
 /* Deletes those of every guest, or of one, that the rule does not keep; with preview it only
- * says so. A new array of {id, name, kept, why}. */
+ * says so. Backups made by a job in `spared` (an array of names, or NULL) stay and do not
+ * count. A new array of {id, name, kept, why}. */
 json_t *backup_prune(const Datastore *store, const PruneKeep *keep, const char *of,
-                     gboolean preview, GError **error);
+                     const json_t *spared, gboolean preview, GError **error);

@@ -1,5 +1,7 @@
 #include "agent/backup/place.h"
 
+#include "agent/storage/catalog.h"
+#include "backend/backup/name.h"
 #include "backend/storage/files.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
@@ -23,19 +25,24 @@ static gboolean is_for_backups(const json_t *storage)
     return FALSE;
 }
 
-/* The only one that is made for backups, else the only one that is a directory. */
+/* The oldest of those that are made for backups, else of the directories: a job that names no
+ * storage must not fail or move when one is added. Storages of gantryd.yaml and of 0.1.0 have
+ * no age. */
 static const char *choose(const json_t *storages, GError **error)
 {
     const char *name, *found[2] = {NULL, NULL};
     guint counts[2] = {0, 0};
+    gint64 oldest[2] = {G_MAXINT64, G_MAXINT64};
     json_t *storage;
     json_object_foreach((json_t *)(gintptr)storages, name, storage)
     {
         gboolean made = is_for_backups(storage);
-        if (!is_directory(storages, name))
+        gint64 added = wire_get_integer(storage, "added", 0);
+        if (!is_directory(storages, name) || added > oldest[made])
             continue;
+        counts[made] = added < oldest[made] ? 1 : counts[made] + 1;
         found[made] = name;
-        counts[made]++;
+        oldest[made] = added;
     }
     gboolean made = counts[TRUE] > 0;
     if (counts[made] == 1)
@@ -66,4 +73,29 @@ char *backup_place(const json_t *storages, const char *name, const char **chosen
     g_autofree char *chunks = g_build_filename(path, ".chunks", NULL);
     return g_file_test(chunks, G_FILE_TEST_IS_DIR) ? g_strdup(path)
                                                    : g_build_filename(path, "backup", NULL);
+}
+
+static gboolean has_backup(const json_t *storages, const char *name, const char *backup)
+{
+    g_autofree char *path = backup_place(storages, name, NULL, NULL);
+    g_autofree char *directory = path ? g_build_filename(path, backup, NULL) : NULL;
+    return directory && g_file_test(directory, G_FILE_TEST_IS_DIR);
+}
+
+const char *backup_place_named(const json_t *storages, const json_t *params)
+{
+    const char *name = wire_get_string(params, "storage", NULL);
+    const char *backup = wire_get_string(params, "backup", NULL);
+    g_autofree char *group = NULL;
+    gint64 time;
+    json_t *storage;
+    if (name || !backup || !backup_name_split(backup, &group, &time, NULL) ||
+        has_backup(storages, NULL, backup))
+        return name;
+    json_object_foreach((json_t *)(gintptr)storages, name, storage)
+    {
+        if (has_backup(storages, name, backup))
+            return name;
+    }
+    return NULL;
 }

@@ -2,6 +2,7 @@
 
 #include "agent/backup/tasks.h"
 #include "agent/guest/creation.h"
+#include "agent/guest/documents.h"
 #include "agent/guest/pools.h"
 #include "agent/task/start.h"
 #include "backend/backup/name.h"
@@ -35,6 +36,39 @@ static gboolean read_kind(const json_t *params, GuestKind *kind, GError **error)
 
 /* ---- in the agent ---- */
 
+static json_t *find_macs(GBytes *definition)
+{
+    json_t *macs = json_array();
+    g_autoptr(GMatchInfo) match = NULL;
+    g_autoptr(GRegex) mac = g_regex_new(
+        "(?<![\\w:])([[:xdigit:]]{2}:){5}[[:xdigit:]]{2}(?![\\w:])", G_REGEX_RAW, 0, NULL);
+    if (!definition || !g_bytes_get_size(definition))
+        return macs;
+    (void)g_regex_match_full(mac, g_bytes_get_data(definition, NULL),
+                             (gssize)g_bytes_get_size(definition), 0, 0, &match, NULL);
+    for (; g_match_info_matches(match); (void)g_match_info_next(match, NULL)) {
+        g_autofree char *found = g_match_info_fetch(match, 0),
+                        *lower = g_ascii_strdown(found, -1);
+        json_array_append_new(macs, json_string(lower));
+    }
+    return macs;
+}
+
+/* The numbers that have backups beside this group, as the keys of an object. */
+static json_t *find_numbers(const Datastore *store, const char *group)
+{
+    json_t *numbers = json_object();
+    static const char *const types[] = {"vm", "ct"};
+    for (size_t i = 0; i < G_N_ELEMENTS(types); i++) {
+        g_autofree char *path =
+            g_build_filename(datastore_path(store), group, "../..", types[i], NULL);
+        g_autoptr(GDir) directory = g_dir_open(path, 0, NULL);
+        for (const char *name; directory && (name = g_dir_read_name(directory));)
+            (void)json_object_set_new(numbers, name, json_true());
+    }
+    return numbers;
+}
+
 json_t *backup_restore_look(Datastore *store, const json_t *params, GError **error)
 {
     GuestKind kind;
@@ -43,29 +77,102 @@ json_t *backup_restore_look(Datastore *store, const json_t *params, GError **err
         read_kind(params, &kind, error) ? backup_manifest_read(store, backup, error) : NULL;
     if (!manifest)
         return NULL;
+    const GuestDriver *driver = guest_driver_of(kind);
     g_autoptr(GBytes) blob = backup_blob_read(store, backup, manifest, "guest.json.blob", NULL);
+    g_autoptr(GBytes) definition =
+        backup_blob_read(store, backup, manifest, driver->saver->definition, NULL);
     json_t *document =
         blob ? json_loadb(g_bytes_get_data(blob, NULL), g_bytes_get_size(blob), 0, NULL) : NULL;
-    return json_pack("{s:s,s:s,s:o?}", "type", guest_kind_name(kind), "name",
-                     wire_get_string(backup_words(manifest), "name", "guest"), "document",
-                     document);
+    g_autofree char *group = g_path_get_dirname(backup);
+    /* A VM's native identifier is its UUID, and a container's its directory. */
+    gboolean native = driver->volume_format != STORAGE_TREE;
+    const char *uuid = wire_get_string(backup_words(manifest), native ? "native" : "uuid", "");
+    return json_pack("{s:s,s:s,s:o?,s:{s:s,s:s*,s:b,s:o,s:o}}", "type", guest_kind_name(kind),
+                     "name", wire_get_string(backup_words(manifest), "name", "guest"),
+                     "document", document, "identity", "number", strrchr(group, '/') + 1,
+                     "uuid", g_uuid_string_is_valid(uuid) ? uuid : NULL, "native", native,
+                     "macs", find_macs(definition), "numbers", find_numbers(store, group));
 }
 
-static gboolean name_is_taken(const Agent *agent, const char *name)
+static gboolean is_taken(const json_t *guests, const char *key, const char *value)
 {
-    g_autoptr(json_t) all = guest_table_all(agent->guests, NULL);
-    for (size_t i = 0; i < json_array_size(all); i++)
-        if (strcmp(wire_get_string(json_array_get(all, i), "name", ""), name) == 0)
+    for (size_t i = 0; i < json_array_size(guests); i++)
+        if (strcmp(wire_get_string(json_array_get(guests, i), key, ""), value) == 0)
             return TRUE;
     return FALSE;
 }
 
+static gboolean number_is_free(const Agent *agent, guint64 number)
+{
+    g_autofree char *path =
+        g_strdup_printf(GUEST_DOCUMENTS_FOLDER "/%" G_GUINT64_FORMAT, number);
+    return !store_get(agent->store, path);
+}
+
+/* Its own; else none under which another guest has backups, and may be restored next. */
+static gint64 choose_number(const Agent *agent, const json_t *identity)
+{
+    guint64 number;
+    if (g_ascii_string_to_unsigned(wire_get_string(identity, "number", ""), 10,
+                                   GUEST_NUMBER_MIN, GUEST_NUMBER_MAX, &number, NULL) &&
+        number_is_free(agent, number))
+        return (gint64)number;
+    for (number = GUEST_NUMBER_MIN;; number++) {
+        g_autofree char *text = g_strdup_printf("%" G_GUINT64_FORMAT, number);
+        if (number_is_free(agent, number) &&
+            !json_object_get(json_object_get(identity, "numbers"), text))
+            return (gint64)number;
+    }
+}
+
+typedef struct {
+    const json_t *macs;
+    const char *uuid; /* NULL once a guest is found to have it */
+    gboolean mac_taken;
+} IdentitySearch;
+
+static gboolean search_definition(const StoreDocument *document, gpointer user)
+{
+    IdentitySearch *search = user;
+    if (!g_str_has_suffix(document->path, "/definition"))
+        return TRUE;
+    g_autoptr(GBytes) text = store_content_bytes(document->content);
+    g_autoptr(json_t) present = find_macs(text);
+    for (size_t i = 0; i < json_array_size(present); i++)
+        for (size_t k = 0; k < json_array_size(search->macs); k++)
+            search->mac_taken |=
+                json_equal(json_array_get(present, i), json_array_get(search->macs, k));
+    if (search->uuid && g_bytes_get_size(text) > 0 &&
+        memmem(g_bytes_get_data(text, NULL), g_bytes_get_size(text), search->uuid,
+               strlen(search->uuid)))
+        search->uuid = NULL;
+    return search->uuid || !search->mac_taken;
+}
+
 void backup_restore_begin(Request *request, const json_t *saved)
 {
+    const Agent *agent = request->agent;
+    const json_t *identity = json_object_get(saved, "identity");
     const char *old = wire_get_string(saved, "name", "");
+    const char *uuid = wire_get_string(identity, "uuid", NULL);
+    g_autoptr(json_t) guests = guest_table_all(agent->guests, NULL);
+    gboolean unique = wire_get_boolean(request->params, "unique", FALSE) ||
+                      !wire_get_boolean(request->params, "same_macs", TRUE);
+    IdentitySearch search = {json_object_get(identity, "macs"),
+                             uuid && !unique && !is_taken(guests, "native", uuid) ? uuid : NULL,
+                             unique};
     json_t *params = json_deep_copy(saved);
-    if (name_is_taken(request->agent, old))
+    (void)json_object_del(params, "identity");
+    if (is_taken(guests, "name", old))
         json_object_set_new(params, "name", json_sprintf("%s-restored", old));
+    store_each(agent->store, GUEST_DOCUMENTS_FOLDER, search_definition, &search);
+    if (search.uuid)
+        json_object_set_new(params,
+                            wire_get_boolean(identity, "native", FALSE) ? "native" : "uuid",
+                            json_string(uuid));
+    json_object_set_new(params, "same_macs", json_boolean(!search.mac_taken));
+    json_object_set_new(params, "preferred_number",
+                        json_integer(choose_number(agent, identity)));
     (void)json_object_update(params, request->params);
     guest_create_serve_as(request, params);
 }
@@ -95,7 +202,8 @@ static gboolean check(TaskStart *start, GError **error)
 static void on_words_set(const json_t *result, const GError *error, gpointer user)
 {
     if (error)
-        g_warning("a restored guest does not get its tags and notes: %s", error->message);
+        g_warning("a restored guest does not get its tags, notes or template flag: %s",
+                  error->message);
 }
 
 /* By the method that people call, whose checks a backup needs as much as they do. */
@@ -114,6 +222,10 @@ static void ended(Agent *agent, const TaskInfo *info)
         (void)json_object_del(params, "pool");
     if (json_object_size(params) > 1 && guest_table_find(agent->guests, info->object))
         request_call(agent, info->owner, "guest.set", json_incref(params), on_words_set, NULL);
+    if (info->state == TASK_DONE &&
+        wire_get_boolean(json_object_get(info->params, "document"), "template", FALSE))
+        request_call(agent, info->owner, "guest.template",
+                     json_pack("{s:s}", "guest", info->object), on_words_set, NULL);
 }
 
 /* ---- in the task's process ---- */
@@ -147,6 +259,19 @@ static gboolean make_volume(const GuestRestore *restore, int role, const char *o
         role == GUEST_VOLUME_SEED ? "cloudinit" : "disk", wish, NULL, address, error);
 }
 
+static gboolean resize_volume(const GuestRestore *restore, StorageFormat format, guint64 size,
+                              GError **error)
+{
+    const GuestCreation *creation = restore->user;
+    const json_t *made = json_object_get(creation->volumes.note, "volumes");
+    const json_t *last = json_array_get(made, json_array_size(made) - 1);
+    StoragePlace place;
+    const StorageDriver *driver = storage_place_find(
+        creation->volumes.catalog, wire_get_string(last, "storage", ""), &place, error);
+    return driver && storage_driver_permits(driver, format, STORAGE_CAN_RESIZE, FALSE, error) &&
+           driver->resize(&place, wire_get_string(last, "volume", ""), size, error);
+}
+
 static gboolean run(const TaskRequest *request, const Job *job, json_t **result, GError **error)
 {
     g_auto(GuestCreation) creation = {0};
@@ -159,24 +284,39 @@ static gboolean run(const TaskRequest *request, const Job *job, json_t **result,
     g_autoptr(json_t) remarks =
         json_pack("[o]", json_sprintf("%s is restored as %s %s; it is not started", name,
                                       request->object, request->name));
-    const GuestRestore restore = {.store = store,
-                                  .backup = name,
-                                  .manifest = manifest,
-                                  .native = request->native,
-                                  .name = request->name,
-                                  .over = json_object_get(request->params, "over") != NULL,
-                                  .disks = json_object_get(request->params, "disks"),
-                                  .same_macs =
-                                      wire_get_boolean(request->params, "same_macs", FALSE),
-                                  .trusted = wire_get_boolean(request->params, "trust", FALSE),
-                                  .make = make_volume,
-                                  .user = &creation,
-                                  .note = creation.volumes.note,
-                                  .remarks = remarks,
-                                  .job = job};
-    if (!manifest || !creation.driver->saver->restore(&creation.settings, &restore, error) ||
-        !job_note(job, NULL, error))
+    const GuestRestore restore = {
+        .store = store,
+        .backup = name,
+        .manifest = manifest,
+        .native = request->native,
+        .name = request->name,
+        .uuid = wire_get_string(request->params, "uuid", NULL),
+        .over = json_object_get(request->params, "over") != NULL,
+        .disks = json_object_get(request->params, "disks"),
+        .same_macs = wire_get_boolean(request->params, "same_macs", FALSE),
+        .trusted = wire_get_boolean(request->params, "trust", FALSE),
+        .salvage = wire_get_boolean(request->params, "salvage", FALSE),
+        .make = make_volume,
+        .resize = resize_volume,
+        .user = &creation,
+        .note = creation.volumes.note,
+        .remarks = remarks,
+        .job = job};
+    if (!manifest)
         return FALSE;
+    g_autoptr(GError) failure = NULL;
+    if (!creation.driver->saver->restore(&creation.settings, &restore, &failure)) {
+        if (!restore.salvage && g_str_has_prefix(failure->message, "chunk "))
+            g_prefix_error(&failure, "the backup is damaged (--salvage restores the rest): ");
+        g_propagate_error(error, g_steal_pointer(&failure));
+        return FALSE;
+    }
+    if (!job_note(job, NULL, error))
+        return FALSE;
+    if (!restore.over)
+        json_array_append_new(
+            remarks, json_string(restore.same_macs ? "it has the MAC addresses of the original"
+                                                   : "it has new MAC addresses"));
     for (size_t i = 0; i < json_array_size(remarks); i++)
         job_log(job, "%s", json_string_value(json_array_get(remarks, i)));
     *result = json_pack("{s:s,s:s,s:O*}", "guest", request->object, "name", request->name,
@@ -207,5 +347,9 @@ const TaskKind backup_restore_task_kinds[] = {
      .run = run,
      .recover = recover,
      .ended = ended},
+    {.method = "backup.restore_all",
+     .lane = TASK_LANE_FREE,
+     .check = backup_task_check_storage,
+     .run = backup_restore_all_run},
     {.method = NULL},
 };

@@ -2,15 +2,17 @@
  *
  * A restored guest is made as any other (agent/guest/create.h): it gets its number first, and
  * its volumes are named after it, on a storage of any kind. What a restore that does not end
- * has made goes again. A new guest gets the saved tags, notes and pool; one whose place is
- * taken keeps its own.
+ * has made goes again. A new guest gets the saved tags, notes, pool and template flag; one
+ * whose place is taken keeps its own. It also gets the saved number, UUID and MAC addresses,
+ * each unless a guest of the cluster has it.
  */
 #pragma once
 
 #include "agent/rpc/request.h"
 #include "backend/backup/backup.h"
 
-/* What the backup that params name says of its guest: {type, name, document}. Blocks. */
+/* What the backup that params name says of its guest: {type, name, document, identity}.
+ * Blocks. */
 json_t *backup_restore_look(Datastore *store, const json_t *params, GError **error);
 /* Answers the request with the task for such a guest. */
 void backup_restore_begin(Request *request, const json_t *saved);

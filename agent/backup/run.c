@@ -1,7 +1,9 @@
-/* The task backup.run. */
+/* The tasks backup.run and backup.thaw. */
 #include "agent/backup/place.h"
+#include "agent/backup/settings.h"
 #include "agent/backup/tasks.h"
 #include "agent/guest/tasks.h"
+#include "agent/task/ask.h"
 #include "agent/task/start.h"
 #include "backend/backup/name.h"
 #include "backend/guest/backup.h"
@@ -14,6 +16,7 @@
 
 /* Guests come first: what hashes and compresses takes what they leave. */
 enum { NICENESS = 15 };
+enum { FULL_DAYS = 30, FREEZE_SECONDS = 60, DAY_S = 86400 };
 
 static const GuestSaver *saver_of(const char *object)
 {
@@ -43,6 +46,55 @@ static guint chunk_size_of(const TaskRequest *request, const Backup *before)
     return small ? CHUNK_SIZE_SMALL : CHUNK_SIZE;
 }
 
+/* A number of the request; 0 and none mean the default. */
+static gint64 option(const TaskRequest *request, const char *name, gint64 otherwise)
+{
+    gint64 value = wire_get_integer(request->params, name, 0);
+    return value > 0 ? value : otherwise;
+}
+
+/* Reading everything now and then ends any error that later backups would inherit. "full" in a
+ * manifest is when its guest was last read whole. */
+static void decide_full(const TaskRequest *request, GuestBackup *backup)
+{
+    gint64 now = g_get_real_time() / G_USEC_PER_SEC,
+           days = option(request, "full_days", FULL_DAYS);
+    gint64 last = backup->before
+                      ? wire_get_integer(backup_words(backup->before->manifest), "full", 0)
+                      : 0;
+    /* An hour early, so that a daily job does not miss its day by seconds. */
+    gboolean due = last <= now - days * DAY_S + 3600;
+    backup->full = due || wire_get_boolean(request->params, "full", FALSE);
+    if (due && backup->before)
+        job_log(backup->job, "everything is read, as it is every %d days", (int)days);
+    json_object_set_new(backup->words, "full", json_integer(backup->full ? now : last));
+}
+
+static void thaw_later(const GuestBackup *backup)
+{
+    const TaskRequest *request = backup->user;
+    g_autoptr(GError) failure = NULL;
+    g_autoptr(json_t) begun =
+        task_ask(request, "backup.thaw", json_pack("{s:s}", "of", request->object), &failure);
+    if (begun)
+        job_log(backup->job, "task %s thaws the guest as soon as its agent answers",
+                wire_get_string(begun, "task", "?"));
+    else
+        job_warn(backup->job, "the guest may stay frozen (%s): run 'gantry backup thaw %s'",
+                 failure->message, request->name);
+}
+
+static void warn_of_future(const Datastore *store, const char *group, const Job *job)
+{
+    g_autoptr(GPtrArray) all = backup_list(store, group, NULL);
+    const Backup *newest = all && all->len ? all->pdata[0] : NULL;
+    if (newest && newest->future)
+        job_warn(job,
+                 "the backup %s is dated in the future, and retention ignores it: check this "
+                 "node's clock, and delete that backup if the clock is right",
+                 newest->name);
+}
+
 static gboolean save(const TaskRequest *request, const GuestSaver *saver, GuestBackup *backup,
                      GError **error)
 {
@@ -55,11 +107,15 @@ static gboolean save(const TaskRequest *request, const GuestSaver *saver, GuestB
     json_object_set_new(backup->words, "node",
                         wire_string(wire_get_string(request->settings, "node", "")));
     json_object_set_new(backup->words, "chunk_size", json_integer(backup->chunk_size));
+    if (backup_task_job(request))
+        json_object_set_new(backup->words, "job", wire_string(backup_task_job(request)));
+    decide_full(request, backup);
     if (notes)
         json_object_set_new(backup->words, "notes", fill_in(request, notes));
     g_autoptr(GPtrArray) paths = guest_task_settings_read(request->settings, &settings);
     return backup_writer_add_blob(backup->writer, "guest.json.blob", text, strlen(text),
                                   error) &&
+           backup_settings_save(request, backup->writer, backup->job, error) &&
            saver->save(&settings, request->native, backup, error);
 }
 
@@ -87,10 +143,17 @@ static gboolean save_to(const TaskRequest *request, const GuestSaver *saver, Dat
                           .before = before,
                           .chunk_size = chunk_size_of(request, before),
                           .scratch = wire_get_string(request->settings, "state", "/var/tmp"),
+                          .freeze_seconds =
+                              wire_get_boolean(request->params, "no_freeze", FALSE)
+                                  ? 0
+                                  : (guint)option(request, "freeze_timeout", FREEZE_SECONDS),
+                          .thaw_later = thaw_later,
+                          .user = request,
                           .job = job,
                           .note = note,
                           .words = words};
     job_log(job, "backup %s in %s", backup_writer_name(writer), datastore_path(store));
+    warn_of_future(store, group, job);
     if (!save(request, saver, &backup, error))
         return FALSE;
     PackerFigures figures = packer_figures(packer);
@@ -152,7 +215,32 @@ static gboolean check(TaskStart *start, GError **error)
     return TRUE;
 }
 
+/* It locks nothing: the guest may be stopped or rebooted while this waits. */
+static gboolean check_thaw(TaskStart *start, GError **error)
+{
+    const Guest *guest = guest_table_resolve(start->agent->guests,
+                                             wire_get_string(start->params, "of", ""), error);
+    if (!guest)
+        return FALSE;
+    if (!guest->driver->saver->thaw)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "of", "%s has no guest agent",
+                               guest->id);
+    json_object_set_new(start->params, "of", json_string(guest->id));
+    task_start_set_object(start, "", guest->summary->name, guest->summary->native);
+    return TRUE;
+}
+
+static gboolean run_thaw(const TaskRequest *request, const Job *job, json_t **result,
+                         GError **error)
+{
+    GuestSettings settings;
+    g_autoptr(GPtrArray) paths = guest_task_settings_read(request->settings, &settings);
+    const GuestSaver *saver = saver_of(wire_get_string(request->params, "of", ""));
+    return saver->thaw(&settings, request->native, job, error);
+}
+
 const TaskKind backup_run_task_kinds[] = {
+    {.method = "backup.thaw", .lane = TASK_LANE_FREE, .check = check_thaw, .run = run_thaw},
     {.method = "backup.run",
      .lane = TASK_LANE_BULK,
      .lets_power = TRUE,

@@ -12,3 +12,11 @@ Datastore *backup_task_open(const TaskRequest *request, gboolean create, const c
                             GError **error);
 /* "ns/berlin/vm/100" of vm/100, by the task's namespace. The caller frees it. */
 char *backup_task_group(const TaskRequest *request, const char *guest);
+/* The name of the backup job or other schedule that started the task, or NULL. Borrowed. */
+const char *backup_task_job(const TaskRequest *request);
+/* Repeats the warnings of a task (as task.show has it) that did a part of the job's work. */
+void backup_task_pass_warnings(const Job *job, const json_t *task, const char *guest);
+
+/* restore_all.c: the task backup.restore_all. */
+gboolean backup_restore_all_run(const TaskRequest *request, const Job *job, json_t **result,
+                                GError **error);

@@ -21,7 +21,8 @@ void guest_create_serve(Request *request);
 void guest_clone_serve(Request *request);
 void guest_media_serve(Request *request);
 /* For another method that makes a guest. Its task gets params, which have type and name, and
- * which this takes over. */
+ * which this takes over. They may have native, and a preferred_number, for which the guest gets
+ * another if a second node was faster. */
 void guest_create_serve_as(Request *request, json_t *params);
 /* The kind's ended(): the number of a guest that did not come to be is free again. */
 void guest_create_ended(struct Agent *agent, const TaskInfo *info);

@@ -149,9 +149,11 @@ static void begin(Request *request, json_t *params, gboolean (*decide)(Beginning
     beginning->params = params;
     beginning->name = g_strdup(wire_get_string(params, "name", ""));
     beginning->number = (int)wire_get_integer(request->params, "number", 0);
+    int first = beginning->number ? beginning->number
+                                  : (int)wire_get_integer(params, "preferred_number", 0);
     if (!decide(beginning, &error) ||
-        !guest_table_claim(request->agent->guests, beginning->kind, beginning->number,
-                           beginning->native, beginning->name, on_claimed, beginning, &error))
+        !guest_table_claim(request->agent->guests, beginning->kind, first, beginning->native,
+                           beginning->name, on_claimed, beginning, &error))
         fail(beginning, error);
 }
 
@@ -171,8 +173,10 @@ static gboolean decide_as_said(Beginning *beginning, GError **error)
                              "'%s' can't be a guest's name: say another", beginning->name);
         return FALSE;
     }
-    beginning->native =
-        choose_native(beginning->request->agent, beginning->kind, beginning->name, error);
+    const char *native = wire_get_string(beginning->params, "native", NULL);
+    beginning->native = native ? g_strdup(native)
+                               : choose_native(beginning->request->agent, beginning->kind,
+                                               beginning->name, error);
     return beginning->native != NULL;
 }
 

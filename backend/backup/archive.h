@@ -3,10 +3,13 @@
  *
  * Because of the two streams an unchanged file need not be read: the chunks of the last
  * backup's payload that hold it are named again, with whatever else is in them, and the
- * metadata says where in them the file is. A file counts as unchanged when its size and time
- * are those of the last backup and its inode has not been touched since that began. Chunks
- * of which less than half is still used are not named again: what is left of them is read
- * anew, so that old data does not pile up.
+ * metadata says where in them the file is. Chunks of which less than half is still used are
+ * not named again: what is left of them is read anew, so that old data does not pile up.
+ *
+ * A file counts as unchanged only if it is the same inode of the same file system, with the
+ * same ctime, which no program can set. pxar has no place for these, so a third stream holds
+ * them: an empty stamp, then one for each regular file, in the order of the metadata. No
+ * restore needs it.
  *
  * Archives of one stream, as older clients write them, can be read, too. An archive from a
  * store is not trusted: names, depths and sizes are checked, and nothing is ever made
@@ -33,6 +36,7 @@ typedef struct {
     guint depth;      /* 0: the root */
     guint64 position; /* of its name in the metadata */
     mode_t mode;      /* 0 for a further link to a file */
+    guint64 flags;    /* pxar's: chattr(1) attributes, and whether it is a btrfs subvolume */
     uid_t uid;
     gid_t gid;
     struct timespec modified;
@@ -56,36 +60,56 @@ gboolean archive_reader_next(ArchiveReader *reader, ArchiveEvent *event,
 gboolean archive_reader_content(ArchiveReader *reader, guint64 offset, void *data,
                                 size_t length, GError **error);
 
-/* Makes the tree below an open, empty directory. */
-gboolean archive_unpack(ArchiveReader *reader, int directory, const Job *job, GError **error);
+/* Makes the tree below an open, empty directory. What its file system cannot hold (ACLs,
+ * extended attributes, chattr attributes) is a warning of the job. With salvage, so is each
+ * file whose content cannot be read, which is left out. */
+gboolean archive_unpack(ArchiveReader *reader, int directory, gboolean salvage, const Job *job,
+                        GError **error);
 
 /* ---- writing ---- */
 
+/* The three streams, as dynamic indexes that it owns. */
 typedef struct {
-    const BackupIndex *metadata, *payload;
-    gint64 begun;     /* seconds since 1970: files touched since then are read */
-    gboolean use_all; /* name its chunks again however little of them is used */
-} ArchiveBefore;
+    BackupIndex *metadata, *payload, *stamps;
+} Archive;
+
+void archive_clear(Archive *archive);
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Archive, archive_clear)
 
 typedef struct {
     guint64 files; /* entries of all kinds */
     guint64 bytes; /* content of regular files */
     guint64 read;  /* of these, bytes that were read */
     guint torn;    /* files that changed or vanished while they were read */
+    guint hollow;  /* nested subvolumes that a btrfs snapshot shows as empty directories */
     gint64 newest; /* the latest change of any entry (its ctime), in microseconds since 1970 */
 } ArchiveFigures;
 
 typedef struct {
-    int directory;               /* open, borrowed */
-    const ArchiveBefore *before; /* NULL: everything is read */
+    int directory;         /* open, borrowed */
+    guint64 volume;        /* archive_volume() of it, or of what it is a snapshot of */
+    gint64 settled;        /* see archive_settle(); files changed since get no stamp */
+    const Archive *before; /* NULL: everything is read */
+    gboolean use_all;      /* name its chunks again however little of them is used */
     const Datastore *store;
     Packer *packer;
     const Job *job;
     double from, to;  /* percent of the job's progress */
     guint64 expected; /* bytes of content, for the progress; 0: not known */
+    /* Gets "PATH: why" for each directory whose content is not in the archive: another file
+     * system is mounted there, or it is nested too deeply. Frees its strings; may be NULL. */
+    GPtrArray *omitted;
 } ArchiveSource;
 
-/* Other file systems mounted below are left out. Fills two dynamic indexes; their chunks
- * are stored after packer_wait(). */
-gboolean archive_write(const ArchiveSource *source, BackupIndex *metadata, BackupIndex *payload,
-                       ArchiveFigures *figures, GError **error);
+/* Identifies the file system, or the btrfs subvolume, that holds an open directory. */
+guint64 archive_volume(int directory);
+/* A write through a memory mapping changes the ctime only if it hits a clean page. This writes
+ * the file system's dirty pages back, and returns a time (microseconds since 1970): a file with
+ * an older ctime cannot change without getting a new one. 0 where no such time exists. */
+gint64 archive_settle(int directory);
+
+/* Includes nested btrfs subvolumes. Fails on a file that exists and cannot be read. *archive
+ * gets new indexes, also after a failure; their chunks are stored after packer_wait(), and they
+ * must not be freed before. */
+gboolean archive_write(const ArchiveSource *source, Archive *archive, ArchiveFigures *figures,
+                       GError **error);

@@ -2,7 +2,9 @@
 
 #include "backend/backup/archive_tree.h"
 
+#include <linux/magic.h>
 #include <string.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 /* A file as large as this is named again even where other parts of its first and last
@@ -10,7 +12,8 @@
 static const guint64 LARGE = 64u << 20;
 
 struct BeforeWalk {
-    ChunkReader *metadata, *payload;
+    ChunkReader *metadata, *payload, *stamps;
+    guint64 files; /* regular ones so far, the present entry included */
     ArchiveReader *reader;
     ArchiveEvent event;
     const ArchiveEntry *entry;
@@ -22,15 +25,18 @@ static void go_on(BeforeWalk *walk)
     if (walk->event != ARCHIVE_END &&
         !archive_reader_next(walk->reader, &walk->event, &walk->entry, NULL))
         walk->event = ARCHIVE_END;
+    if (walk->event == ARCHIVE_ENTRY && S_ISREG(walk->entry->mode))
+        walk->files++;
 }
 
-BeforeWalk *before_walk_new(const Datastore *store, const ArchiveBefore *before)
+BeforeWalk *before_walk_new(const Datastore *store, const Archive *before)
 {
     if (!before)
         return NULL;
     BeforeWalk *walk = g_new0(BeforeWalk, 1);
     walk->metadata = chunk_reader_new(store, before->metadata);
     walk->payload = chunk_reader_new(store, before->payload);
+    walk->stamps = chunk_reader_new(store, before->stamps);
     walk->reader = archive_reader_new(walk->metadata, walk->payload);
     go_on(walk);
     return walk;
@@ -43,6 +49,7 @@ void before_walk_free(BeforeWalk *walk)
     archive_reader_free(walk->reader);
     chunk_reader_free(walk->metadata);
     chunk_reader_free(walk->payload);
+    chunk_reader_free(walk->stamps);
     g_free(walk);
 }
 
@@ -73,22 +80,67 @@ void before_walk_leave(BeforeWalk *walk, guint depth)
     go_on(walk);
 }
 
-gboolean before_is_same(const ArchiveBefore *before, const ArchiveEntry *entry,
-                        const struct stat *status)
+/* ---- the proof ---- */
+
+guint64 archive_volume(int directory)
 {
-    /* The kernel sets the time of change of an inode itself, whatever the times of the file
-     * are set to. Its clock may be a tick behind. */
-    return entry && S_ISREG(entry->mode) && entry->size > 0 &&
-           entry->size == (guint64)status->st_size &&
+    struct statfs status;
+    guint64 volume = 0;
+    G_STATIC_ASSERT(sizeof status.f_fsid == sizeof volume);
+    if (fstatfs(directory, &status) == 0)
+        memcpy(&volume, &status.f_fsid, sizeof volume);
+    return volume;
+}
+
+/* Others keep no ctime (FAT), write no pages back (tmpfs) or promise nothing (FUSE). */
+static gboolean keeps_ctime(int directory)
+{
+    static const guint32 ZFS_MAGIC = 0x2fc12fc1, CEPH_MAGIC = 0x00c36400;
+    const guint32 known[] = {EXT4_SUPER_MAGIC, XFS_SUPER_MAGIC, BTRFS_SUPER_MAGIC, ZFS_MAGIC,
+                             F2FS_SUPER_MAGIC, NFS_SUPER_MAGIC, CEPH_MAGIC};
+    struct statfs status;
+    if (fstatfs(directory, &status) != 0)
+        return FALSE;
+    for (size_t i = 0; i < G_N_ELEMENTS(known); i++)
+        if ((guint32)status.f_type == known[i])
+            return TRUE;
+    return FALSE;
+}
+
+gint64 archive_settle(int directory)
+{
+    /* File times come from a clock that is a tick behind, and may be cut to whole seconds. */
+    const gint64 margin = 1100000;
+    gint64 now = g_get_real_time();
+    return keeps_ctime(directory) && syncfs(directory) == 0 ? now - margin : 0;
+}
+
+Stamp before_stamp(const struct stat *status, guint64 volume, dev_t device)
+{
+    guint64 changed =
+        (guint64)status->st_ctim.tv_sec * 1000000000 + (guint64)status->st_ctim.tv_nsec;
+    if (status->st_dev != device)
+        return (Stamp){0}; /* a single file that is mounted there */
+    return (Stamp){GUINT64_TO_LE(volume), GUINT64_TO_LE(status->st_ino),
+                   GUINT64_TO_LE(changed)};
+}
+
+gboolean before_walk_is_same(BeforeWalk *walk, const struct stat *status, const Stamp *stamp)
+{
+    const ArchiveEntry *entry = walk->entry;
+    Stamp old;
+    return stamp->changed && S_ISREG(status->st_mode) && S_ISREG(entry->mode) &&
+           entry->size > 0 && entry->size == (guint64)status->st_size &&
            entry->modified.tv_sec == status->st_mtim.tv_sec &&
            entry->modified.tv_nsec == status->st_mtim.tv_nsec &&
-           status->st_ctim.tv_sec < before->begun - 1;
+           chunk_reader_read(walk->stamps, walk->files * sizeof old, &old, sizeof old, NULL) &&
+           memcmp(&old, stamp, sizeof old) == 0;
 }
 
 /* ---- what is still used ---- */
 
 typedef struct {
-    const ArchiveBefore *before;
+    const Archive *before;
     BeforeWalk *walk;
     guint64 *used; /* bytes of each chunk */
 } Survey;
@@ -106,7 +158,8 @@ static void count_file(const Survey *survey, const ArchiveEntry *entry)
     }
 }
 
-static void survey_directory(const Survey *survey, int directory, dev_t device, guint depth)
+static void survey_directory(const Survey *survey, int directory, dev_t device, guint64 volume,
+                             guint depth)
 {
     struct stat status;
     g_autoptr(GPtrArray) names = tree_names(directory);
@@ -115,33 +168,36 @@ static void survey_directory(const Survey *survey, int directory, dev_t device, 
         const ArchiveEntry *entry = before_walk_find(survey->walk, depth, name);
         if (!entry || fstatat(directory, name, &status, AT_SYMLINK_NOFOLLOW) != 0)
             continue;
-        if (before_is_same(survey->before, entry, &status))
+        const Stamp stamp = before_stamp(&status, volume, device);
+        if (before_walk_is_same(survey->walk, &status, &stamp))
             count_file(survey, entry);
-        if (!S_ISDIR(status.st_mode) || !S_ISDIR(entry->mode) || status.st_dev != device ||
-            depth >= ARCHIVE_DEPTH_MAX)
-            continue;
-        int inner = tree_open_directory(directory, name);
+        int inner = S_ISDIR(status.st_mode) && S_ISDIR(entry->mode)
+                        ? tree_open_directory(directory, name)
+                        : -1;
         if (inner < 0)
             continue;
         before_walk_enter(survey->walk);
-        survey_directory(survey, inner, device, depth + 1);
+        if (!tree_is_mount(inner, &status, device))
+            survey_directory(survey, inner, status.st_dev,
+                             status.st_dev == device ? volume : archive_volume(inner),
+                             depth + 1);
         before_walk_leave(survey->walk, depth + 1);
         (void)close(inner);
     }
 }
 
-gboolean *before_survey(const Datastore *store, const ArchiveBefore *before, int directory)
+gboolean *before_survey(const ArchiveSource *source)
 {
     struct stat status;
-    guint count = before->payload->count;
-    g_autofree guint64 *used = g_new0(guint64, count);
-    g_autoptr(BeforeWalk) walk = before_walk_new(store, before);
-    const Survey survey = {.before = before, .walk = walk, .used = used};
+    const BackupIndex *payload = source->before->payload;
+    g_autofree guint64 *used = g_new0(guint64, payload->count);
+    g_autoptr(BeforeWalk) walk = before_walk_new(source->store, source->before);
+    const Survey survey = {.before = source->before, .walk = walk, .used = used};
     before_walk_enter(walk);
-    if (!before->use_all && fstat(directory, &status) == 0)
-        survey_directory(&survey, directory, status.st_dev, 1);
-    gboolean *worth = g_new0(gboolean, count + 1);
-    for (guint i = 0; i < count; i++)
-        worth[i] = before->use_all || 2 * used[i] >= backup_index_length(before->payload, i);
+    if (!source->use_all && fstat(source->directory, &status) == 0)
+        survey_directory(&survey, source->directory, status.st_dev, source->volume, 1);
+    gboolean *worth = g_new0(gboolean, payload->count + 1);
+    for (guint i = 0; i < payload->count; i++)
+        worth[i] = source->use_all || 2 * used[i] >= backup_index_length(payload, i);
     return worth;
 }

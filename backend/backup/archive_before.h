@@ -8,10 +8,19 @@
 
 #include <sys/stat.h>
 
+/* What proves that a file is unchanged: volume, inode and ctime in nanoseconds, as they are
+ * stored (little-endian). All zeros proves nothing. */
+typedef struct {
+    guint64 volume, inode, changed;
+} Stamp;
+
+/* volume: archive_volume() of the file's directory, which is on `device`. */
+Stamp before_stamp(const struct stat *status, guint64 volume, dev_t device);
+
 typedef struct BeforeWalk BeforeWalk;
 
 /* NULL when there is nothing to compare with. */
-BeforeWalk *before_walk_new(const Datastore *store, const ArchiveBefore *before);
+BeforeWalk *before_walk_new(const Datastore *store, const Archive *before);
 void before_walk_free(BeforeWalk *walk);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(BeforeWalk, before_walk_free)
 
@@ -23,10 +32,9 @@ void before_walk_enter(BeforeWalk *walk);
 /* Past the end of the directory whose entries have that depth. */
 void before_walk_leave(BeforeWalk *walk, guint depth);
 
-/* Whether its content can only be what it was. */
-gboolean before_is_same(const ArchiveBefore *before, const ArchiveEntry *entry,
-                        const struct stat *status);
+/* Whether the entry that was found last is this very file, with the content that it had. */
+gboolean before_walk_is_same(BeforeWalk *walk, const struct stat *status, const Stamp *stamp);
 
 /* For each chunk of the old payload whether it is worth to be named again: walks the tree
- * once. NULL when nothing was worth it. */
-gboolean *before_survey(const Datastore *store, const ArchiveBefore *before, int directory);
+ * once. */
+gboolean *before_survey(const ArchiveSource *source);

@@ -29,7 +29,8 @@
 #define ITEM_PAYLOAD_START     0x834c68c2194a4ed2ull
 #define ITEM_PAYLOAD_TAIL      0x6c72b78b984c81b5ull
 
-#define ARCHIVE_DEPTH_MAX 500 /* a directory stays open for each level */
+/* Deeper than any path of PATH_MAX bytes reaches. A directory stays open for each level. */
+#define ARCHIVE_DEPTH_MAX 2050
 
 /* The attributes that the kernel keeps access lists in; the archive has items for them. */
 #define ACL_ACCESS  "system.posix_acl_access"
@@ -48,6 +49,24 @@ void archive_goodbye_arrange(GArray *rows);
 
 guint64 archive_number(const guint8 *at);
 void archive_put_number(GByteArray *bytes, guint64 number);
+
+/* ---- flags ---- */
+
+#define ARCHIVE_SUBVOLUME           0x04000000u
+#define ARCHIVE_SUBVOLUME_READ_ONLY 0x08000000u
+/* No copy-on-write, and compression on or off: a file must have these before its content. */
+#define ARCHIVE_FLAGS_EARLY 0x010c0000u
+/* Append only, immutable, read-only subvolume: these forbid further links and the removal. */
+#define ARCHIVE_FLAGS_LOCKS (0x00410000u | ARCHIVE_SUBVOLUME_READ_ONLY)
+
+/* The chattr attributes of an open file or directory; for a subvolume's top, that it is one. */
+guint64 archive_flags_read(int file, gboolean subvolume);
+/* Adds them to an open file or directory. FALSE when its file system refuses one. */
+gboolean archive_flags_apply(int file, guint64 flags);
+
+/* Opens the reader for damaged archives: it does not look into the payload before it is asked
+ * for a file's content. */
+void archive_reader_trust_payload(ArchiveReader *reader);
 
 /* ---- access lists ---- */
 

@@ -15,7 +15,7 @@ struct ArchiveReader {
     ChunkReader *metadata, *payload;
     guint64 position; /* in the metadata: the next item */
     guint depth;      /* directories that are open */
-    gboolean begun;
+    gboolean begun, trusting;
     ArchiveEntry entry;
     ArchiveAcl acl;
     GByteArray *content; /* of the last item */
@@ -45,6 +45,11 @@ void archive_reader_free(ArchiveReader *reader)
     g_free(reader->entry.name);
     g_free(reader->entry.target);
     g_free(reader);
+}
+
+void archive_reader_trust_payload(ArchiveReader *reader)
+{
+    reader->trusting = TRUE;
 }
 
 static gboolean damaged(const ArchiveReader *reader, const char *what, GError **error)
@@ -130,6 +135,7 @@ static gboolean take_status(ArchiveReader *reader, const Item *item, GError **er
     ArchiveEntry *entry = &reader->entry;
     guint64 owners = archive_number(at + 16), time = archive_number(at + 24);
     entry->mode = (mode_t)archive_number(at);
+    entry->flags = archive_number(at + 8);
     entry->uid = (uid_t)(owners & G_MAXUINT32);
     entry->gid = (gid_t)(owners >> 32);
     entry->modified.tv_sec = old ? (time_t)(time / 1000000000) : (time_t)time;
@@ -168,6 +174,8 @@ static gboolean find_content(ArchiveReader *reader, const Item *item, GError **e
     guint64 offset = archive_number(reader->content->data);
     entry->size = archive_number(reader->content->data + 8);
     entry->content = offset + ITEM_HEAD;
+    if (reader->trusting)
+        return TRUE;
     if (!chunk_reader_read(reader->payload, offset, head, sizeof head, error))
         return FALSE;
     if (archive_number(head) != ITEM_PAYLOAD ||

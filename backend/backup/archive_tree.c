@@ -1,7 +1,9 @@
 #include "backend/backup/archive_tree.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 static gint compare(gconstpointer a, gconstpointer b)
@@ -20,15 +22,52 @@ GPtrArray *tree_names(int directory)
         return NULL;
     }
     GPtrArray *names = g_ptr_array_new_with_free_func(g_free);
-    while ((entry = readdir(stream)) != NULL)
+    while (errno = 0, (entry = readdir(stream)) != NULL)
         if (!g_str_equal(entry->d_name, ".") && !g_str_equal(entry->d_name, ".."))
             g_ptr_array_add(names, g_strdup(entry->d_name));
+    int problem = errno;
     (void)closedir(stream);
     g_ptr_array_sort(names, compare);
+    if (problem)
+        g_clear_pointer(&names, g_ptr_array_unref);
+    errno = problem;
     return names;
 }
 
 int tree_open_directory(int parent, const char *name)
 {
     return openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+}
+
+int tree_open_parent(int root, const char *path, const char **name)
+{
+    int directory = tree_open_directory(root, ".");
+    for (const char *slash; directory >= 0 && (slash = strchr(path, '/')); path = slash + 1) {
+        g_autofree char *step = g_strndup(path, (gsize)(slash - path));
+        int inner = tree_open_directory(directory, g_str_equal(step, "..") ? "" : step);
+        int problem = errno;
+        (void)close(directory);
+        errno = problem;
+        directory = inner;
+    }
+    *name = path;
+    return directory;
+}
+
+gboolean tree_is_mount(int directory, const struct stat *status, dev_t device)
+{
+    struct statx more;
+    return status->st_dev != device && (statx(directory, "", AT_EMPTY_PATH, 0, &more) != 0 ||
+                                        !(more.stx_attributes_mask & STATX_ATTR_MOUNT_ROOT) ||
+                                        more.stx_attributes & STATX_ATTR_MOUNT_ROOT);
+}
+
+void tree_allow_depth(void)
+{
+    const rlim_t wanted = 4096;
+    struct rlimit limit;
+    if (getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur >= wanted)
+        return;
+    limit.rlim_cur = MIN(wanted, limit.rlim_max);
+    (void)setrlimit(RLIMIT_NOFILE, &limit);
 }

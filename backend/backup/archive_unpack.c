@@ -1,41 +1,73 @@
 #include "backend/backup/archive_private.h"
 #include "backend/backup/archive_tree.h"
+#include "backend/storage/subvolume.h"
 #include "backend/wire/error.h"
 
 #include <errno.h>
-#include <linux/openat2.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
 enum { BLOCK = 1 << 20, HOLE = 4096 };
 
-/* A directory that is being filled. Its mode and time are set when that is done. */
+/* A directory that is being filled. What its files would inherit (the default ACL, flags) and
+ * its time are set when that is done. */
 typedef struct {
     int file;
-    char *name;
-    mode_t mode;
+    gsize path_length; /* of Unpacker.path, with this directory's name */
+    GBytes *default_acl;
+    guint64 flags;
     struct timespec modified;
 } Level;
+
+/* Flags that are set last of all: a tree that has them can't be filled, nor easily removed. */
+typedef struct {
+    char *path;
+    guint64 flags;
+} Lock;
+
+/* Files that did not come back as they were. */
+typedef struct {
+    guint count;
+    char *first;
+} Loss;
 
 typedef struct {
     ArchiveReader *reader;
     const Job *job;
+    gboolean salvage;
     int root;
-    GArray *levels;
+    GArray *levels, *locks;
+    GString *path; /* of the present entry: "" for the root, "/etc/hosts" */
     guint8 *block;
-    guint64 done; /* bytes of content */
+    Loss attributes, flags, content;
 } Unpacker;
 
-static gboolean refuse(const ArchiveEntry *entry, GError **error)
+static const char *path_of(const Unpacker *unpacker)
+{
+    return unpacker->path->len ? unpacker->path->str : "/";
+}
+
+static gboolean refuse(const Unpacker *unpacker, GError **error)
 {
     int reason = errno;
-    wire_error_set(
+    return wire_fail(
         error, reason == ENOSPC || reason == EDQUOT ? WIRE_ERROR_STORAGE : WIRE_ERROR_FAILED,
-        "can't restore %s: %s", *entry->name ? entry->name : "/", g_strerror(reason));
-    return FALSE;
+        "can't restore %.500s: %s", path_of(unpacker), g_strerror(reason));
+}
+
+static void count_loss(Loss *loss, const char *path)
+{
+    if (loss->count++ == 0)
+        loss->first = g_strdup(path);
+}
+
+static void report_loss(const Unpacker *unpacker, const Loss *loss, const char *what)
+{
+    if (loss->count)
+        job_warn(unpacker->job, "%s: %.300s%s (%u in all)", what, loss->first,
+                 loss->count > 1 ? " and others" : "", loss->count);
 }
 
 static Level *top(const Unpacker *unpacker)
@@ -45,24 +77,73 @@ static Level *top(const Unpacker *unpacker)
 
 /* ---- what a file is besides its content ---- */
 
+/* attribute: name, NUL, value. Some file systems have no place for it, or for none of that
+ * size: the files are worth more. */
+static gboolean set_attribute(Unpacker *unpacker, const char *path, GBytes *attribute,
+                              GError **error)
+{
+    gsize length;
+    const char *key = g_bytes_get_data(attribute, &length);
+    size_t head = strlen(key) + 1;
+    if (lsetxattr(path, key, key + head, length - head, 0) == 0)
+        return TRUE;
+    if (errno != ENOTSUP && errno != E2BIG && errno != ERANGE &&
+        !(errno == EPERM && g_str_has_prefix(key, "trusted.")))
+        return refuse(unpacker, error);
+    count_loss(&unpacker->attributes, path_of(unpacker));
+    return TRUE;
+}
+
 /* Attributes after the owner, whose change takes capabilities away. */
-static gboolean set_details(int directory, const ArchiveEntry *entry, GError **error)
+static gboolean set_details(Unpacker *unpacker, int directory, const ArchiveEntry *entry,
+                            GError **error)
 {
     const char *name = *entry->name ? entry->name : ".";
     g_autofree char *path = g_strdup_printf("/proc/self/fd/%d/%s", directory, name);
     if (fchownat(directory, name, entry->uid, entry->gid, AT_SYMLINK_NOFOLLOW) != 0 ||
         (!S_ISLNK(entry->mode) && fchmodat(directory, name, entry->mode & 07777, 0) != 0))
-        return refuse(entry, error);
+        return refuse(unpacker, error);
     for (guint i = 0; i < entry->attributes->len; i++) {
-        gsize length;
-        const char *key = g_bytes_get_data(entry->attributes->pdata[i], &length);
-        size_t head = strlen(key) + 1;
-        /* Some file systems have no place for them: the files are worth more. */
-        if (lsetxattr(path, key, key + head, length - head, 0) != 0 && errno != ENOTSUP)
-            return refuse(entry, error);
+        GBytes *attribute = entry->attributes->pdata[i];
+        if (S_ISDIR(entry->mode) &&
+            g_str_equal(g_bytes_get_data(attribute, NULL), ACL_DEFAULT)) {
+            g_bytes_unref(top(unpacker)->default_acl);
+            top(unpacker)->default_acl = g_bytes_ref(attribute);
+        } else if (!set_attribute(unpacker, path, attribute, error)) {
+            return FALSE;
+        }
     }
     const struct timespec times[] = {entry->modified, entry->modified};
-    return utimensat(directory, name, times, AT_SYMLINK_NOFOLLOW) == 0 || refuse(entry, error);
+    return utimensat(directory, name, times, AT_SYMLINK_NOFOLLOW) == 0 ||
+           refuse(unpacker, error);
+}
+
+static void set_flags(Unpacker *unpacker, int file, guint64 flags)
+{
+    if (!archive_flags_apply(file, flags & ~(guint64)ARCHIVE_FLAGS_LOCKS))
+        count_loss(&unpacker->flags, path_of(unpacker));
+    if (flags & ARCHIVE_FLAGS_LOCKS) {
+        Lock lock = {g_strdup(unpacker->path->len ? unpacker->path->str : "/."),
+                     flags & ARCHIVE_FLAGS_LOCKS};
+        g_array_append_val(unpacker->locks, lock);
+    }
+}
+
+/* They are in the order in which they were finished, so a directory comes after its files. */
+static void set_locks(Unpacker *unpacker)
+{
+    for (guint i = 0; i < unpacker->locks->len; i++) {
+        const Lock *lock = &g_array_index(unpacker->locks, Lock, i);
+        const char *name;
+        int parent = tree_open_parent(unpacker->root, lock->path + 1, &name);
+        int file = parent < 0 ? -1 : openat(parent, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+        if (file < 0 || !archive_flags_apply(file, lock->flags))
+            count_loss(&unpacker->flags, lock->path);
+        if (file >= 0)
+            (void)close(file);
+        if (parent >= 0)
+            (void)close(parent);
+    }
 }
 
 /* ---- content ---- */
@@ -94,45 +175,52 @@ static gboolean write_block(int file, const guint8 *data, size_t length, guint64
     return TRUE;
 }
 
+/* Half a file would pass for a whole one, so none is left. */
+static gboolean leave_out(Unpacker *unpacker, const ArchiveEntry *entry, const char *why)
+{
+    (void)unlinkat(top(unpacker)->file, entry->name, 0);
+    job_log(unpacker->job, "%s is not restored: %s", path_of(unpacker), why);
+    count_loss(&unpacker->content, path_of(unpacker));
+    return TRUE;
+}
+
 static gboolean make_file(Unpacker *unpacker, const ArchiveEntry *entry, GError **error)
 {
+    g_autoptr(GError) damage = NULL;
     int file = openat(top(unpacker)->file, entry->name,
                       O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
-    gboolean good = file >= 0 && ftruncate(file, (off_t)entry->size) == 0;
-    if (!good)
-        (void)refuse(entry, error);
-    for (guint64 offset = 0; good && offset < entry->size;) {
+    if (file < 0)
+        return refuse(unpacker, error);
+    set_flags(unpacker, file, entry->flags & ARCHIVE_FLAGS_EARLY);
+    gboolean good = ftruncate(file, (off_t)entry->size) == 0 || refuse(unpacker, error);
+    for (guint64 offset = 0; good && offset < entry->size; offset += BLOCK) {
         size_t length = MIN(entry->size - offset, BLOCK);
-        good =
-            job_continue(unpacker->job, error) &&
-            archive_reader_content(unpacker->reader, offset, unpacker->block, length, error) &&
-            (write_block(file, unpacker->block, length, offset) || refuse(entry, error));
-        offset += length;
-        unpacker->done += length;
+        good = job_continue(unpacker->job, error) &&
+               archive_reader_content(unpacker->reader, offset, unpacker->block, length,
+                                      unpacker->salvage ? &damage : error) &&
+               (write_block(file, unpacker->block, length, offset) || refuse(unpacker, error));
     }
-    if (file >= 0 && close(file) != 0 && good)
-        good = refuse(entry, error);
-    return good;
+    if (good)
+        set_flags(unpacker, file, entry->flags & ~(guint64)ARCHIVE_FLAGS_EARLY);
+    if (close(file) != 0 && good)
+        good = refuse(unpacker, error);
+    if (damage)
+        return leave_out(unpacker, entry, damage->message);
+    return good && set_details(unpacker, top(unpacker)->file, entry, error);
 }
 
 /* A further link to a file that was made before. The way to it may not lead through links
  * that the archive has made: they can point anywhere. */
-static gboolean make_link(const Unpacker *unpacker, const ArchiveEntry *entry, GError **error)
+static gboolean make_link(Unpacker *unpacker, const ArchiveEntry *entry, GError **error)
 {
-    struct open_how how = {.flags = O_PATH | O_CLOEXEC | O_NOFOLLOW,
-                           .resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS};
-    struct stat status;
-    const char *target = entry->target;
-    /* The last component may be a symbolic link itself, so its directory is opened. */
-    g_autofree char *directory = g_path_get_dirname(target);
-    g_autofree char *name = g_path_get_basename(target);
-    how.flags |= O_DIRECTORY;
-    int parent = (int)syscall(SYS_openat2, unpacker->root, directory, &how, sizeof how);
-    gboolean good = parent >= 0 && fstatat(parent, name, &status, AT_SYMLINK_NOFOLLOW) == 0 &&
-                    !S_ISDIR(status.st_mode) &&
-                    linkat(parent, name, top(unpacker)->file, entry->name, 0) == 0;
+    const char *name;
+    int parent = tree_open_parent(unpacker->root, entry->target, &name);
+    gboolean good =
+        parent >= 0 && linkat(parent, name, top(unpacker)->file, entry->name, 0) == 0;
     if (!good)
-        (void)refuse(entry, error);
+        good = errno == ENOENT && unpacker->content.count
+                   ? leave_out(unpacker, entry, "it is a hard link to a damaged file")
+                   : refuse(unpacker, error);
     if (parent >= 0)
         (void)close(parent);
     return good;
@@ -140,75 +228,90 @@ static gboolean make_link(const Unpacker *unpacker, const ArchiveEntry *entry, G
 
 /* ---- directories ---- */
 
-static void push(Unpacker *unpacker, int file, const ArchiveEntry *entry)
+/* Off btrfs a subvolume becomes a directory, and *flags no longer say that it is one. */
+static int make_directory(int parent, const char *name, guint64 *flags)
 {
-    Level level = {.file = file,
-                   .name = g_strdup(entry->name),
-                   .mode = entry->mode & 07777,
-                   .modified = entry->modified};
-    g_array_append_val(unpacker->levels, level);
+    if (*flags & ARCHIVE_SUBVOLUME && subvolume_is_here(parent) &&
+        subvolume_make(parent, name) == 0)
+        return tree_open_directory(parent, name);
+    *flags &= ~(guint64)ARCHIVE_SUBVOLUME_READ_ONLY;
+    return mkdirat(parent, name, 0700) == 0 ? tree_open_directory(parent, name) : -1;
 }
 
 static gboolean enter(Unpacker *unpacker, const ArchiveEntry *entry, GError **error)
 {
-    if (unpacker->levels->len == 0) {
-        int root = openat(unpacker->root, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-        if (root < 0 || !set_details(root, entry, error))
-            return refuse(entry, error);
-        push(unpacker, root, entry);
-        return TRUE;
+    gboolean is_root = unpacker->levels->len == 0;
+    int parent = is_root ? unpacker->root : top(unpacker)->file;
+    Level level = {
+        .path_length = unpacker->path->len, .flags = entry->flags, .modified = entry->modified};
+    level.file = is_root ? tree_open_directory(parent, ".")
+                         : make_directory(parent, entry->name, &level.flags);
+    if (level.file < 0)
+        return refuse(unpacker, error);
+    g_array_append_val(unpacker->levels, level);
+    if (is_root) { /* it may have inherited these from the storage */
+        (void)fremovexattr(level.file, ACL_DEFAULT);
+        (void)fremovexattr(level.file, ACL_ACCESS);
     }
-    int parent = top(unpacker)->file;
-    if (mkdirat(parent, entry->name, 0700) != 0)
-        return refuse(entry, error);
-    int file = tree_open_directory(parent, entry->name);
-    if (file < 0)
-        return refuse(entry, error);
-    push(unpacker, file, entry);
-    return set_details(parent, entry, error);
+    return set_details(unpacker, parent, entry, error);
 }
 
 static gboolean leave(Unpacker *unpacker, GError **error)
 {
-    Level *level = top(unpacker);
+    const Level *level = top(unpacker);
     const struct timespec times[] = {level->modified, level->modified};
-    gboolean good = futimens(level->file, times) == 0;
-    if (!good)
-        wire_error_set(error, WIRE_ERROR_FAILED, "can't restore %s: %s", level->name,
-                       g_strerror(errno));
-    (void)close(level->file);
-    g_free(level->name);
+    g_autofree char *path = g_strdup_printf("/proc/self/fd/%d/.", level->file);
+    set_flags(unpacker, level->file, level->flags);
+    gboolean good =
+        (!level->default_acl || set_attribute(unpacker, path, level->default_acl, error)) &&
+        (futimens(level->file, times) == 0 || refuse(unpacker, error));
     g_array_set_size(unpacker->levels, unpacker->levels->len - 1);
     return good;
 }
 
 static gboolean make_entry(Unpacker *unpacker, const ArchiveEntry *entry, GError **error)
 {
+    if (*entry->name)
+        g_string_append_printf(unpacker->path, "/%s", entry->name);
     if (S_ISDIR(entry->mode))
         return enter(unpacker, entry, error);
-    int parent = top(unpacker)->file;
     if (entry->mode == 0)
         return make_link(unpacker, entry, error);
-    if (S_ISREG(entry->mode)) {
-        if (!make_file(unpacker, entry, error))
+    if (S_ISREG(entry->mode))
+        return make_file(unpacker, entry, error);
+    int parent = top(unpacker)->file;
+    int made = S_ISLNK(entry->mode)
+                   ? symlinkat(entry->target, parent, entry->name)
+                   : mknodat(parent, entry->name, (entry->mode & S_IFMT) | 0600, entry->device);
+    return made == 0 ? set_details(unpacker, parent, entry, error) : refuse(unpacker, error);
+}
+
+/* Behind damaged metadata nothing can be found; what came before it stays. */
+static gboolean give_up(Unpacker *unpacker, const GError *damage, GError **error)
+{
+    job_warn(unpacker->job,
+             "the list of files is damaged in %.300s; files that sort after those restored "
+             "there are lost: %s",
+             path_of(unpacker), damage->message);
+    while (unpacker->levels->len > 0) {
+        g_string_truncate(unpacker->path, top(unpacker)->path_length);
+        if (!leave(unpacker, error))
             return FALSE;
-    } else if (S_ISLNK(entry->mode)) {
-        if (symlinkat(entry->target, parent, entry->name) != 0)
-            return refuse(entry, error);
-    } else if (mknodat(parent, entry->name, (entry->mode & S_IFMT) | 0600, entry->device) !=
-               0) {
-        return refuse(entry, error);
     }
-    return set_details(parent, entry, error);
+    return TRUE;
 }
 
 static gboolean unpack(Unpacker *unpacker, GError **error)
 {
     ArchiveEvent event;
     const ArchiveEntry *entry;
+    g_autoptr(GError) damage = NULL;
     for (;;) {
-        if (!archive_reader_next(unpacker->reader, &event, &entry, error))
-            return FALSE;
+        gboolean inside = unpacker->levels->len > 0;
+        g_string_truncate(unpacker->path, inside ? top(unpacker)->path_length : 0);
+        if (!archive_reader_next(unpacker->reader, &event, &entry,
+                                 unpacker->salvage && inside ? &damage : error))
+            return damage && give_up(unpacker, damage, error);
         if (event == ARCHIVE_END)
             return TRUE;
         if (event == ARCHIVE_LEAVE ? !leave(unpacker, error)
@@ -217,17 +320,42 @@ static gboolean unpack(Unpacker *unpacker, GError **error)
     }
 }
 
-gboolean archive_unpack(ArchiveReader *reader, int directory, const Job *job, GError **error)
+static void level_clear(gpointer data)
 {
-    Unpacker unpacker = {.reader = reader,
-                         .job = job,
-                         .root = directory,
-                         .levels = g_array_new(FALSE, FALSE, sizeof(Level)),
-                         .block = g_malloc(BLOCK)};
+    Level *level = data;
+    (void)close(level->file);
+    g_bytes_unref(level->default_acl);
+}
+
+static void lock_clear(gpointer data)
+{
+    g_free(((Lock *)data)->path);
+}
+
+gboolean archive_unpack(ArchiveReader *reader, int directory, gboolean salvage, const Job *job,
+                        GError **error)
+{
+    g_autoptr(GArray) levels = g_array_new(FALSE, FALSE, sizeof(Level));
+    g_autoptr(GArray) locks = g_array_new(FALSE, FALSE, sizeof(Lock));
+    g_autoptr(GString) path = g_string_new(NULL);
+    g_autofree guint8 *block = g_malloc(BLOCK);
+    Unpacker unpacker = {reader, job, salvage, directory, levels, locks, path, block};
+    g_array_set_clear_func(levels, level_clear);
+    g_array_set_clear_func(locks, lock_clear);
+    tree_allow_depth();
+    if (salvage)
+        archive_reader_trust_payload(reader);
     gboolean good = unpack(&unpacker, error);
-    while (unpacker.levels->len > 0)
-        (void)leave(&unpacker, NULL);
-    g_array_unref(unpacker.levels);
-    g_free(unpacker.block);
+    if (good) {
+        set_locks(&unpacker);
+        report_loss(&unpacker, &unpacker.content, "damaged files are left out (see the log)");
+        report_loss(&unpacker, &unpacker.attributes,
+                    "this storage can't hold the ACLs or extended attributes of");
+        report_loss(&unpacker, &unpacker.flags,
+                    "this storage can't hold the chattr attributes of");
+    }
+    g_free(unpacker.attributes.first);
+    g_free(unpacker.flags.first);
+    g_free(unpacker.content.first);
     return good;
 }

@@ -4,13 +4,17 @@
 #include "backend/wire/error.h"
 
 #include <errno.h>
+#include <linux/magic.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
+#include <sys/vfs.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
-enum { VERSION = 2 };
+enum { VERSION = 2, LEASE_POLL_US = 50000 };
+/* btrfs: the inode of a subvolume's top, and of what a snapshot has in the place of one. */
+enum { SUBVOLUME_INODE = 256, HOLLOW_INODE = 2 };
 
 /* The first of several links to a file. */
 typedef struct {
@@ -20,7 +24,7 @@ typedef struct {
 
 typedef struct {
     const ArchiveSource *source;
-    ChunkStream *metadata, *payload;
+    ChunkStream *metadata, *payload, *stamps;
     ArchiveFigures *figures;
     BeforeWalk *walk;
     gboolean *worth;   /* chunks of the last payload that may be named again */
@@ -30,7 +34,8 @@ typedef struct {
     GHashTable *links; /* "device:inode" -> FirstLink */
     GString *path;
     GByteArray *items; /* of the entry that is being written */
-    dev_t device;
+    char *names;       /* XATTR_LIST_MAX bytes, and */
+    guint8 *value;     /* XATTR_SIZE_MAX: too much for the stack of a deep tree */
 } Writer;
 
 typedef struct {
@@ -38,9 +43,17 @@ typedef struct {
     int parent, file; /* file: open, or -1 */
     struct stat status;
     const ArchiveEntry *before;
+    dev_t device;   /* of its parent, */
+    guint64 volume; /* and that one's archive_volume() */
 } Node;
 
 static gboolean write_tree(Writer *writer, const Node *node, guint depth, GError **error);
+
+static gboolean unreadable(const Writer *writer, GError **error)
+{
+    return wire_fail(error, WIRE_ERROR_FAILED, "can't read /%s: %s", writer->path->str,
+                     g_strerror(errno));
+}
 
 /* ---- items ---- */
 
@@ -61,11 +74,11 @@ static void put_text(GByteArray *items, guint64 type, const char *text)
     put_item(items, type, text, strlen(text) + 1);
 }
 
-static void put_status(GByteArray *items, const struct stat *status)
+static void put_status(GByteArray *items, const struct stat *status, guint64 flags)
 {
     put_head(items, ITEM_ENTRY, 40);
     archive_put_number(items, status->st_mode);
-    archive_put_number(items, 0);
+    archive_put_number(items, flags);
     archive_put_number(items, status->st_uid | (guint64)status->st_gid << 32);
     archive_put_number(items, (guint64)status->st_mtim.tv_sec);
     archive_put_number(items, (guint64)status->st_mtim.tv_nsec);
@@ -78,16 +91,22 @@ static guint64 type_of_attribute(const char *name)
         return ITEM_FCAPS;
     if (g_str_equal(name, ACL_ACCESS) || g_str_equal(name, ACL_DEFAULT))
         return ITEM_ACL_USER;
-    return g_str_has_prefix(name, "user.") || g_str_has_prefix(name, "security.") ? ITEM_XATTR
-                                                                                  : 0;
+    if (g_str_has_prefix(name, "trusted.SGI_ACL_")) /* XFS shows its ACLs a second time */
+        return 0;
+    return g_str_has_prefix(name, "user.") || g_str_has_prefix(name, "security.") ||
+                   g_str_has_prefix(name, "trusted.")
+               ? ITEM_XATTR
+               : 0;
 }
 
-static void put_attribute(GByteArray *items, const char *path, const char *name, guint64 type)
+static gboolean put_attribute(const Writer *writer, const char *path, const char *name,
+                              guint64 type)
 {
-    guint8 value[XATTR_SIZE_MAX];
-    ssize_t length = lgetxattr(path, name, value, sizeof value);
+    GByteArray *items = writer->items;
+    const guint8 *value = writer->value;
+    ssize_t length = lgetxattr(path, name, writer->value, XATTR_SIZE_MAX);
     if (length < 0)
-        return;
+        return errno == ENODATA || errno == ENOENT;
     if (type == ITEM_FCAPS) {
         put_item(items, type, value, (size_t)length);
     } else if (type == ITEM_ACL_USER) {
@@ -97,21 +116,26 @@ static void put_attribute(GByteArray *items, const char *path, const char *name,
         g_byte_array_append(items, (const guint8 *)name, (guint)strlen(name) + 1);
         g_byte_array_append(items, value, (guint)length);
     }
+    return TRUE;
 }
 
 /* In the order of the format: attributes, access lists, capabilities. */
-static void put_attributes(GByteArray *items, const Node *node)
+static gboolean put_attributes(const Writer *writer, const Node *node, GError **error)
 {
     static const guint64 order[] = {ITEM_XATTR, ITEM_ACL_USER, ITEM_FCAPS};
-    char names[XATTR_LIST_MAX];
+    const char *names = writer->names;
     g_autofree char *path =
         node->name ? g_strdup_printf("/proc/self/fd/%d/%s", node->parent, node->name)
                    : g_strdup_printf("/proc/self/fd/%d/.", node->parent);
-    ssize_t length = llistxattr(path, names, sizeof names);
+    ssize_t length = llistxattr(path, writer->names, XATTR_LIST_MAX);
+    if (length < 0 && errno != ENOTSUP && errno != ENOENT)
+        return unreadable(writer, error);
     for (size_t i = 0; length > 0 && i < G_N_ELEMENTS(order); i++)
         for (const char *name = names; name < names + length; name += strlen(name) + 1)
-            if (type_of_attribute(name) == order[i])
-                put_attribute(items, path, name, order[i]);
+            if (type_of_attribute(name) == order[i] &&
+                !put_attribute(writer, path, name, order[i]))
+                return unreadable(writer, error);
+    return TRUE;
 }
 
 static gboolean flush_items(Writer *writer, GError **error)
@@ -125,11 +149,12 @@ static gboolean flush_items(Writer *writer, GError **error)
 /* ---- content ---- */
 
 /* The new offset of a file whose chunks the last backup has; FALSE: read it. */
-static gboolean name_again(Writer *writer, const Node *node, guint64 *offset, GError **error)
+static gboolean name_again(Writer *writer, const Node *node, const Stamp *stamp,
+                           guint64 *offset, GError **error)
 {
-    const ArchiveBefore *before = writer->source->before;
+    const Archive *before = writer->source->before;
     const ArchiveEntry *entry = node->before;
-    if (!entry || !before_is_same(before, entry, &node->status))
+    if (!entry || !before_walk_is_same(writer->walk, &node->status, stamp))
         return FALSE;
     guint64 start = entry->content - ITEM_HEAD, end = entry->content + entry->size;
     guint first = backup_index_find(before->payload, start);
@@ -170,11 +195,8 @@ static gboolean read_content(Writer *writer, const Node *node, GError **error)
         ssize_t got = ended ? 0 : read(node->file, to, room);
         if (got < 0 && errno == EINTR)
             continue;
-        if (got < 0) {
-            wire_error_set(error, WIRE_ERROR_FAILED, "can't read %s: %s", writer->path->str,
-                           g_strerror(errno));
-            return FALSE;
-        }
+        if (got < 0)
+            return unreadable(writer, error);
         if (got == 0) {
             ended = TRUE;
             memset(to, 0, room);
@@ -201,11 +223,21 @@ static void tell_progress(const Writer *writer)
                  "saving files");
 }
 
+static gint64 change_time(const struct stat *status)
+{
+    return (gint64)status->st_ctim.tv_sec * G_USEC_PER_SEC + status->st_ctim.tv_nsec / 1000;
+}
+
 static gboolean write_content(Writer *writer, const Node *node, GError **error)
 {
     guint64 offset, size = (guint64)node->status.st_size;
     GError *failure = NULL;
-    if (!name_again(writer, node, &offset, &failure)) {
+    Stamp stamp = {0};
+    if (change_time(&node->status) < writer->source->settled)
+        stamp = before_stamp(&node->status, node->volume, node->device);
+    if (!chunk_stream_write(writer->stamps, &stamp, sizeof stamp, error))
+        return FALSE;
+    if (!name_again(writer, node, &stamp, &offset, &failure)) {
         g_autoptr(GByteArray) head = g_byte_array_new();
         if (failure) {
             g_propagate_error(error, failure);
@@ -260,8 +292,8 @@ static gboolean write_link(Writer *writer, const Node *node, guint64 position)
 
 static gboolean write_target(Writer *writer, const Node *node, GError **error)
 {
-    char target[PATH_MAX];
-    ssize_t length = readlinkat(node->parent, node->name, target, sizeof target - 1);
+    char *target = writer->names;
+    ssize_t length = readlinkat(node->parent, node->name, target, PATH_MAX - 1);
     if (length <= 0) {
         wire_error_set(error, WIRE_ERROR_FAILED, "can't read the link %s: %s",
                        writer->path->str, g_strerror(errno));
@@ -274,9 +306,7 @@ static gboolean write_target(Writer *writer, const Node *node, GError **error)
 
 static void note_change(const Writer *writer, const struct stat *status)
 {
-    gint64 changed =
-        (gint64)status->st_ctim.tv_sec * G_USEC_PER_SEC + status->st_ctim.tv_nsec / 1000;
-    writer->figures->newest = MAX(writer->figures->newest, changed);
+    writer->figures->newest = MAX(writer->figures->newest, change_time(status));
 }
 
 static gboolean write_node(Writer *writer, const Node *node, guint depth, GError **error)
@@ -288,8 +318,10 @@ static gboolean write_node(Writer *writer, const Node *node, guint depth, GError
         return flush_items(writer, error);
     if (S_ISDIR(node->status.st_mode))
         return write_tree(writer, node, depth, error);
-    put_status(writer->items, &node->status);
-    put_attributes(writer->items, node);
+    put_status(writer->items, &node->status,
+               node->file < 0 ? 0 : archive_flags_read(node->file, FALSE));
+    if (!put_attributes(writer, node, error))
+        return FALSE;
     if (S_ISREG(node->status.st_mode) && !write_content(writer, node, error))
         return FALSE;
     if (S_ISLNK(node->status.st_mode) && !write_target(writer, node, error))
@@ -302,7 +334,7 @@ static gboolean write_node(Writer *writer, const Node *node, guint depth, GError
     return flush_items(writer, error);
 }
 
-/* Opens what has content. FALSE: it has gone since its name was read. */
+/* Opens what has content. FALSE and errno; see has_gone(). */
 static gboolean open_node(Node *node)
 {
     node->file = -1;
@@ -317,25 +349,45 @@ static gboolean open_node(Node *node)
     if (node->file < 0)
         return FALSE;
     /* It may have become another one between the two. */
+    errno = ENOENT;
     return fstat(node->file, &node->status) == 0 &&
            (S_ISREG(node->status.st_mode) || S_ISDIR(node->status.st_mode));
 }
 
-static gboolean write_child(Writer *writer, int parent, const char *name, gboolean known,
-                            guint depth, GArray *rows, GError **error)
+/* It was removed or replaced since its name was read. */
+static gboolean has_gone(int problem)
+{
+    return problem == ENOENT || problem == ELOOP || problem == ENXIO || problem == ESTALE;
+}
+
+/* A file server may hold a lease on it, which the kernel ends after a while. */
+static gboolean open_patiently(const Writer *writer, Node *node)
+{
+    while (!open_node(node)) {
+        if (errno != EWOULDBLOCK || !job_continue(writer->source->job, NULL))
+            return FALSE;
+        g_usleep(LEASE_POLL_US);
+    }
+    return TRUE;
+}
+
+static gboolean write_child(Writer *writer, Node node, gboolean known, guint depth,
+                            GArray *rows, GError **error)
 {
     gsize length = writer->path->len;
-    Node node = {.name = name, .parent = parent};
+    const char *name = node.name;
     g_string_append_printf(writer->path, "%s%s", length ? "/" : "", name);
     gboolean good = TRUE;
-    if (open_node(&node)) {
+    if (open_patiently(writer, &node)) {
         GoodbyeRow row = {archive_name_hash(name), chunk_stream_position(writer->metadata), 0};
         node.before = known ? before_walk_find(writer->walk, depth, name) : NULL;
         good = write_node(writer, &node, depth, error);
         row.size = chunk_stream_position(writer->metadata) - row.offset;
         g_array_append_val(rows, row);
-    } else {
+    } else if (has_gone(errno)) {
         writer->figures->torn++;
+    } else {
+        good = unreadable(writer, error);
     }
     if (node.file >= 0)
         (void)close(node.file);
@@ -360,32 +412,64 @@ static void put_goodbye(Writer *writer, GArray *rows, guint64 entry)
     archive_put_number(writer->items, ITEM_HEAD + length);
 }
 
+static gboolean is_btrfs_inode(const Node *node, ino_t inode)
+{
+    struct statfs status;
+    return node->name && node->status.st_ino == inode && fstatfs(node->file, &status) == 0 &&
+           (guint32)status.f_type == BTRFS_SUPER_MAGIC;
+}
+
+/* Why the content of a directory stays out of the archive, or NULL. */
+static const char *reason_to_omit(const Node *node, guint depth)
+{
+    if (tree_is_mount(node->file, &node->status, node->device))
+        return "another file system is mounted there";
+    return depth + 1 >= ARCHIVE_DEPTH_MAX ? "directories are nested too deeply" : NULL;
+}
+
+static gboolean write_children(Writer *writer, const Node *node, gboolean known, guint depth,
+                               GArray *rows, GError **error)
+{
+    struct stat listed;
+    Node child = {.parent = node->file,
+                  .device = node->status.st_dev,
+                  .volume = node->status.st_dev == node->device ? node->volume
+                                                                : archive_volume(node->file)};
+    g_autoptr(GPtrArray) names = tree_names(node->file);
+    if (!names)
+        return has_gone(errno) || unreadable(writer, error);
+    /* The directory may have changed between its status and its names. */
+    if (fstat(node->file, &listed) == 0)
+        note_change(writer, &listed);
+    for (guint i = 0; i < names->len; i++) {
+        child.name = names->pdata[i];
+        if (!write_child(writer, child, known, depth + 1, rows, error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
 /* A directory, behind its name if it has one. */
 static gboolean write_tree(Writer *writer, const Node *node, guint depth, GError **error)
 {
     g_autoptr(GArray) rows = g_array_new(FALSE, FALSE, sizeof(GoodbyeRow));
     guint64 entry = chunk_stream_position(writer->metadata) + writer->items->len;
     gboolean known = writer->walk && node->before && S_ISDIR(node->before->mode);
-    if (depth >= ARCHIVE_DEPTH_MAX) {
-        wire_error_set(error, WIRE_ERROR_LIMIT, "directories are nested too deeply at %s",
-                       writer->path->str);
+    const char *omit = reason_to_omit(node, depth);
+    writer->figures->hollow += !omit && is_btrfs_inode(node, HOLLOW_INODE);
+    put_status(writer->items, &node->status,
+               omit ? 0
+                    : archive_flags_read(node->file, is_btrfs_inode(node, SUBVOLUME_INODE)));
+    if (!put_attributes(writer, node, error) || !flush_items(writer, error) ||
+        !job_continue(writer->source->job, error))
         return FALSE;
-    }
-    put_status(writer->items, &node->status);
-    put_attributes(writer->items, node);
-    if (!flush_items(writer, error) || !job_continue(writer->source->job, error))
-        return FALSE;
-    g_autoptr(GPtrArray) names =
-        node->status.st_dev == writer->device ? tree_names(node->file) : NULL;
-    /* The directory may have changed between its status and its names. */
-    struct stat listed;
-    if (node->status.st_dev == writer->device && fstat(node->file, &listed) == 0)
-        note_change(writer, &listed);
+    if (omit && writer->source->omitted)
+        g_ptr_array_add(writer->source->omitted,
+                        g_strdup_printf("%.300s: %s", writer->path->str, omit));
     if (known)
         before_walk_enter(writer->walk);
-    for (guint i = 0; names && i < names->len; i++)
-        if (!write_child(writer, node->file, names->pdata[i], known, depth + 1, rows, error))
-            return FALSE;
+    if (!omit && !write_children(writer, node, known, depth, rows, error))
+        return FALSE;
     if (known)
         before_walk_leave(writer->walk, depth + 1);
     put_goodbye(writer, rows, entry);
@@ -399,12 +483,13 @@ static gboolean write_all(Writer *writer, GError **error)
     static const ArchiveEntry root_before = {.mode = S_IFDIR};
     Node root = {.parent = writer->source->directory,
                  .file = writer->source->directory,
+                 .volume = writer->source->volume,
                  .before = writer->walk ? &root_before : NULL};
     if (fstat(root.file, &root.status) != 0) {
         wire_error_set(error, WIRE_ERROR_FAILED, "can't read the files: %s", g_strerror(errno));
         return FALSE;
     }
-    writer->device = root.status.st_dev;
+    root.device = root.status.st_dev;
     put_head(writer->items, ITEM_VERSION, 8);
     archive_put_number(writer->items, VERSION);
     if (!flush_items(writer, error))
@@ -413,28 +498,43 @@ static gboolean write_all(Writer *writer, GError **error)
     gboolean good =
         chunk_stream_write(writer->payload, writer->items->data, writer->items->len, error);
     g_byte_array_set_size(writer->items, 0);
-    good = good && write_tree(writer, &root, 0, error);
+    /* A stamp for the root comes first, so that the stream is never empty. */
+    good = good && chunk_stream_write(writer->stamps, &(Stamp){0}, sizeof(Stamp), error) &&
+           write_tree(writer, &root, 0, error);
     put_head(writer->items, ITEM_PAYLOAD_TAIL, 0);
     return good &&
            chunk_stream_write(writer->payload, writer->items->data, writer->items->len,
                               error) &&
            chunk_stream_cut(writer->payload, error) &&
-           chunk_stream_cut(writer->metadata, error);
+           chunk_stream_cut(writer->stamps, error) && chunk_stream_cut(writer->metadata, error);
 }
 
-gboolean archive_write(const ArchiveSource *source, BackupIndex *metadata, BackupIndex *payload,
-                       ArchiveFigures *figures, GError **error)
+void archive_clear(Archive *archive)
+{
+    g_clear_pointer(&archive->metadata, backup_index_free);
+    g_clear_pointer(&archive->payload, backup_index_free);
+    g_clear_pointer(&archive->stamps, backup_index_free);
+}
+
+gboolean archive_write(const ArchiveSource *source, Archive *archive, ArchiveFigures *figures,
+                       GError **error)
 {
     ArchiveFigures found = {0};
-    g_autoptr(ChunkStream) first = chunk_stream_new(source->packer, metadata);
-    g_autoptr(ChunkStream) second = chunk_stream_new(source->packer, payload);
+    tree_allow_depth();
+    *archive = (Archive){backup_index_new_dynamic(), backup_index_new_dynamic(),
+                         backup_index_new_dynamic()};
+    g_autoptr(ChunkStream) first = chunk_stream_new(source->packer, archive->metadata);
+    g_autoptr(ChunkStream) second = chunk_stream_new(source->packer, archive->payload);
+    g_autoptr(ChunkStream) third = chunk_stream_new(source->packer, archive->stamps);
     g_autoptr(BeforeWalk) walk = before_walk_new(source->store, source->before);
-    g_autofree gboolean *worth =
-        source->before ? before_survey(source->store, source->before, source->directory) : NULL;
+    g_autofree gboolean *worth = source->before ? before_survey(source) : NULL;
     Writer writer = {
         .source = source,
         .metadata = first,
         .payload = second,
+        .stamps = third,
+        .names = g_malloc(XATTR_LIST_MAX),
+        .value = g_malloc(XATTR_SIZE_MAX),
         .figures = &found,
         .walk = walk,
         .worth = worth,
@@ -446,6 +546,8 @@ gboolean archive_write(const ArchiveSource *source, BackupIndex *metadata, Backu
     g_hash_table_unref(writer.links);
     g_string_free(writer.path, TRUE);
     g_byte_array_unref(writer.items);
+    g_free(writer.names);
+    g_free(writer.value);
     if (good)
         *figures = found;
     return good;

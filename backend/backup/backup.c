@@ -61,16 +61,20 @@ static gboolean make_group(BackupWriter *writer, const char *owner, GError **err
     return good;
 }
 
-/* Later than every backup of the group, whatever the clock says: what is newest must be
- * found by its name. Two that begin within a second get two names. */
+/* What is newest must be found by its name, also when two backups begin within a second, or on
+ * nodes whose clocks differ a little. One from the far future is not followed: all later ones
+ * would have false dates, and retention would take them for those of one day. */
 static gboolean make_directory(BackupWriter *writer, GError **error)
 {
     g_autoptr(GPtrArray) present = backup_list(writer->store, writer->group, error);
     if (!present)
         return FALSE;
     writer->time = g_get_real_time() / G_USEC_PER_SEC;
-    if (present->len > 0)
-        writer->time = MAX(writer->time, ((const Backup *)present->pdata[0])->time + 1);
+    for (guint i = 0; i < present->len; i++) {
+        const Backup *other = present->pdata[i];
+        if (!other->future)
+            writer->time = MAX(writer->time, other->time + 1);
+    }
     int top = datastore_directory(writer->store);
     for (;; writer->time++) {
         g_free(writer->name);
@@ -161,6 +165,15 @@ gboolean backup_writer_add_blob(BackupWriter *writer, const char *name, const vo
         return FALSE;
     note_file(writer, name, size, &sum);
     return TRUE;
+}
+
+gboolean backup_writer_add_secret(BackupWriter *writer, const char *name, const char *text,
+                                  GError **error)
+{
+    mode_t before = umask(077);
+    gboolean good = backup_writer_add_blob(writer, name, text, strlen(text), error);
+    (void)umask(before);
+    return good;
 }
 
 gboolean backup_writer_add_index(BackupWriter *writer, const char *name,

@@ -23,13 +23,18 @@
 
 typedef struct BackupWriter BackupWriter;
 
-/* Makes the directory of a new backup, later than all of its group. owner: "root@pam". */
+/* Makes the directory of a new backup, later than all of its group that are not dated in the
+ * future. owner: "root@pam". */
 BackupWriter *backup_writer_new(Datastore *store, const char *group, const char *owner,
                                 GError **error);
 const char *backup_writer_name(const BackupWriter *writer);
 /* Small content; name ends in ".blob". */
 gboolean backup_writer_add_blob(BackupWriter *writer, const char *name, const void *data,
                                 size_t length, GError **error);
+/* The same, readable by its owner alone. It changes the umask for a moment: call it before
+ * any chunk is packed. */
+gboolean backup_writer_add_secret(BackupWriter *writer, const char *name, const char *text,
+                                  GError **error);
 /* name ends in ".fidx" or ".didx". All of its chunks have been stored. */
 gboolean backup_writer_add_index(BackupWriter *writer, const char *name,
                                  const BackupIndex *index, GError **error);
@@ -48,6 +53,7 @@ typedef struct {
     json_t *manifest; /* NULL: unfinished, or damaged (problem) */
     char *problem;    /* may be NULL */
     gboolean kept;    /* protected from being deleted */
+    gboolean future;  /* dated later than now: this clock or that of its node was wrong */
 } Backup;
 
 void backup_free(Backup *backup);
@@ -58,7 +64,7 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(Backup, backup_free)
 GPtrArray *backup_list(const Datastore *store, const char *group, GError **error);
 /* WIRE_ERROR_NOT_FOUND, WIRE_ERROR_PARSE. */
 json_t *backup_manifest_read(const Datastore *store, const char *name, GError **error);
-/* The newest finished backup of a group before which nothing speaks; NULL: none. */
+/* The newest finished backup of a group that is not damaged or of the future; NULL: none. */
 Backup *backup_find_last(const Datastore *store, const char *group);
 /* The entry of a file in a manifest, or NULL. Borrowed. */
 const json_t *backup_file_find(const json_t *manifest, const char *file);

@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { LIST_MAX = 200000, NAMESPACES_MAX = 7 };
+enum { LIST_MAX = 200000, NAMESPACES_MAX = 7, CLOCK_SKEW_S = 300 };
 
 void backup_free(Backup *backup)
 {
@@ -205,6 +205,7 @@ static Backup *look_at(const Datastore *store, const char *group, const char *mo
     backup->group = g_strdup(group);
     backup->name = g_strdup_printf("%s/%s", group, moment);
     backup->time = backup_time_parse(moment);
+    backup->future = backup->time > g_get_real_time() / G_USEC_PER_SEC + CLOCK_SKEW_S;
     backup->manifest = backup_manifest_read(store, backup->name, &error);
     if (error && wire_error_code(error) != WIRE_ERROR_NOT_FOUND)
         backup->problem = g_strdup(error->message);
@@ -263,7 +264,8 @@ Backup *backup_find_last(const Datastore *store, const char *group)
         const Backup *backup = all->pdata[i];
         const json_t *check =
             json_object_get(json_object_get(backup->manifest, "unprotected"), "verify_state");
-        if (backup->manifest && g_strcmp0(wire_get_string(check, "state", NULL), "failed") != 0)
+        if (backup->manifest && !backup->future &&
+            g_strcmp0(wire_get_string(check, "state", NULL), "failed") != 0)
             return g_ptr_array_steal_index(all, i);
     }
     return NULL;

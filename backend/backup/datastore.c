@@ -69,7 +69,6 @@ static gboolean make_layout(const Datastore *store)
 {
     if (!datastore_make_folder(store, store->directory, ".chunks"))
         return FALSE;
-    /* The last: a directory without it is no datastore yet. */
     int lock =
         openat(store->directory, ".lock", O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0644);
     if (lock < 0)
@@ -102,6 +101,19 @@ gboolean datastore_create(const char *path, GError **error)
     return make_layout(store) || refuse(error, path, "can't prepare the directory of backups");
 }
 
+/* A copy of a datastore may lack the empty file. Where it can't be made, the copy is read
+ * without a lock. */
+static gboolean open_lock(Datastore *store)
+{
+    if (faccessat(store->directory, ".lock", F_OK, AT_SYMLINK_NOFOLLOW) != 0 &&
+        errno == ENOENT && !make_layout(store))
+        return errno == EACCES || errno == EROFS;
+    store->lock = openat(store->directory, ".lock", O_RDWR | O_NOFOLLOW | O_CLOEXEC);
+    if (store->lock < 0 && (errno == EACCES || errno == EROFS))
+        store->lock = openat(store->directory, ".lock", O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    return store->lock >= 0;
+}
+
 Datastore *datastore_open(const char *path, GError **error)
 {
     g_autoptr(Datastore) store = open_directory(path, error);
@@ -109,10 +121,7 @@ Datastore *datastore_open(const char *path, GError **error)
         return NULL;
     store->chunks =
         openat(store->directory, ".chunks", O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    store->lock = openat(store->directory, ".lock", O_RDWR | O_NOFOLLOW | O_CLOEXEC);
-    if (store->lock < 0 && (errno == EACCES || errno == EROFS))
-        store->lock = openat(store->directory, ".lock", O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
-    if (store->chunks >= 0 && store->lock >= 0)
+    if (store->chunks >= 0 && open_lock(store))
         return g_steal_pointer(&store);
     wire_error_set(error, errno == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_UNAVAILABLE,
                    errno == ENOENT ? "there are no backups in %s" : "can't open backups in %s",
@@ -177,6 +186,8 @@ gboolean datastore_lock(Datastore *store, DatastoreUse use, gboolean patient, co
     struct flock lock = {.l_type = use == DATASTORE_CLEAN ? F_WRLCK : F_RDLCK,
                          .l_whence = SEEK_SET};
     gboolean told = FALSE;
+    if (store->lock < 0 && use == DATASTORE_SHARED)
+        return TRUE;
     while (fcntl(store->lock, F_OFD_SETLK, &lock) != 0) {
         if (errno != EAGAIN && errno != EACCES && errno != EINTR)
             return refuse(error, store->path, "can't lock the directory of backups");

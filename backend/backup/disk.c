@@ -19,7 +19,15 @@ enum {
 };
 
 typedef struct nbd_handle Nbd;
-G_DEFINE_AUTOPTR_CLEANUP_FUNC(Nbd, nbd_close)
+
+/* Without a goodbye the server logs an error. */
+static void close_disk(Nbd *nbd)
+{
+    if (nbd_aio_is_ready(nbd) == 1)
+        (void)nbd_aio_disconnect(nbd, 0);
+    nbd_close(nbd);
+}
+G_DEFINE_AUTOPTR_CLEANUP_FUNC(Nbd, close_disk)
 
 /* reason: 0 for the last that libnbd knows. */
 static gboolean refuse(const DiskServer *server, const char *what, int reason, GError **error)
@@ -254,7 +262,8 @@ typedef struct {
     const Datastore *store;
     const BackupIndex *index;
     ChunkDigest zeros;
-    gint next; /* atomic */
+    gboolean salvage;
+    gint next, lost; /* atomic */
     GMutex mutex;
     GError *failure;
 } Restore;
@@ -268,9 +277,18 @@ static gboolean restore_chunk(Restore *restore, Nbd *nbd, guint8 *buffer, guint 
     size_t length = backup_index_length(index, place);
     if (chunk_digest_equal(digest, &restore->zeros))
         return TRUE;
-    return datastore_chunk_read(restore->store, digest, buffer, length, error) &&
-           (transfer(nbd, TRUE, buffer, length, backup_index_start(index, place), &reason) ||
-            refuse(restore->server, "written", reason, error));
+    guint64 start = backup_index_start(index, place);
+    g_autoptr(GError) damage = NULL;
+    if (datastore_chunk_read(restore->store, digest, buffer, length,
+                             restore->salvage ? &damage : error))
+        return transfer(nbd, TRUE, buffer, length, start, &reason) ||
+               refuse(restore->server, "written", reason, error);
+    if (!damage)
+        return FALSE;
+    g_atomic_int_inc(&restore->lost);
+    job_log(restore->server->job, "%s: %zu bytes at offset %" G_GUINT64_FORMAT " are lost: %s",
+            restore->server->what, length, start, damage->message);
+    return TRUE;
 }
 
 /* One at a time: a job is no place for two threads. */
@@ -307,19 +325,41 @@ static gpointer run_restore(gpointer data)
     return NULL;
 }
 
-gboolean disk_restore(const DiskServer *server, const Datastore *store,
-                      const BackupIndex *index, GError **error)
+static ChunkDigest digest_of_zeros(const BackupIndex *index)
 {
-    Restore restore = {.server = server, .store = store, .index = index};
-    GThread *threads[RESTORE_THREADS];
+    ChunkDigest digest;
     g_autofree guint8 *zeros = g_malloc0(index->chunk_size);
-    chunk_digest_make(zeros, index->chunk_size, &restore.zeros);
+    chunk_digest_make(zeros, index->chunk_size, &digest);
+    return digest;
+}
+
+guint64 disk_data_size(const BackupIndex *index)
+{
+    const ChunkDigest zeros = digest_of_zeros(index);
+    guint64 size = 0;
+    for (guint i = 0; i < index->count; i++)
+        if (!chunk_digest_equal(backup_index_digest(index, i), &zeros))
+            size += backup_index_length(index, i);
+    return size;
+}
+
+gboolean disk_restore(const DiskServer *server, const Datastore *store,
+                      const BackupIndex *index, gboolean salvage, GError **error)
+{
+    Restore restore = {server, store, index, digest_of_zeros(index), salvage};
+    GThread *threads[RESTORE_THREADS];
     g_mutex_init(&restore.mutex);
     for (size_t i = 0; i < G_N_ELEMENTS(threads); i++)
         threads[i] = g_thread_new("restore", run_restore, &restore);
     for (size_t i = 0; i < G_N_ELEMENTS(threads); i++)
         (void)g_thread_join(threads[i]);
     g_mutex_clear(&restore.mutex);
+    if (restore.lost)
+        job_warn(
+            server->job,
+            "%s has zeros in the place of %d damaged chunks, which the log lists: check its "
+            "file systems",
+            server->what, restore.lost);
     if (restore.failure)
         g_propagate_error(error, restore.failure);
     return restore.failure == NULL;

@@ -29,6 +29,9 @@ typedef struct {
 BackupIndex *disk_save(const DiskServer *server, Packer *packer, const BackupIndex *before,
                        const char *bitmap, DiskFigures *figures, GError **error);
 
-/* Writes the image to a disk that is as large and reads as zeros. */
+/* The most bytes that disk_restore() writes: those of the chunks that are not all zeros. */
+guint64 disk_data_size(const BackupIndex *index);
+/* Writes the image to a disk that is at least as large and reads as zeros. With salvage, chunks
+ * that cannot be read stay zeros, and the job is warned. */
 gboolean disk_restore(const DiskServer *server, const Datastore *store,
-                      const BackupIndex *index, GError **error);
+                      const BackupIndex *index, gboolean salvage, GError **error);

@@ -74,7 +74,7 @@ Packer *packer_new(Datastore *store, guint threads)
     if (threads == 0)
         threads = MIN(g_get_num_processors() + 1 /* that waits for the disk */, THREADS_MAX);
     packer->store = store;
-    packer->buffers = threads + 2;
+    packer->buffers = threads + 3; /* an archive's three streams hold one each */
     packer->idle = g_ptr_array_new_with_free_func(g_free);
     g_mutex_init(&packer->mutex);
     g_cond_init(&packer->changed);

@@ -12,6 +12,8 @@ static const char *kept_anyway(const Backup *backup)
         json_object_get(json_object_get(backup->manifest, "unprotected"), "verify_state");
     if (backup->kept)
         return "protected";
+    if (backup->future)
+        return "future";
     if (g_strcmp0(wire_get_string(check, "state", NULL), "failed") == 0)
         return "damaged";
     return backup->manifest ? NULL : backup->problem ? "damaged" : "unfinished";

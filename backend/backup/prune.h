@@ -2,9 +2,9 @@
  *
  * As Proxmox does it: the newest `last` ones, then the newest of each of so many hours, days,
  * weeks, months and years, where periods that an earlier rule covers don't count again. Times
- * are local. Protected backups are kept and count for nothing, as do damaged ones: the good one
- * before such a one must not go for it. Unfinished ones are left to the clean-up. Without any
- * rule everything is kept.
+ * are local. Protected backups are kept and count for nothing, as do damaged ones and those
+ * dated in the future: a good one must not go for such a one. Unfinished ones are left to the
+ * clean-up. Without any rule everything is kept.
  */
 #pragma once
 

@@ -27,7 +27,7 @@ gboolean guest_backup_finish(GuestBackup *backup, GError **error)
 
 BackupIndex *guest_backup_known(const GuestBackup *backup, const char *file)
 {
-    if (!backup->before || !backup_file_find(backup->before->manifest, file))
+    if (backup->full || !backup->before || !backup_file_find(backup->before->manifest, file))
         return NULL;
     g_autoptr(GError) error = NULL;
     g_autoptr(BackupIndex) index = backup_index_load(backup->store, backup->before->name,

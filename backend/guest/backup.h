@@ -8,8 +8,9 @@
  * (the state of its TPM), drive-scsi0.img.fidx and so on (its disks and cloud-init's seed,
  * named as Proxmox does).
  *
- * Files of a container: lxc.conf.blob, root.mpxar.didx and root.ppxar.didx (its files), and
- * such a pair for each further volume: mp0, mp1 and so on, by its place among the mounts.
+ * Files of a container: lxc.conf.blob, root.mpxar.didx and root.ppxar.didx (its files),
+ * root.stamps.didx (see backup/archive.h; older backups lack it), and the same three for each
+ * further volume: mp0, mp1 and so on, by its place among the mounts.
  */
 #pragma once
 
@@ -17,13 +18,18 @@
 #include "backend/backup/packer.h"
 #include "backend/guest/driver.h"
 
-typedef struct {
+typedef struct GuestBackup {
     Datastore *store; /* locked for sharing */
     BackupWriter *writer;
     Packer *packer;
     const Backup *before; /* the guest's last one there; NULL: none */
     guint chunk_size;     /* bytes, for disks */
     const char *scratch;  /* a directory of this node for what is needed meanwhile */
+    gboolean full;        /* read everything, whatever `before` has */
+    guint freeze_seconds; /* how long a VM's agent may take to freeze; 0: it is not asked */
+    /* The agent was asked and did not answer in time: has somebody call GuestSaver.thaw. */
+    void (*thaw_later)(const struct GuestBackup *backup);
+    gconstpointer user;
     const Job *job;
     const json_t *note; /* an object: what the caller's recovery needs, part of each note */
     json_t *words;      /* an object that becomes "gantry" in the manifest */
@@ -43,6 +49,7 @@ typedef struct GuestRestore {
     const char *backup;     /* its name */
     const json_t *manifest;
     const char *native, *name; /* of the restored guest */
+    const char *uuid;          /* of a new container; NULL: a fresh one */
     /* That guest is there, and must be off. Its old disks or files stay, unused. */
     gboolean over;
     /* A VM's disks by their targets, ["vda"]; NULL: all. A new VM has no others, and an old one
@@ -50,10 +57,14 @@ typedef struct GuestRestore {
     const json_t *disks;
     gboolean same_macs; /* it keeps the old one's MAC addresses */
     gboolean trusted;   /* its definition may name programs that the node runs */
+    gboolean salvage;   /* go on past damaged chunks */
     /* Makes an empty volume, which the caller removes again unless a definition comes to name
      * it. old: where the saved one was, a path or pool/image; may be NULL. */
     gboolean (*make)(const struct GuestRestore *restore, int role, const char *old,
                      StorageWish wish, StorageAddress *address, GError **error);
+    /* Grows the disk that was made last, or sets the size limit of that tree. Bytes. */
+    gboolean (*resize)(const struct GuestRestore *restore, StorageFormat format, guint64 size,
+                       GError **error);
     gpointer user;
     json_t *note;    /* the task's; the driver may add to it */
     json_t *remarks; /* sentences for the person; the driver may add some */
@@ -78,6 +89,11 @@ typedef struct GuestSaver {
     /* Finishes or removes what it had made besides volumes. May be NULL. */
     gboolean (*restore_recover)(const GuestSettings *settings, const json_t *note,
                                 const Job *job, GError **error);
+    /* Waits until the guest's agent answers or the guest is off, and thaws its file systems.
+     * NULL: guests of this kind have no agent. */
+    gboolean (*thaw)(const GuestSettings *settings, const char *native, const Job *job,
+                     GError **error);
+    const char *definition; /* the file of a backup that holds it */
 } GuestSaver;
 
 extern const GuestSaver guest_saver_kvm, guest_saver_lxc;

@@ -180,9 +180,10 @@ def container(lab, rpc):
     lab.sh("mkdir -p $1/data; dd if=/dev/urandom of=$1/data/big bs=1M count=40 2>/dev/null; echo one >$1/data/small;"
            "ln $1/data/small $1/data/same; ln -s small $1/data/link; chown 33:44 $1/data/small; sync", root)
     eventually(lambda: rpc.state("c1") == "running")
+    # A file that changed in the last second before a backup is read again by the next.
+    eventually(lambda: int(lab.sh("echo $(( $(date +%s) - $(stat -c %Z $1/data/big) ))", root)) > 2)
     first = done("a container is saved while it runs", rpc, "backup.run", guest="c1")["result"]
     same("and runs on", "RUNNING", lab.lxc_state("c1"))
-    eventually(lambda: lab.sh("echo $(( $(date +%s) - $(stat -c %Z $1/data/big) ))", root) > "5")
     lab.sh("echo two >$1/data/small", root)
     second = done("and again", rpc, "backup.run", guest="c1")["result"]
     check("only what changed is read", second["read"] < first["read"] / 2 and second["stored"] < 8 << 20, (first, second))

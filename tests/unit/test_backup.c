@@ -360,30 +360,35 @@ static void put_file(const char *root, const char *name, size_t length, guint32 
 }
 
 typedef struct {
-    BackupIndex *metadata, *payload;
+    Archive archive;
     ArchiveFigures figures;
     PackerFigures packed;
+    guint omitted;
 } Saved;
 
-static char *save_tree(Datastore *store, const char *root, const ArchiveBefore *before,
-                       Saved *saved)
+static char *save_tree(Datastore *store, const char *root, const Archive *before, Saved *saved)
 {
     g_autoptr(GError) error = NULL;
     g_autoptr(Packer) packer = packer_new(store, 2);
     g_autoptr(BackupWriter) writer = backup_writer_new(store, "ct/101", "root@pam", &error);
     int directory = open(root, O_RDONLY | O_DIRECTORY);
-    ArchiveSource source = {
-        .directory = directory, .before = before, .store = store, .packer = packer};
-    saved->metadata = backup_index_new_dynamic();
-    saved->payload = backup_index_new_dynamic();
-    gboolean good =
-        archive_write(&source, saved->metadata, saved->payload, &saved->figures, &error);
+    g_autoptr(GPtrArray) omitted = g_ptr_array_new_with_free_func(g_free);
+    ArchiveSource source = {.directory = directory,
+                            .settled = G_MAXINT64,
+                            .before = before,
+                            .store = store,
+                            .packer = packer,
+                            .omitted = omitted};
+    gboolean good = archive_write(&source, &saved->archive, &saved->figures, &error);
     g_assert_no_error(error);
     g_assert_true(good && packer_wait(packer, &error));
-    g_assert_true(backup_writer_add_index(writer, "root.mpxar.didx", saved->metadata, &error));
-    g_assert_true(backup_writer_add_index(writer, "root.ppxar.didx", saved->payload, &error));
+    g_assert_true(
+        backup_writer_add_index(writer, "root.mpxar.didx", saved->archive.metadata, &error));
+    g_assert_true(
+        backup_writer_add_index(writer, "root.ppxar.didx", saved->archive.payload, &error));
     g_assert_true(backup_writer_finish(writer, NULL, &error));
     g_assert_no_error(error);
+    saved->omitted = omitted->len;
     saved->packed = packer_figures(packer);
     (void)close(directory);
     return g_strdup(backup_writer_name(writer));
@@ -392,12 +397,12 @@ static char *save_tree(Datastore *store, const char *root, const ArchiveBefore *
 static void unpack_tree(const Datastore *store, const Saved *saved, const char *to)
 {
     g_autoptr(GError) error = NULL;
-    g_autoptr(ChunkReader) metadata = chunk_reader_new(store, saved->metadata);
-    g_autoptr(ChunkReader) payload = chunk_reader_new(store, saved->payload);
+    g_autoptr(ChunkReader) metadata = chunk_reader_new(store, saved->archive.metadata);
+    g_autoptr(ChunkReader) payload = chunk_reader_new(store, saved->archive.payload);
     g_autoptr(ArchiveReader) reader = archive_reader_new(metadata, payload);
     g_assert_cmpint(g_mkdir(to, 0700), ==, 0);
     int directory = open(to, O_RDONLY | O_DIRECTORY);
-    (void)archive_unpack(reader, directory, NULL, &error);
+    (void)archive_unpack(reader, directory, FALSE, NULL, &error);
     g_assert_no_error(error);
     (void)close(directory);
 }
@@ -439,12 +444,6 @@ static void make_tree(const char *root)
     (void)setxattr(first, "user.colour", "blue", 4, 0);
 }
 
-static void saved_clear(Saved *saved)
-{
-    backup_index_free(saved->metadata);
-    backup_index_free(saved->payload);
-}
-
 static void test_tree(void)
 {
     g_autofree char *path = NULL, *root = g_build_filename(work, "tree", NULL);
@@ -461,10 +460,8 @@ static void test_tree(void)
     g_autofree char *listed = look("tree", path, name, "root");
     g_assert_nonnull(strstr(listed, "\"/etc/a/b/f49\""));
 
-    /* In the far future nothing was touched since, but what has another size or time. */
-    ArchiveBefore before = {first.metadata, first.payload, G_MAXINT64, FALSE};
     put_file(root, "etc/small", 101, 9);
-    g_autofree char *again = save_tree(store, root, &before, &second);
+    g_autofree char *again = save_tree(store, root, &first.archive, &second);
     g_assert_cmpuint(second.figures.read, <, 10 << 20);
     g_assert_cmpuint(second.packed.stored, <, 10 << 20);
     unpack_tree(store, &second, copy2);
@@ -472,8 +469,36 @@ static void test_tree(void)
     g_assert_cmpstr(now, ==, then);
     g_free(look("tree", path, again, "root"));
     g_free(look("check", path, NULL, NULL));
-    saved_clear(&first);
-    saved_clear(&second);
+    archive_clear(&first.archive);
+    archive_clear(&second.archive);
+}
+
+/* What lies below the limit is named, and all above it comes back. */
+static void test_deep_tree(void)
+{
+    g_autofree char *path = NULL, *root = g_build_filename(work, "deep", NULL);
+    g_autofree char *copy = g_build_filename(work, "deep-copy", NULL);
+    g_autoptr(Datastore) store = open_store(&path);
+    Saved saved;
+    g_assert_cmpint(g_mkdir(root, 0700), ==, 0);
+    int directory = open(root, O_RDONLY | O_DIRECTORY), inner;
+    for (int i = 0; i < ARCHIVE_DEPTH_MAX + 5; i++, directory = inner) {
+        g_assert_cmpint(mkdirat(directory, "dir", 0700), ==, 0);
+        inner = openat(directory, "dir", O_RDONLY | O_DIRECTORY);
+        (void)close(directory);
+    }
+    (void)close(directory);
+    g_free(save_tree(store, root, NULL, &saved));
+    g_assert_cmpuint(saved.omitted, ==, 1);
+    unpack_tree(store, &saved, copy);
+    int depth = 0;
+    for (directory = open(copy, O_RDONLY | O_DIRECTORY); directory >= 0; directory = inner) {
+        inner = openat(directory, "dir", O_RDONLY | O_DIRECTORY);
+        (void)close(directory);
+        depth++;
+    }
+    g_assert_cmpint(depth, ==, ARCHIVE_DEPTH_MAX);
+    archive_clear(&saved.archive);
 }
 
 int main(int argc, char **argv)
@@ -493,6 +518,7 @@ int main(int argc, char **argv)
     g_test_add_func("/backup/locks", test_locks);
     g_test_add_func("/backup/prune", test_prune);
     g_test_add_func("/backup/tree", test_tree);
+    g_test_add_func("/backup/deep-tree", test_deep_tree);
     g_test_add_func("/backup/collect", test_collect);
     g_test_add_func("/backup/verify", test_verify);
     int status = g_test_run();

@@ -79,6 +79,18 @@ static gboolean add_beside(const GuestBackup *backup, KvmDomain *domain, const K
            add_small(backup, "tpm.blob", tpm, error);
 }
 
+static void warn_of_omitted_disks(const GuestBackup *backup, KvmXml *xml)
+{
+    g_autoptr(GPtrArray) disks = kvm_xml_disks(xml);
+    for (guint i = 0; i < disks->len; i++) {
+        const KvmXmlDisk *disk = disks->pdata[i];
+        if (disk->target && !kvm_disk_is_own(disk) && g_strcmp0(disk->device, "cdrom") != 0 &&
+            g_strcmp0(disk->device, "floppy") != 0)
+            job_warn(backup->job, "disk %s is not in the backup: it is %s", disk->target,
+                     disk->readonly ? "read-only" : "a LUN that is passed through");
+    }
+}
+
 static gboolean add_definition(GuestBackup *backup, KvmDomain *domain, json_t **archives,
                                GError **error)
 {
@@ -93,9 +105,11 @@ static gboolean add_definition(GuestBackup *backup, KvmDomain *domain, json_t **
         backup_writer_add_blob(backup->writer, "domain.xml.blob", text, strlen(text), error) &&
         add_beside(backup, domain, xml, error);
     free(text);
-    if (good)
-        *archives = name_archives(xml);
-    return good;
+    if (!good)
+        return FALSE;
+    warn_of_omitted_disks(backup, xml);
+    *archives = name_archives(xml);
+    return TRUE;
 }
 
 /* ---- a running VM ---- */
@@ -119,7 +133,8 @@ static void decide(Live *live, const json_t *archives)
             disk->changes = FALSE;
         disk->changes = disk->changes && index && index->chunk_size == live->backup->chunk_size;
         job_log(live->backup->job, "%s: %s", disk->target,
-                disk->changes ? "reads only what changed since the last backup"
+                disk->changes        ? "reads only what changed since the last backup"
+                : live->backup->full ? "reads everything"
                 : index && index->chunk_size != live->backup->chunk_size
                     ? "reads everything, since the last backup has chunks of another size"
                 : index ? "reads everything, since QEMU has no list of what changed "
@@ -395,7 +410,25 @@ static gboolean kvm_backup_recover(const GuestSettings *settings, const char *na
     return connection && (domain || wire_error_code(failure) == WIRE_ERROR_NOT_FOUND);
 }
 
+/* libvirt sends nothing to an agent that is still busy, so the thaw can't be queued. */
+static gboolean kvm_thaw(const GuestSettings *settings, const char *native, const Job *job,
+                         GError **error)
+{
+    job_progress(job, -1, "waiting for the guest's agent");
+    for (; job_continue(job, error); g_usleep(G_USEC_PER_SEC)) {
+        g_autoptr(KvmConnection) connection =
+            kvm_connect_patiently(settings->libvirt_uri, error);
+        g_autoptr(KvmDomain) domain =
+            connection ? kvm_domain_find(connection, native, error) : NULL;
+        if (!domain || virDomainIsActive(domain) == 0 || kvm_agent_thaw(domain))
+            return domain != NULL;
+    }
+    return FALSE;
+}
+
 const GuestSaver guest_saver_kvm = {
+    .definition = "domain.xml.blob",
+    .thaw = kvm_thaw,
     .save = kvm_backup,
     .save_recover = kvm_backup_recover,
     .restore = kvm_restore,

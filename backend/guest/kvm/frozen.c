@@ -278,12 +278,44 @@ static gboolean keep_note(const KvmFrozen *frozen, GError **error)
                              json_pack("{s:o}", "frozen", kvm_frozen_describe(frozen)), error);
 }
 
+/* The limit belongs to the domain, not to the call; libvirt's default is none. */
+static void limit_agent(KvmDomain *domain, int seconds)
+{
+    (void)virDomainAgentSetResponseTimeout(domain, seconds, 0);
+}
+
+KvmFreeze kvm_agent_freeze(KvmDomain *domain, guint seconds, const Job *job)
+{
+    gint64 deadline = g_get_monotonic_time() + (gint64)seconds * G_USEC_PER_SEC;
+    job_progress(job, -1, "freezing the guest's file systems");
+    job_log(job, "asking the guest's agent to freeze its file systems");
+    limit_agent(domain, (int)seconds);
+    gboolean done = virDomainFSFreeze(domain, NULL, 0, 0) >= 0;
+    limit_agent(domain, VIR_DOMAIN_AGENT_RESPONSE_TIMEOUT_BLOCK);
+    if (done || g_get_monotonic_time() < deadline - G_USEC_PER_SEC / 10)
+        return done ? KVM_FREEZE_DONE : KVM_FREEZE_NONE;
+    job_warn(
+        job,
+        "the guest's agent did not freeze its file systems within %u s, so they are copied "
+        "as after a power cut: check its freeze hooks",
+        seconds);
+    return KVM_FREEZE_LATE;
+}
+
+gboolean kvm_agent_thaw(KvmDomain *domain)
+{
+    limit_agent(domain, KVM_FREEZE_SECONDS);
+    gboolean done = virDomainFSThaw(domain, NULL, 0, 0) >= 0;
+    limit_agent(domain, VIR_DOMAIN_AGENT_RESPONSE_TIMEOUT_BLOCK);
+    return done;
+}
+
 /* Whether the VM goes on, as far as libvirt can tell: it may have been killed just now. */
 static gboolean let_go(KvmDomain *domain, gboolean quiet)
 {
     int state = 0, reason = 0;
     (void)virDomainResume(domain);
-    gboolean thawed = !quiet || virDomainFSThaw(domain, NULL, 0, 0) >= 0;
+    gboolean thawed = !quiet || kvm_agent_thaw(domain);
     return virDomainGetState(domain, &state, &reason, 0) == 0 && state != VIR_DOMAIN_PAUSED &&
            thawed;
 }
@@ -298,7 +330,12 @@ static gboolean freeze(KvmFrozen *frozen, GError **error)
     frozen->held = runs;
     if (!keep_note(frozen, error))
         return FALSE;
-    gboolean quiet = runs && virDomainFSFreeze(frozen->domain, NULL, 0, 0) >= 0;
+    const GuestBackup *backup = frozen->backup;
+    KvmFreeze answer =
+        runs && backup->freeze_seconds
+            ? kvm_agent_freeze(frozen->domain, backup->freeze_seconds, backup->job)
+            : KVM_FREEZE_NONE;
+    gboolean quiet = answer == KVM_FREEZE_DONE;
     gboolean good = !runs || virDomainSuspend(frozen->domain) == 0;
     if (!good)
         kvm_error_set(error, "the VM can't be paused for a moment");
@@ -308,10 +345,13 @@ static gboolean freeze(KvmFrozen *frozen, GError **error)
         kvm_error_set(error, "the VM was paused for a moment and can't be resumed");
         good = FALSE;
     }
-    job_log(frozen->backup->job,
-            quiet ? "the guest's file systems were at rest"
-                  : "the guest's agent did not answer: its files are as after a "
-                    "power cut");
+    if (answer == KVM_FREEZE_LATE || frozen->held)
+        backup->thaw_later(backup);
+    job_log(backup->job, quiet ? "the guest's file systems were at rest"
+                         : !backup->freeze_seconds
+                             ? "the guest was not frozen: its files are as after a power cut"
+                             : "the guest's agent did not answer: its files are as after a "
+                               "power cut");
     return good && keep_note(frozen, error);
 }
 
@@ -510,7 +550,7 @@ static void resume(KvmDomain *domain)
     if (virDomainGetState(domain, &state, &reason, 0) == 0 && state == VIR_DOMAIN_PAUSED &&
         reason == VIR_DOMAIN_PAUSED_USER)
         (void)virDomainResume(domain);
-    (void)virDomainFSThaw(domain, NULL, 0, 0);
+    (void)kvm_agent_thaw(domain);
 }
 
 static void end_from(KvmDomain *domain, const json_t *frozen, gboolean good, const Job *job)

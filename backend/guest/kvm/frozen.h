@@ -37,6 +37,19 @@ typedef struct {
     guint64 reserve; /* bytes of the scratch files' disk that must stay free */
 } KvmFrozen;
 
+typedef enum {
+    KVM_FREEZE_DONE,
+    KVM_FREEZE_NONE, /* no agent answered, or it refused */
+    KVM_FREEZE_LATE, /* it took the request and did not answer in time: it may still freeze */
+} KvmFreeze;
+
+#define KVM_FREEZE_SECONDS 60
+
+/* Asks the guest's agent to freeze its file systems, and to thaw them. Both have a time limit.
+ */
+KvmFreeze kvm_agent_freeze(KvmDomain *domain, guint seconds, const Job *job);
+gboolean kvm_agent_thaw(KvmDomain *domain);
+
 /* What can be frozen: writable disks. Fills disks; changes nothing. WIRE_ERROR_UNAVAILABLE
  * where this QEMU would not survive it. */
 gboolean kvm_frozen_look(KvmFrozen *frozen, GError **error);

@@ -1,7 +1,8 @@
 /* Bringing a VM back: its disks into new volumes, its firmware's and its TPM's state under
  * passing names, then its definition; then these files get their names. Beside the old one it
- * has another name, UUID and other MACs. In the place of the old one it has the same, and the
- * old disks stay as they are, used by nobody: who has restored the wrong backup can go back.
+ * has another name, UUID and other MACs; the caller says which. In the place of the old one it
+ * has the same, and the old disks stay as they are, used by nobody: who has restored the wrong
+ * backup can go back.
  *
  * The note gets {"uuid", "mark", "files": [{"from", "to", "kept"}]}. kept is the second name of
  * what was there, and mark is a text that only the restored definition has. Where that
@@ -188,6 +189,39 @@ static const json_t *saved_file(const Restoring *restoring, const KvmXmlDisk *di
                : NULL;
 }
 
+/* A storage wants free space for all of a new disk. Where it has less, a thin disk is made as
+ * large as its data, and then grown. QEMU refuses to write past the page cache to a raw file
+ * that does not end at a block's end. */
+static gboolean make_disk(const GuestRestore *restore, const KvmXmlDisk *disk,
+                          const BackupIndex *index, StorageAddress *address, GError **error)
+{
+    const guint64 block = 4096, whole = (index->size + block - 1) / block * block;
+    const int role = disk->seed ? GUEST_VOLUME_SEED : GUEST_VOLUME_DISK;
+    const char *old = disk->network ? disk->network : disk->path;
+    StorageWish wish = {.format = disk->seed ? STORAGE_RAW : STORAGE_QCOW2,
+                        .size = index->size};
+    g_autoptr(GError) failure = NULL;
+    if (!restore->make(restore, role, old, wish, address, &failure)) {
+        wish.size = (disk_data_size(index) / CHUNK_SIZE + 1) * CHUNK_SIZE;
+        if (wire_error_code(failure) != WIRE_ERROR_STORAGE || wish.size >= index->size) {
+            g_propagate_error(error, g_steal_pointer(&failure));
+            return FALSE;
+        }
+        if (!restore->make(restore, role, old, wish, address, error))
+            return FALSE;
+        job_warn(
+            restore->job,
+            "disk %s is larger than the free space of its storage: its data fits, but the VM "
+            "can fill the storage",
+            disk->target);
+    }
+    gboolean raw = address->kind == STORAGE_AT_FILE && address->format == STORAGE_RAW;
+    guint64 size = raw ? whole : index->size;
+    if (size > index->size)
+        job_log(restore->job, "disk %s is rounded up to a multiple of 4 KiB", disk->target);
+    return size == wish.size || restore->resize(restore, address->format, size, error);
+}
+
 static gboolean restore_disk(Restoring *restoring, const KvmXmlDisk *disk, GError **error)
 {
     const GuestRestore *restore = restoring->restore;
@@ -198,10 +232,7 @@ static gboolean restore_disk(Restoring *restoring, const KvmXmlDisk *disk, GErro
     ImageServer images = {0};
     if (!index)
         return FALSE;
-    const StorageWish wish = {.format = disk->seed ? STORAGE_RAW : STORAGE_QCOW2,
-                              .size = index->size};
-    if (!restore->make(restore, disk->seed ? GUEST_VOLUME_SEED : GUEST_VOLUME_DISK,
-                       disk->network ? disk->network : disk->path, wish, &address, error) ||
+    if (!make_disk(restore, disk, index, &address, error) ||
         !image_server_start(&images, &address, storage_format_name(address.format), FALSE,
                             error))
         return FALSE;
@@ -215,7 +246,7 @@ static gboolean restore_disk(Restoring *restoring, const KvmXmlDisk *disk, GErro
                          .from = 98.0 * (double)restoring->done / (double)restoring->all,
                          .to = 98.0 * (double)(restoring->done + index->size) /
                                (double)restoring->all};
-    gboolean good = disk_restore(&server, restore->store, index, error);
+    gboolean good = disk_restore(&server, restore->store, index, restore->salvage, error);
     restoring->done += index->size;
     return image_server_stop(&images, good ? error : NULL) && good;
 }
@@ -225,7 +256,7 @@ static void leave_out(const Restoring *restoring, const KvmXmlDisk *disk)
 {
     xmlNode *element = kvm_disk_find(restoring->xml, disk->target);
     if (kvm_disk_is_own(disk)) {
-        job_log(restoring->restore->job, "it comes back without its disk %s", disk->target);
+        job_warn(restoring->restore->job, "it comes back without its disk %s", disk->target);
         kvm_edit_drop(element);
     } else if (g_strcmp0(disk->device, "cdrom") == 0 && disk->path &&
                access(disk->path, F_OK) != 0) {
@@ -250,11 +281,11 @@ static gboolean restore_disks(Restoring *restoring, GError **error)
         if (!saved && disk->target && !(restore->over && json_array_size(restore->disks)))
             leave_out(restoring, disk);
         if (saved && disk->seed && !restore->over && !restore->same_macs)
-            job_log(restore->job,
-                    "cloud-init knows its network cards by their old MACs, so it has no "
-                    "network until you "
-                    "give it an address of its own: gantry guest set %s --address=...",
-                    restore->name);
+            job_warn(restore->job,
+                     "cloud-init knows its network cards by their old MACs, so it has no "
+                     "network until you "
+                     "give it an address of its own: gantry guest set %s --address=...",
+                     restore->name);
     }
     return TRUE;
 }

@@ -1,9 +1,9 @@
 /* Saving a container's files, and bringing them back beside the old one.
  *
- * Where its volumes are subvolumes of btrfs, one that runs is read from snapshots of them. Else
- * it is read twice: first while it works, then, frozen for a moment, only what has changed
- * since. So the backup is as of one moment, and the pause is short: after half a minute the
- * container goes on in any case.
+ * Where its volumes are subvolumes of btrfs, one that runs is read from snapshots of them.
+ * Else, and where a snapshot lacks nested subvolumes or mounts, it is read twice: first while
+ * it works, then, frozen for a moment, only what has changed since. So the backup is as of one
+ * moment, and the pause is short: after half a minute the container goes on in any case.
  */
 #include "backend/guest/backup.h"
 #include "backend/backup/archive.h"
@@ -12,20 +12,27 @@
 #include "backend/guest/lxc/act.h"
 #include "backend/guest/lxc/config.h"
 #include "backend/guest/lxc/mounts.h"
+#include "backend/guest/lxc/move_check.h"
+#include "backend/proc/program.h"
+#include "backend/storage/copy.h"
 #include "backend/storage/subvolume.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <mntent.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #define METADATA ".mpxar.didx"
 #define PAYLOAD  ".ppxar.didx"
+#define STAMPS   ".stamps.didx"
 
-enum { SUBVOLUME_INODE = 256, PASSES_MAX = 3 };
+enum { SUBVOLUME_INODE = 256, PASSES_MAX = 3, TOOL_SECONDS = 30, ZFS_MAGIC = 0x2fc12fc1 };
 static const gint64 PAUSE_MAX_US = 30000000;
 
 /* The file of the mount in that place of lxc_mounts_read(). */
@@ -40,19 +47,20 @@ static char *file_name(guint place, const char *ending)
 /* A volume, and how it was when it was read last: by the backup before, or by a first pass. */
 typedef struct {
     const LxcMount *mount;
-    char *metadata_name, *payload_name;
+    guint place;
     int directory;
-    BackupIndex *metadata, *payload;
+    guint64 volume;
+    gint64 settled;
+    Archive archive;
+    GPtrArray *omitted;
     ArchiveFigures figures;
 } Tree;
 
 static void tree_free(gpointer data)
 {
     Tree *tree = data;
-    g_clear_pointer(&tree->metadata, backup_index_free);
-    g_clear_pointer(&tree->payload, backup_index_free);
-    g_free(tree->metadata_name);
-    g_free(tree->payload_name);
+    archive_clear(&tree->archive);
+    g_ptr_array_unref(tree->omitted);
     if (tree->directory >= 0)
         (void)close(tree->directory);
     g_free(tree);
@@ -62,7 +70,6 @@ typedef struct {
     GuestBackup *backup;
     LxcHandle *handle;
     GPtrArray *trees;
-    gint64 begun; /* when the trees were as their indexes say, in seconds since 1970 */
 } Saving;
 
 static gboolean open_tree_at(Tree *tree, const char *path, GError **error)
@@ -76,62 +83,92 @@ static gboolean open_tree_at(Tree *tree, const char *path, GError **error)
     return tree->directory >= 0;
 }
 
-/* The last backup tells which files are unchanged only if it was of this very directory. */
+/* The size limit of a volume that is a ZFS dataset or a btrfs subvolume; 0: it has none. */
+static gint64 read_limit(const Tree *tree)
+{
+    struct statfs system;
+    struct statx status;
+    g_autofree char *output = NULL;
+    const char *path = tree->mount->source;
+    const char *argv[] = {"zfs", "get", "-Hp", "-o", "value", "refquota", path, NULL};
+    if (fstatfs(tree->directory, &system) == 0 && system.f_type == ZFS_MAGIC &&
+        statx(tree->directory, "", AT_EMPTY_PATH, 0, &status) == 0 &&
+        status.stx_attributes & STATX_ATTR_MOUNT_ROOT &&
+        program_run(argv, TOOL_SECONDS, &output, NULL))
+        return g_ascii_strtoll(output, NULL, 10);
+    return (gint64)storage_tree_limit(path);
+}
+
+static BackupIndex *known_index(const GuestBackup *backup, guint place, const char *ending)
+{
+    g_autofree char *name = file_name(place, ending);
+    return guest_backup_known(backup, name);
+}
+
 static gboolean open_trees(Saving *saving, const GPtrArray *mounts, GError **error)
 {
     GuestBackup *backup = saving->backup;
-    const json_t *words = backup_words(backup->before ? backup->before->manifest : NULL);
-    json_t *sources = json_array();
-    json_object_set_new(backup->words, "sources", sources);
-    saving->begun = wire_get_integer(words, "begun", 0);
+    json_t *limits = json_object();
+    json_object_set_new(backup->words, "limits", limits);
     for (guint i = 0; i < mounts->len; i++) {
         const LxcMount *mount = mounts->pdata[i];
-        json_array_append_new(sources, wire_string(mount->source));
         if (!mount->own) {
             job_log(backup->job, "%s is not saved: it is the node's directory %s",
                     mount->inside, mount->source);
             continue;
         }
         Tree *tree = g_new(Tree, 1);
-        *tree = (Tree){mount, file_name(i, METADATA), file_name(i, PAYLOAD), -1};
+        *tree = (Tree){mount, i, -1, .omitted = g_ptr_array_new_with_free_func(g_free)};
         g_ptr_array_add(saving->trees, tree);
         if (!open_tree_at(tree, mount->source, error))
             return FALSE;
-        if (json_equal(json_array_get(sources, i),
-                       json_array_get(json_object_get(words, "sources"), i)))
-            tree->metadata = guest_backup_known(backup, tree->metadata_name);
-        tree->payload = tree->metadata ? guest_backup_known(backup, tree->payload_name) : NULL;
+        g_autofree char *name = file_name(i, "");
+        json_object_set_new(limits, name, json_integer(read_limit(tree)));
+        tree->volume = archive_volume(tree->directory);
+        Archive *old = &tree->archive;
+        old->stamps = known_index(backup, i, STAMPS);
+        old->metadata = old->stamps ? known_index(backup, i, METADATA) : NULL;
+        old->payload = old->metadata ? known_index(backup, i, PAYLOAD) : NULL;
     }
     return TRUE;
 }
 
-/* One pass over all of them, which are as they were at `now` or later. from, to: percent. */
-static gboolean read_trees(Saving *saving, gint64 now, double from, double to, GError **error)
+/* It may take long, so never while the container is frozen. */
+static void flush_trees(const Saving *saving)
+{
+    for (guint i = 0; i < saving->trees->len; i++) {
+        Tree *tree = saving->trees->pdata[i];
+        tree->settled = archive_settle(tree->directory);
+    }
+}
+
+/* One pass over all of them. from, to: percent. */
+static gboolean read_trees(Saving *saving, double from, double to, GError **error)
 {
     GuestBackup *backup = saving->backup;
     double share = (to - from) / saving->trees->len;
     for (guint i = 0; i < saving->trees->len; i++) {
         Tree *tree = saving->trees->pdata[i];
-        g_autoptr(BackupIndex) metadata = tree->metadata, payload = tree->payload;
-        const ArchiveBefore before = {metadata, payload, saving->begun, from > 0};
+        g_auto(Archive) before = tree->archive;
         const ArchiveSource source = {.directory = tree->directory,
-                                      .before = payload ? &before : NULL,
+                                      .volume = tree->volume,
+                                      .settled = tree->settled,
+                                      .before = before.payload ? &before : NULL,
+                                      .use_all = from > 0,
                                       .store = backup->store,
                                       .packer = backup->packer,
                                       .job = backup->job,
                                       .from = from + share * i,
                                       .to = from + share * (i + 1),
-                                      .expected = payload ? payload->size : 0};
-        tree->metadata = backup_index_new_dynamic();
-        tree->payload = backup_index_new_dynamic();
+                                      .expected = before.payload ? before.payload->size : 0,
+                                      .omitted = tree->omitted};
+        g_ptr_array_set_size(tree->omitted, 0);
         tree->figures = (ArchiveFigures){0};
-        gboolean good =
-            archive_write(&source, tree->metadata, tree->payload, &tree->figures, error);
+        gboolean good = archive_write(&source, &tree->archive, &tree->figures, error);
         if (!packer_wait(backup->packer, good ? error : NULL) || !good)
             return FALSE;
         backup->read += tree->figures.read;
     }
-    saving->begun = now / G_USEC_PER_SEC;
     return TRUE;
 }
 
@@ -152,8 +189,9 @@ static void let_go(gpointer user)
 {
     const Pause *pause = user;
     if (lxc_act_thaw(pause->handle))
-        job_log(pause->job, "the storage of the backups is slow or does not answer: the "
-                            "container goes on before all that changed is read");
+        job_warn(pause->job,
+                 "the container was resumed before all its changes were read, so the "
+                 "backup may not show one single moment: is the backup storage slow?");
 }
 
 /* Does the work while the container stands still. The container goes on whatever happens. */
@@ -181,18 +219,34 @@ static gboolean while_frozen(Saving *saving, gboolean (*work)(Saving *saving, GE
 
 static gboolean read_again(Saving *saving, GError **error)
 {
-    return read_trees(saving, g_get_real_time(), 90, 97, error);
+    return read_trees(saving, 90, 97, error);
 }
 
 /* ---- from snapshots ---- */
+
+static gboolean has_mounts_below(const char *source)
+{
+    g_autofree char *real = realpath(source, NULL);
+    g_autofree char *prefix = g_strconcat(real ? real : source, "/", NULL);
+    FILE *table = setmntent("/proc/self/mounts", "re");
+    struct mntent entry;
+    char line[2 * PATH_MAX];
+    gboolean found = !table;
+    while (!found && getmntent_r(table, &entry, line, sizeof line))
+        found = g_str_has_prefix(entry.mnt_dir, prefix);
+    if (table)
+        (void)endmntent(table);
+    return found;
+}
 
 static gboolean are_subvolumes(const Saving *saving)
 {
     struct statx status;
     for (guint i = 0; i < saving->trees->len; i++) {
-        int directory = ((const Tree *)saving->trees->pdata[i])->directory;
+        const Tree *tree = saving->trees->pdata[i];
+        int directory = tree->directory;
         /* The snapshot lies beside it, which must be the same file system. */
-        if (!subvolume_is_here(directory) ||
+        if (!subvolume_is_here(directory) || has_mounts_below(tree->mount->source) ||
             statx(directory, "", AT_EMPTY_PATH, STATX_INO, &status) < 0 ||
             status.stx_ino != SUBVOLUME_INODE || status.stx_attributes & STATX_ATTR_MOUNT_ROOT)
             return FALSE;
@@ -240,6 +294,26 @@ static gboolean take_snapshots(Saving *saving, GError **error)
     return TRUE;
 }
 
+static gboolean snapshots_were_whole(const Saving *saving)
+{
+    for (guint i = 0; i < saving->trees->len; i++)
+        if (((const Tree *)saving->trees->pdata[i])->figures.hollow > 0)
+            return FALSE;
+    return TRUE;
+}
+
+static gboolean leave_snapshots(Saving *saving, GError **error)
+{
+    job_log(saving->backup->job,
+            "a snapshot lacks nested subvolumes: the container is read again");
+    for (guint i = 0; i < saving->trees->len; i++) {
+        Tree *tree = saving->trees->pdata[i];
+        if (!open_tree_at(tree, tree->mount->source, error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
 /* ---- the whole ---- */
 
 static gboolean is_running(const Saving *saving)
@@ -262,37 +336,54 @@ static gboolean has_changed_since(const Saving *saving, gint64 time)
 /* Somebody may start or stop the container during any pass. */
 static gboolean read_all(Saving *saving, GError **error)
 {
-    gint64 now = g_get_real_time();
-    if (is_running(saving) && are_subvolumes(saving))
-        return while_frozen(saving, take_snapshots, error) &&
-               read_trees(saving, now, 0, 97, error);
+    double done = 0;
+    if (is_running(saving) && are_subvolumes(saving)) {
+        flush_trees(saving);
+        if (!while_frozen(saving, take_snapshots, error) || !read_trees(saving, 0, 90, error))
+            return FALSE;
+        if (snapshots_were_whole(saving))
+            return TRUE;
+        if (!leave_snapshots(saving, error))
+            return FALSE;
+        done = 90;
+    }
     for (int pass = 0; pass < PASSES_MAX; pass++) {
-        now = g_get_real_time();
-        if (!read_trees(saving, now, pass ? 90 : 0, 90, error))
+        gint64 now = g_get_real_time();
+        flush_trees(saving);
+        if (!read_trees(saving, pass ? 90 : done, 90, error))
             return FALSE;
         if (is_running(saving))
             return while_frozen(saving, read_again, error);
         if (!has_changed_since(saving, now))
             return TRUE;
     }
-    job_log(saving->backup->job,
-            "the container does not run, but its files keep changing or have times in the "
-            "future: the backup may not show one single moment");
+    job_warn(saving->backup->job,
+             "the container does not run, but its files keep changing or have times in the "
+             "future: the backup may not show one single moment");
     return TRUE;
+}
+
+static gboolean add_index(const GuestBackup *backup, guint place, const char *ending,
+                          const BackupIndex *index, GError **error)
+{
+    g_autofree char *name = file_name(place, ending);
+    return backup_writer_add_index(backup->writer, name, index, error);
 }
 
 static gboolean finish(const Saving *saving, GError **error)
 {
     GuestBackup *backup = saving->backup;
-    json_object_set_new(backup->words, "begun", json_integer(saving->begun));
     for (guint i = 0; i < saving->trees->len; i++) {
         const Tree *tree = saving->trees->pdata[i];
         backup->size += tree->figures.bytes;
         if (tree->figures.torn > 0)
-            job_log(backup->job, "%u files changed while they were read", tree->figures.torn);
-        if (!backup_writer_add_index(backup->writer, tree->metadata_name, tree->metadata,
-                                     error) ||
-            !backup_writer_add_index(backup->writer, tree->payload_name, tree->payload, error))
+            job_warn(backup->job, "%u files changed while they were read", tree->figures.torn);
+        for (guint k = 0; k < tree->omitted->len; k++)
+            job_warn(backup->job, "the backup lacks what is in %s/%s",
+                     tree->place ? tree->mount->inside : "", (char *)tree->omitted->pdata[k]);
+        if (!add_index(backup, tree->place, METADATA, tree->archive.metadata, error) ||
+            !add_index(backup, tree->place, PAYLOAD, tree->archive.payload, error) ||
+            !add_index(backup, tree->place, STAMPS, tree->archive.stamps, error))
             return FALSE;
     }
     return guest_backup_finish(backup, error);
@@ -410,7 +501,7 @@ static gboolean unpack(const GuestRestore *restore, guint place, const char *fil
     g_autoptr(ChunkReader) second = chunk_reader_new(restore->store, payload);
     g_autoptr(ArchiveReader) reader = archive_reader_new(first, second);
     int directory = open(files, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    gboolean good = archive_unpack(reader, directory, restore->job, error);
+    gboolean good = archive_unpack(reader, directory, restore->salvage, restore->job, error);
     if (good && syncfs(directory) != 0) {
         wire_error_set(error, WIRE_ERROR_STORAGE, "%s can't be brought to the disk: %s", files,
                        g_strerror(errno));
@@ -418,6 +509,60 @@ static gboolean unpack(const GuestRestore *restore, guint place, const char *fil
     }
     (void)close(directory);
     return good;
+}
+
+/* After its files are there: they may take more space than they did, without compression or
+ * shared extents. */
+static void restore_limit(const GuestRestore *restore, guint place, const LxcMount *mount)
+{
+    g_autofree char *name = file_name(place, "");
+    g_autoptr(GError) failure = NULL;
+    gint64 limit =
+        wire_get_integer(json_object_get(backup_words(restore->manifest), "limits"), name, 0);
+    if (limit <= 0 || restore->resize(restore, STORAGE_TREE, (guint64)limit, &failure))
+        return;
+    g_autofree char *size = g_format_size_full((guint64)limit, G_FORMAT_SIZE_IEC_UNITS);
+    job_warn(restore->job, "volume %s has lost its size limit of %s: %s", mount->inside, size,
+             failure->message);
+}
+
+/* newuidmap lets root map only the ids that a file of the node gives to it. */
+static void grant_range(const GuestRestore *restore, gboolean users, guint64 first,
+                        guint64 count)
+{
+    const char *path = users ? "/etc/subuid" : "/etc/subgid";
+    g_autofree char *given = NULL;
+    g_autoptr(GError) failure = NULL;
+    if (g_file_get_contents(path, &given, NULL, NULL) && lxc_subids_hold(given, first, count))
+        return;
+    g_autofree char *range =
+        g_strdup_printf("%" G_GUINT64_FORMAT "-%" G_GUINT64_FORMAT, first, first + count - 1);
+    const char *argv[] = {"usermod", users ? "--add-subuids" : "--add-subgids", range, "root",
+                          NULL};
+    if (program_run(argv, TOOL_SECONDS, NULL, &failure))
+        job_warn(
+            restore->job,
+            "the container needs the ids %s, which %s now gives to root: check that it gives "
+            "them to no other user",
+            range, path);
+    else
+        job_warn(restore->job,
+                 "the container can't start before %s gives the ids %s to root: %s", path,
+                 range, failure->message);
+}
+
+/* A line is "u 0 100000 65536": kind, first id inside, first id outside, how many. */
+static void grant_ids(const GuestRestore *restore, const char *config)
+{
+    g_auto(GStrv) maps = lxc_config_all(config, "lxc.idmap");
+    for (char **map = maps; *map; map++) {
+        g_auto(GStrv) fields = g_regex_split_simple("[ \t]+", *map, G_REGEX_RAW, 0);
+        guint64 first, count;
+        if (g_strv_length(fields) == 4 &&
+            g_ascii_string_to_unsigned(fields[2], 10, 1, G_MAXUINT32, &first, NULL) &&
+            g_ascii_string_to_unsigned(fields[3], 10, 1, G_MAXUINT32, &count, NULL))
+            grant_range(restore, *fields[0] == 'u', first, count);
+    }
 }
 
 /* Who the container's root is on the node. */
@@ -469,13 +614,30 @@ static GString *restore_files(const GuestRestore *restore, const char *present, 
         if (!restore->make(restore, GUEST_VOLUME_ROOT, mount->source, wish, &address, error) ||
             !unpack(restore, i, address.path, error))
             return NULL;
+        restore_limit(restore, i, mount);
         lxc_mounts_move(config, mount, address.path);
     }
+    grant_ids(restore, config->str);
     choose_addresses(restore, config, present);
     const char *old = wire_get_string(backup_words(restore->manifest), "native", "");
     g_autofree char *moved =
         lxc_config_move(config->str, *old ? old : restore->native, restore->native);
     return g_string_new(moved);
+}
+
+/* lxc_config_create() gives a fresh one, under which retention would take it for another guest.
+ */
+static void restore_uuid(const GuestRestore *restore)
+{
+    g_autoptr(GError) failure = NULL;
+    g_autofree char *path = g_path_get_dirname(restore->native);
+    int directory = lxc_directory_open(path, restore->name, &failure);
+    g_autofree char *fresh = directory < 0 ? NULL : lxc_config_read(directory, &failure);
+    g_autofree char *own = fresh ? lxc_config_set_uuid(fresh, restore->uuid) : NULL;
+    if (!own || !lxc_config_write(directory, fresh, own, &failure))
+        job_warn(restore->job, "the container has a new UUID: %s", failure->message);
+    if (directory >= 0)
+        (void)close(directory);
 }
 
 static gboolean restore_beside(const GuestRestore *restore, GError **error)
@@ -489,7 +651,11 @@ static gboolean restore_beside(const GuestRestore *restore, GError **error)
     g_autoptr(GString) config = restore_files(restore, NULL, error);
     /* It would come up beside the old one, with that one's address. */
     g_autofree char *text = config ? lxc_config_drop(config->str, "lxc.start.auto", "1") : NULL;
-    return text && lxc_config_create(restore->native, text, error);
+    if (!text || !lxc_config_create(restore->native, text, error))
+        return FALSE;
+    if (restore->uuid)
+        restore_uuid(restore);
+    return TRUE;
 }
 
 /* Its configuration names the new files from one moment to the next, and the old ones stay. */
@@ -536,6 +702,7 @@ static gboolean lxc_restore(const GuestSettings *settings, const GuestRestore *r
 }
 
 const GuestSaver guest_saver_lxc = {
+    .definition = "lxc.conf.blob",
     .save = lxc_backup,
     .save_recover = lxc_backup_recover,
     .restore = lxc_restore,

@@ -5,8 +5,7 @@
     {                                                                                          \
         "storage", WIRE_TYPE_STRING, false, 1, 256,                                            \
             .label = "Backup storage", .names = WIRE_NAMES_STORAGE,                            \
-            .help =                                                                            \
-                "the storage with the backups; default: the backup storage, or the only one"   \
+            .help = "the storage with the backups; default: the oldest backup storage"         \
     }
 #define BACKUP                                                                                 \
     {                                                                                          \
@@ -36,6 +35,26 @@
             .help = "protect the backup from deletion and pruning"                             \
     }
 
+/* How a guest is read. */
+#define FULL                                                                                   \
+    {                                                                                          \
+        "full", WIRE_TYPE_BOOLEAN, false, .help = "read everything, not only what has changed" \
+    }
+#define READING                                                                                \
+    {"full_days", WIRE_TYPE_INTEGER,                                                           \
+     false,       0,                                                                           \
+     3650,        .help = "read everything if that was last done N days ago; default: 30"},    \
+        {"freeze_timeout",                                                                     \
+         WIRE_TYPE_INTEGER,                                                                    \
+         false,                                                                                \
+         0,                                                                                    \
+         3600,                                                                                 \
+         .help = "seconds that a VM's agent gets to freeze its file systems; default: 60"},    \
+    {                                                                                          \
+        "no_freeze", WIRE_TYPE_BOOLEAN, false,                                                 \
+            .help = "do not ask a VM's agent to freeze its file systems"                       \
+    }
+
 static const WireParameter run_parameters[] = {
     GUEST,
     STORAGE,
@@ -44,6 +63,8 @@ static const WireParameter run_parameters[] = {
      .help = "free text; {{guestname}}, {{vmid}} and {{node}} are filled in"},
     PROTECTED,
     CHUNKS,
+    FULL,
+    READING,
     END_OF_PARAMETERS};
 
 /* What a job says of the guests that it saves; see agent/backup/choice.h. */
@@ -87,7 +108,7 @@ static const WireParameter run_parameters[] = {
          256,                                                                                  \
          .label = "Storage",                                                                   \
          .names = WIRE_NAMES_STORAGE,                                                          \
-         .help = "where the backups go; default: the backup storage, or the only one"},        \
+         .help = "where the backups go; default: the oldest backup storage"},                  \
         NAMESPACE,                                                                             \
         {"parallel",                                                                           \
          WIRE_TYPE_INTEGER,                                                                    \
@@ -123,16 +144,23 @@ static const WireParameter run_parameters[] = {
         KEEP("monthly", "also keep the newest backup of each of N months"),                    \
         KEEP("yearly", "also keep the newest backup of each of N years")
 
-static const WireParameter all_parameters[] = {CHOICE, PROTECTED, RETENTION, END_OF_PARAMETERS};
+static const WireParameter all_parameters[] = {CHOICE, PROTECTED, RETENTION,
+                                               FULL,   READING,   END_OF_PARAMETERS};
 
 #define JOB_NODE SCHEDULE_NODE("run the job on this node only; default: all nodes")
 static const WireParameter job_add_parameters[] = {
-    SCHEDULE_NAME, SCHEDULE_WHEN(true),      CHOICE,
-    JOB_NODE,      SCHEDULE_ENABLED("true"), SCHEDULE_REPORTING,
-    RETENTION,     END_OF_PARAMETERS};
-static const WireParameter job_set_parameters[] = {
-    SCHEDULE_KNOWN,         SCHEDULE_WHEN(false), CHOICE,    JOB_NODE,
-    SCHEDULE_ENABLED(NULL), SCHEDULE_REPORTING,   RETENTION, END_OF_PARAMETERS};
+    SCHEDULE_NAME,      SCHEDULE_WHEN(true), CHOICE, JOB_NODE, SCHEDULE_ENABLED("true"),
+    SCHEDULE_REPORTING, RETENTION,           FULL,   READING,  END_OF_PARAMETERS};
+static const WireParameter job_set_parameters[] = {SCHEDULE_KNOWN,
+                                                   SCHEDULE_WHEN(false),
+                                                   CHOICE,
+                                                   JOB_NODE,
+                                                   SCHEDULE_ENABLED(NULL),
+                                                   SCHEDULE_REPORTING,
+                                                   RETENTION,
+                                                   FULL,
+                                                   READING,
+                                                   END_OF_PARAMETERS};
 
 static const WireParameter list_parameters[] = {
     {"of", WIRE_TYPE_STRING, false, 1, 256, .names = WIRE_NAMES_GUEST,
@@ -145,7 +173,7 @@ static const WireParameter restore_parameters[] = {
     {"name", WIRE_TYPE_STRING, false, 1, 128, .label = "Name",
      .help = "the new guest's name; default: the original's, plus -restored if taken"},
     {"number", WIRE_TYPE_INTEGER, false, GUEST_NUMBER_MIN, GUEST_NUMBER_MAX, .label = "Number",
-     .help = "the new guest's number; default: the lowest free one"},
+     .help = "the new guest's number; default: the original's, if that is free"},
     {"over", WIRE_TYPE_GUEST, false, .label = "In the place of",
      .help = "a stopped guest to restore into; its old disks are kept, unused"},
     {"to", WIRE_TYPE_STRING, false, 1, 256, .label = "Disks go to", .names = WIRE_NAMES_STORAGE,
@@ -153,10 +181,37 @@ static const WireParameter restore_parameters[] = {
     {"disks", WIRE_TYPE_STRINGS, false, 1, 64, .label = "Only the disks",
      .help = "restore only these disks of a VM, e.g. vda,vdb"},
     {"same_macs", WIRE_TYPE_BOOLEAN, false, .label = "Same MACs",
-     .help = "keep the MAC addresses; use when the original guest is gone"},
+     .help = "keep the MAC addresses; default: unless a guest of the cluster has one of them"},
+    {"unique", WIRE_TYPE_BOOLEAN, false, .label = "New MACs and UUID",
+     .help = "make new MAC addresses and a new UUID; use when the original runs elsewhere"},
+    {"salvage", WIRE_TYPE_BOOLEAN, false,
+     .help = "restore what is left of a damaged backup, and list what is lost"},
     {"trust", WIRE_TYPE_BOOLEAN, false, .label = "Trust it",
      .help = "allow the definition to use the node's programs, files and devices"},
     STORAGE,
+    END_OF_PARAMETERS};
+
+static const WireParameter restore_all_parameters[] = {
+    {"guests", WIRE_TYPE_STRINGS, false, 0, 1000, .help = "only these: vm/100, 100 or names"},
+    {"except", WIRE_TYPE_STRINGS, false, 0, 1000, .help = "guests that are left out"},
+    {"to", WIRE_TYPE_STRING, false, 1, 256, .names = WIRE_NAMES_STORAGE,
+     .help = "any storage for the restored disks; default: their original storages"},
+    {"trust", WIRE_TYPE_BOOLEAN, false,
+     .help = "allow the definitions to use the node's programs, files and devices"},
+    STORAGE,
+    NAMESPACE,
+    END_OF_PARAMETERS};
+
+static const WireParameter restore_settings_parameters[] = {
+    {"backup", WIRE_TYPE_STRING, false, 1, 512,
+     .help = "the backup of any guest to take them from; default: the newest"},
+    {"preview", WIRE_TYPE_BOOLEAN, false, .help = "only show what would be added"},
+    STORAGE,
+    NAMESPACE,
+    END_OF_PARAMETERS};
+
+static const WireParameter thaw_parameters[] = {
+    {"of", WIRE_TYPE_STRING, true, 1, 256, .names = WIRE_NAMES_GUEST, .help = "the VM"},
     END_OF_PARAMETERS};
 
 static const WireParameter delete_parameters[] = {BACKUP, STORAGE, END_OF_PARAMETERS};
@@ -212,6 +267,19 @@ const WireMethod wire_methods_backup[] = {
     TASK_COMMAND("backup.restore", ADMIN, restore_parameters,
                  "restores a backup, by default as a new guest",
                  VERB("restore", "Restoring", "restored")),
+    TASK_COMMAND("backup.restore_all", ADMIN, restore_all_parameters,
+                 "restores each guest that the cluster lacks from its newest backup"),
+    CHANGE("backup.restore_settings", ADMIN, restore_settings_parameters,
+           "adds the storages, jobs, roles and other settings that a backup has and the "
+           "cluster lacks",
+           "backup; added and kept, paths of settings; files, copies of the nodes' "
+           "configuration; report, all that as lines"),
+    {"backup.settings", ADMIN, false, false, NULL,
+     "the cluster's settings, as each backup holds them", "documents, texts by path",
+     .documents = true},
+    TASK_COMMAND("backup.thaw", OPERATOR, thaw_parameters,
+                 "thaws a VM's file systems as soon as its agent answers; a backup starts it "
+                 "after a freeze has timed out"),
     CHANGE_COMMAND("backup.delete", ADMIN, delete_parameters,
                    "deletes a backup; the next clean-up reclaims its space", "nothing"),
     CHANGE_COMMAND("backup.set", OPERATOR, set_parameters,

@@ -1,0 +1,150 @@
+/* The task backup.restore_all: each guest that has backups in a storage and that the cluster
+ * lacks comes back from its newest good one, by a backup.restore of its own. A guest that fails
+ * stops no other, and a second run does what the first has left. */
+#include "agent/backup/choice.h"
+#include "agent/backup/tasks.h"
+#include "agent/task/ask.h"
+#include "backend/guest/driver.h"
+#include "backend/wire/error.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+
+enum { POLL_US = 300000 };
+
+static gint newest_first(gconstpointer a, gconstpointer b)
+{
+    gint64 first = wire_get_integer(*(json_t *const *)a, "time", 0);
+    gint64 second = wire_get_integer(*(json_t *const *)b, "time", 0);
+    return (first < second) - (first > second);
+}
+
+/* The rows of backup.list to restore, borrowed, each with "was": its guest's id. The newest
+ * come first: where two guests had one number or one name in turn, the later one gets it. */
+static GPtrArray *choose(const TaskRequest *request, const json_t *rows, const Job *job)
+{
+    g_autofree char *prefix = backup_task_group(request, "");
+    g_autoptr(GPtrArray) sorted = g_ptr_array_new();
+    g_autoptr(GHashTable) seen = g_hash_table_new(g_str_hash, g_str_equal);
+    GPtrArray *chosen = g_ptr_array_new();
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        g_ptr_array_add(sorted, json_array_get(rows, i));
+    g_ptr_array_sort(sorted, newest_first);
+    for (guint i = 0; i < sorted->len; i++) {
+        json_t *row = sorted->pdata[i];
+        const char *group = wire_get_string(row, "guest", "");
+        const char *id = g_str_has_prefix(group, prefix) ? group + strlen(prefix) : "";
+        const char *state = wire_get_string(row, "state", "");
+        g_autoptr(json_t) guest =
+            json_pack("{s:s,s:s}", "id", id, "name", wire_get_string(row, "name", ""));
+        if (!guest_driver_of_id(id) || g_hash_table_contains(seen, id) ||
+            g_str_equal(state, "unfinished") || !backup_choice_takes(request->params, guest))
+            continue;
+        if (!g_str_equal(state, "good") || wire_get_string(row, "problem", NULL)) {
+            job_warn(job, "%s is passed over: %s", wire_get_string(row, "id", ""),
+                     wire_get_string(row, "problem", "it is damaged"));
+            continue;
+        }
+        g_hash_table_add(seen, (gpointer)(gintptr)id);
+        json_object_set_new(row, "was", json_string(id));
+        g_ptr_array_add(chosen, row);
+    }
+    return chosen;
+}
+
+/* Whether a guest of the cluster has the backup's number or name. */
+static gboolean is_there(const json_t *row, const json_t *guests, const Job *job)
+{
+    const char *id = wire_get_string(row, "was", ""), *name = wire_get_string(row, "name", "");
+    size_t index;
+    const json_t *guest;
+    json_array_foreach(guests, index, guest)
+    {
+        const char *its_id = wire_get_string(guest, "id", "/");
+        const char *its_name = wire_get_string(guest, "name", "");
+        gboolean number = g_strcmp0(strchr(its_id, '/'), strchr(id, '/')) == 0;
+        gboolean named = g_str_equal(its_name, name);
+        if (number && named)
+            job_log(job, "%s %s is there already", id, name);
+        else if (number || named)
+            job_warn(job,
+                     "%s %s is not restored, since there is %s %s: restore %s by itself if you "
+                     "need it",
+                     id, name, its_id, its_name, wire_get_string(row, "id", ""));
+        if (number || named)
+            return TRUE;
+    }
+    return FALSE;
+}
+
+static gboolean restore_one(const TaskRequest *request, const json_t *row, const Job *job,
+                            GError **error)
+{
+    json_t *params =
+        json_pack("{s:O,s:O,s:O*,s:O*}", "backup", json_object_get(row, "id"), "storage",
+                  json_object_get(row, "storage"), "to", json_object_get(request->params, "to"),
+                  "trust", json_object_get(request->params, "trust"));
+    g_autoptr(json_t) begun = task_ask(request, "backup.restore", params, error);
+    const char *id = wire_get_string(begun, "task", NULL);
+    for (; id; g_usleep(POLL_US)) {
+        if (!job_continue(job, error)) {
+            json_decref(task_ask(request, "task.cancel", json_pack("{s:s}", "task", id), NULL));
+            return FALSE;
+        }
+        g_autoptr(json_t) task =
+            task_ask(request, "task.show", json_pack("{s:s}", "task", id), error);
+        const char *state = wire_get_string(task, "state", "");
+        if (g_str_equal(state, "running") || g_str_equal(state, "queued"))
+            continue;
+        backup_task_pass_warnings(job, task, wire_get_string(row, "name", ""));
+        return task &&
+               (g_str_equal(state, "done") || wire_fail(error, WIRE_ERROR_FAILED, "%s",
+                                                        wire_get_string(task, "error", state)));
+    }
+    return FALSE;
+}
+
+gboolean backup_restore_all_run(const TaskRequest *request, const Job *job, json_t **result,
+                                GError **error)
+{
+    g_autoptr(json_t) list = task_ask(
+        request, "backup.list",
+        json_pack("{s:O*}", "storage", json_object_get(request->params, "storage")), error);
+    if (!list)
+        return FALSE;
+    g_autoptr(GPtrArray) chosen = choose(request, json_object_get(list, "backups"), job);
+    g_autoptr(GString) failures = g_string_new(NULL);
+    g_autoptr(json_t) remarks = json_array();
+    if (chosen->len == 0)
+        return wire_fail(
+            error, WIRE_ERROR_NOT_FOUND,
+            "no good backup of such a guest was found: check --storage and --namespace "
+            "against 'gantry backup ls'");
+    for (guint i = 0; i < chosen->len && job_continue(job, NULL); i++) {
+        const json_t *row = chosen->pdata[i];
+        const char *id = wire_get_string(row, "was", ""),
+                   *name = wire_get_string(row, "name", "");
+        g_autoptr(GError) failure = NULL;
+        g_autoptr(json_t) cluster = task_ask(request, "cluster.guests", json_object(), error);
+        if (!cluster)
+            return FALSE;
+        if (is_there(row, json_object_get(cluster, "guests"), job))
+            continue;
+        job_progress(job, 100.0 * i / chosen->len, name);
+        job_log(job, "restoring %s %s from %s", id, name, wire_get_string(row, "id", ""));
+        if (restore_one(request, row, job, &failure))
+            json_array_append_new(remarks, json_sprintf("%s %s is restored from %s", id, name,
+                                                        wire_get_string(row, "id", "")));
+        else
+            g_string_append_printf(failures, "; %s %s: %s", id, name,
+                                   failure ? failure->message : "the agent began no task");
+    }
+    if (!job_continue(job, error))
+        return FALSE;
+    if (failures->len)
+        return wire_fail(error, WIRE_ERROR_FAILED, "not all guests are restored (%zu are)%s",
+                         json_array_size(remarks), failures->str);
+    *result =
+        json_pack("{s:i,s:O}", "restored", (int)json_array_size(remarks), "remarks", remarks);
+    return TRUE;
+}

@@ -1,0 +1,247 @@
+#include "agent/backup/settings.h"
+
+#include "agent/agent.h"
+#include "agent/backup/tasks.h"
+#include "agent/cluster/document.h"
+#include "agent/schedule/schedules.h"
+#include "agent/storage/catalog.h"
+#include "agent/task/ask.h"
+#include "backend/backup/name.h"
+#include "backend/wire/error.h"
+#include "backend/wire/message.h"
+
+#include <fcntl.h>
+#include <glob.h>
+#include <string.h>
+
+#define BLOB "cluster.json.blob"
+
+enum { FILE_MAX = 256 << 10 };
+
+/* What is left out is listed, so that a new kind of setting is not forgotten. */
+static gboolean is_setting(const char *path)
+{
+    return !g_regex_match_simple(
+        "^(guest|nodes|audit|ha|lost)/|^schedule/.*/|^cluster/(?!settings$)", path, 0, 0);
+}
+
+/* ---- into a backup ---- */
+
+static gboolean collect(const StoreDocument *document, gpointer documents)
+{
+    if (!is_setting(document->path))
+        return TRUE;
+    g_autoptr(GBytes) bytes = store_content_bytes(document->content);
+    (void)json_object_set_new(
+        documents, document->path,
+        json_stringn(g_bytes_get_data(bytes, NULL), g_bytes_get_size(bytes)));
+    return TRUE;
+}
+
+void backup_settings_serve(Request *request)
+{
+    json_t *documents = json_object();
+    store_each(request->agent->store, "", collect, documents);
+    request_answer(request, json_pack("{s:o}", "documents", documents));
+}
+
+static json_t *read_node_files(void)
+{
+    json_t *files = json_object();
+    glob_t found = {0};
+    (void)glob("/etc/{network/interfaces,network/interfaces.d/*,gantry/gantryd.yaml}",
+               GLOB_BRACE, NULL, &found);
+    for (size_t i = 0; i < found.gl_pathc; i++) {
+        g_autoptr(GBytes) bytes =
+            datastore_file_read(AT_FDCWD, found.gl_pathv[i], FILE_MAX, NULL);
+        g_autofree char *text = bytes ? g_utf8_make_valid(g_bytes_get_data(bytes, NULL),
+                                                          (gssize)g_bytes_get_size(bytes))
+                                      : NULL;
+        if (text)
+            (void)json_object_set_new(files, found.gl_pathv[i], json_string(text));
+    }
+    globfree(&found);
+    return files;
+}
+
+gboolean backup_settings_save(const TaskRequest *request, BackupWriter *writer, const Job *job,
+                              GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    g_autoptr(json_t) settings = task_ask(request, "backup.settings", json_object(), &failure);
+    if (!settings) {
+        job_warn(job, "the cluster's settings are not in this backup: %s", failure->message);
+        return TRUE;
+    }
+    json_object_set_new(settings, "files", read_node_files());
+    g_autofree char *text = json_dumps(settings, JSON_COMPACT);
+    return backup_writer_add_secret(writer, BLOB, text, error);
+}
+
+/* ---- out of one ---- */
+
+static gint newest_first(gconstpointer a, gconstpointer b)
+{
+    gint64 first = (*(Backup *const *)a)->time, second = (*(Backup *const *)b)->time;
+    return (first < second) - (first > second);
+}
+
+static gboolean is_meant(const Backup *backup, const json_t *params)
+{
+    const char *named = wire_get_string(params, "backup", NULL);
+    const TaskRequest asking = {.params = params};
+    g_autofree char *prefix = backup_task_group(&asking, "");
+    if (!backup_file_find(backup->manifest, BLOB))
+        return FALSE;
+    if (named)
+        return g_str_equal(named, backup->name);
+    return !backup->future && g_str_has_prefix(backup->group, prefix) &&
+           !g_str_has_prefix(backup->group + strlen(prefix), "ns/");
+}
+
+/* Each under its last name, which is all of a backup's word that is used as a path. */
+static gboolean write_files(json_t *files, const char *directory, gboolean preview,
+                            json_t *written, GError **error)
+{
+    const char *path;
+    json_t *text;
+    json_object_foreach(files, path, text)
+    {
+        g_autofree char *name = g_path_get_basename(path);
+        g_autofree char *copy = g_strconcat(
+            directory, strstr(path, "/interfaces.d/") ? "/interfaces.d-" : "/", name, NULL);
+        if (!json_is_string(text) || !backup_word_is_good(name, strlen(name)))
+            continue;
+        if (!preview)
+            (void)g_mkdir_with_parents(directory, 0700); /* writing tells what is wrong */
+        if (!preview && !g_file_set_contents_full(copy, json_string_value(text), -1,
+                                                  G_FILE_SET_CONTENTS_CONSISTENT, 0600, error))
+            return FALSE;
+        json_array_append_new(written, wire_string(copy));
+    }
+    return TRUE;
+}
+
+json_t *backup_settings_read(const Datastore *store, const json_t *params, const char *state,
+                             GError **error)
+{
+    g_autoptr(GPtrArray) all = backup_list(store, NULL, error);
+    g_autoptr(GHashTable) nodes = g_hash_table_new(g_str_hash, g_str_equal);
+    g_autoptr(json_t) found = json_pack("{s:[]}", "files");
+    if (!all)
+        return NULL;
+    g_ptr_array_sort(all, newest_first);
+    for (guint i = 0; i < all->len; i++) {
+        const Backup *backup = all->pdata[i];
+        const char *node = wire_get_string(backup_words(backup->manifest), "node", "");
+        if (!is_meant(backup, params) || !backup_word_is_good(node, strlen(node)) ||
+            !g_hash_table_add(nodes, (gpointer)(gintptr)node))
+            continue;
+        g_autoptr(GBytes) blob =
+            backup_blob_read(store, backup->name, backup->manifest, BLOB, error);
+        if (!blob)
+            return NULL;
+        g_autoptr(json_t) saved =
+            json_loadb(g_bytes_get_data(blob, NULL), g_bytes_get_size(blob), 0, NULL);
+        g_autofree char *directory = g_build_filename(state, "restored", node, NULL);
+        if (!write_files(json_object_get(saved, "files"), directory,
+                         wire_get_boolean(params, "preview", FALSE),
+                         json_object_get(found, "files"), error))
+            return NULL;
+        if (!json_object_get(found, "documents") &&
+            json_object_set(found, "documents", json_object_get(saved, "documents")) == 0)
+            json_object_set_new(found, "backup", json_string(backup->name));
+    }
+    if (json_object_get(found, "documents"))
+        return g_steal_pointer(&found);
+    wire_error_set(
+        error, WIRE_ERROR_NOT_FOUND,
+        "no such backup in %s has the cluster's settings: check --namespace; backups "
+        "made by Gantry 0.1.0 have none",
+        datastore_path(store));
+    return NULL;
+}
+
+/* ---- into the store ---- */
+
+typedef struct {
+    Request *request;
+    json_t *saved; /* becomes the answer */
+} Adding;
+
+/* Without what was true of the old machines alone: a storage may be a new disk now, and a job
+ * has missed no run. Caller frees. */
+static char *renew(const char *path, const char *text)
+{
+    gboolean schedule = g_str_has_prefix(path, SCHEDULE_FOLDER "/");
+    g_autoptr(json_t) document = json_loads(text, 0, NULL);
+    if (!json_is_object(document) ||
+        (!schedule && !g_str_has_prefix(path, STORAGE_CATALOG_PATH "/")))
+        return g_strdup(text);
+    (void)json_object_del(document, schedule ? "asked" : "marker");
+    if (schedule)
+        json_object_set_new(document, "since",
+                            json_integer(g_get_real_time() / G_USEC_PER_SEC));
+    return json_dumps(document, JSON_COMPACT);
+}
+
+static StoreTransaction *build(const Store *store, gpointer user, GError **error)
+{
+    const Adding *adding = user;
+    StoreTransaction *transaction = store_transaction_new();
+    json_t *added = json_array(), *kept = json_array(), *text;
+    const char *path;
+    json_object_foreach(json_object_get(adding->saved, "documents"), path, text)
+    {
+        if (!json_is_string(text) || !is_setting(path))
+            continue;
+        json_array_append_new(store_get(store, path) ? kept : added, json_string(path));
+        if (store_get(store, path))
+            continue;
+        g_autofree char *content = renew(path, json_string_value(text));
+        store_transaction_require_absent(transaction, path);
+        store_transaction_put(transaction, path, content, strlen(content));
+    }
+    json_object_set_new(adding->saved, "added", added);
+    json_object_set_new(adding->saved, "kept", kept);
+    return transaction;
+}
+
+static void add_lines(json_t *report, const char *what, const json_t *paths)
+{
+    for (size_t i = 0; i < json_array_size(paths); i++)
+        json_array_append_new(
+            report, json_sprintf("%s %s", what, json_string_value(json_array_get(paths, i))));
+}
+
+static void on_added(guint64 revision, const GError *error, gpointer user)
+{
+    g_autofree Adding *adding = user;
+    g_autoptr(json_t) answer = adding->saved;
+    gboolean preview = wire_get_boolean(adding->request->params, "preview", FALSE);
+    json_t *report =
+        json_pack("[s+]", "settings of the backup ", wire_get_string(answer, "backup", ""));
+    add_lines(report, preview ? "would add" : "added", json_object_get(answer, "added"));
+    add_lines(report, "kept the present", json_object_get(answer, "kept"));
+    add_lines(report, preview ? "would copy a node's file to" : "not applied, but copied to",
+              json_object_get(answer, "files"));
+    json_object_set_new(answer, "report", report);
+    (void)json_object_del(answer, "documents");
+    if (error)
+        request_fail(adding->request, g_error_copy(error));
+    else
+        request_answer(adding->request, g_steal_pointer(&answer));
+}
+
+void backup_settings_add(Request *request, json_t *saved)
+{
+    Store *store = request->agent->store;
+    Adding *adding = g_new(Adding, 1);
+    *adding = (Adding){request, saved};
+    store_transaction_free(build(store, adding, NULL));
+    if (wire_get_boolean(request->params, "preview", FALSE) ||
+        json_array_size(json_object_get(saved, "added")) == 0)
+        on_added(0, NULL, adding);
+    else
+        document_change(store, NULL, build, on_added, adding);
+}
