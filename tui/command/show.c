@@ -84,7 +84,9 @@ static Connection *search(const Act *act, const WireParameter *parameter, const 
         g_autoptr(json_t) result = NULL;
         if (!failure) {
             json_t *params = json_object();
-            json_object_set(params, parameter->name, (json_t *)(gintptr)name);
+            json_object_set(params,
+                            parameter->type == WIRE_TYPE_GUEST ? "guest" : parameter->name,
+                            (json_t *)(gintptr)name);
             if (parameter->type == WIRE_TYPE_GUEST && all_speak_minor(act, 1))
                 json_object_set_new(params, "brief", json_true());
             result = client_call(act->client, node->connection, look_up, params,

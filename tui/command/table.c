@@ -571,6 +571,8 @@ static const Command commands[] = {
     {"backup", "jobs", COMMAND_SAME, "backup.jobs", "jobs", job_columns, OBJECT_EVENT, NULL},
     {"backup", "uncovered", COMMAND_SAME, "backup.jobs", "uncovered", uncovered_columns,
      OBJECT_GUEST, "lists the guests that no backup job covers"},
+    {"backup", "restore-settings", COMMAND_TEXT, "backup.restore_settings", "report", NULL,
+     OBJECT_EVENT, NULL},
     {"backup", "prune", COMMAND_LIST, "backup.prune", "backups", prune_columns, OBJECT_EVENT,
      NULL},
     {"notify", "ls", COMMAND_SAME, "notify.list", "targets", notify_columns, OBJECT_EVENT,

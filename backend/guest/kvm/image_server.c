@@ -6,11 +6,10 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <glib/gstdio.h>
+#include <libnbd.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/prctl.h>
-#include <sys/socket.h>
-#include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -22,15 +21,14 @@ static void follow_parent(gpointer user)
     (void)prctl(PR_SET_PDEATHSIG, SIGTERM);
 }
 
+/* With a handshake and a goodbye: the server logs an error for less. */
 static gboolean listens(const char *path)
 {
-    struct sockaddr_un address = {.sun_family = AF_UNIX};
-    int probe = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    (void)g_strlcpy(address.sun_path, path, sizeof address.sun_path);
-    gboolean good =
-        probe >= 0 && connect(probe, (const struct sockaddr *)&address, sizeof address) == 0;
-    if (probe >= 0)
-        (void)close(probe);
+    struct nbd_handle *probe = nbd_create();
+    gboolean good = probe && nbd_connect_unix(probe, path) == 0;
+    if (good)
+        (void)nbd_shutdown(probe, 0);
+    nbd_close(probe);
     return good;
 }
 
@@ -49,8 +47,7 @@ static gboolean wait_for(const ImageServer *server, const char *image, GError **
     while (!listens(server->socket)) {
         if (waitpid(server->process, &status, WNOHANG) == server->process) {
             wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
-                           "qemu-nbd can't open the image %s: it is damaged, has gone, or "
-                           "somebody uses it",
+                           "qemu-nbd can't open the image %s: the task's log has its reason",
                            image);
             return FALSE;
         }

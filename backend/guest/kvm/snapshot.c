@@ -1,6 +1,7 @@
 /* Taking, rolling back and deleting a VM's snapshots: see snapshots.h. */
 #include "backend/guest/kvm/snapshots.h"
 
+#include "backend/guest/kvm/frozen.h"
 #include "backend/guest/kvm/monitor.h"
 #include "backend/proc/program.h"
 #include "backend/wire/message.h"
@@ -254,10 +255,12 @@ static gboolean take_live(gpointer user, GError **error)
 static gboolean take_at_rest(Work *work, GError **error)
 {
     KvmDomain *domain = work->act->domain;
-    gboolean quiet = virDomainFSFreeze(domain, NULL, 0, 0) >= 0;
+    KvmFreeze answer = kvm_agent_freeze(domain, KVM_FREEZE_SECONDS, work->act->job);
+    gboolean quiet = answer == KVM_FREEZE_DONE;
     gboolean taken = take_live(work, error);
-    if (quiet)
-        (void)virDomainFSThaw(domain, NULL, 0, 0);
+    if (answer != KVM_FREEZE_NONE && !kvm_agent_thaw(domain))
+        job_warn(work->act->job, "the guest may be frozen: run 'gantry backup thaw %s'",
+                 virDomainGetName(domain));
     if (taken)
         job_log(work->act->job, quiet ? "the guest's file systems were at rest"
                                       : "the guest's agent did not answer: its files are as "
