@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-enum { STRINGS_MAX = 1024, LINE_MAX_BYTES = 1024 };
+enum { STRINGS_MAX = 1024, LINE_MAX_BYTES = 1024, MIB = 1 << 20 };
 
 static void limits(const WireParameter *parameter, gint64 *min, gint64 *max)
 {
@@ -264,20 +264,36 @@ gboolean wire_method_check(const WireMethod *method, const json_t *params, GErro
     return TRUE;
 }
 
-/* 20G, 512M, 1.5T; a plain number is bytes. NULL: none of these. */
-static json_t *bytes_from_text(const char *text)
+/* The unit that Proxmox VE takes for a plain number. Nobody means less than 1 MiB of these. */
+static double plain_unit(const WireParameter *parameter, double number)
+{
+    static const char *const memory[] = {"memory", "balloon", "swap", NULL};
+    if (number >= MIB || (parameter->min > 0 && parameter->min < MIB))
+        return 1;
+    return g_strv_contains(memory, parameter->name) ? MIB : 1024.0 * MIB;
+}
+
+/* 20G, 512M, 1.5T, 4 GiB; a plain number is bytes, unless it is too small for that. NULL: none
+ * of these, as +10G. */
+static json_t *bytes_from_text(const WireParameter *parameter, const char *text)
 {
     static const char units[] = "KMGTP";
     char *end = NULL;
     double number = g_ascii_strtod(text, &end);
-    if (end == text || !(number >= 0))
+    if (end == text || !(number >= 0) || text[strspn(text, " \t")] == '+')
         return NULL;
+    end += *end == ' ';
     const char *unit = *end ? strchr(units, g_ascii_toupper(*end)) : NULL;
     if (unit) {
         for (const char *at = units; at <= unit; at++)
             number *= 1024;
         end++;
-        end += g_str_has_prefix(end, "iB") ? 2 : *end == 'B';
+        end += *end == 'i';
+        end += *end == 'B';
+    } else if (*end == 'B') {
+        end++;
+    } else {
+        number *= plain_unit(parameter, number);
     }
     return *end || number >= 9e18 ? NULL : json_integer((json_int_t)number);
 }
@@ -317,7 +333,7 @@ json_t *wire_parameter_from_text(const WireParameter *parameter, const char *tex
         if (g_ascii_string_to_signed(text, 10, G_MININT64, G_MAXINT64, &number, NULL))
             value = json_integer(number);
     } else if (parameter->type == WIRE_TYPE_BYTES) {
-        value = bytes_from_text(text);
+        value = bytes_from_text(parameter, text);
     } else if (parameter->type == WIRE_TYPE_BOOLEAN) {
         if (g_str_equal(text, "true") || g_str_equal(text, "yes") || g_str_equal(text, "on"))
             value = json_true();
@@ -333,8 +349,11 @@ json_t *wire_parameter_from_text(const WireParameter *parameter, const char *tex
         return value;
     json_decref(value);
     g_autofree char *expected = wire_parameter_describe(parameter);
-    wire_error_set_field(error, WIRE_ERROR_PARAMS, parameter->name, "%s must be %s",
-                         parameter->name, expected);
+    wire_error_set_field(error, WIRE_ERROR_PARAMS, parameter->name, "%s must be %s%s",
+                         parameter->name, expected,
+                         parameter->type == WIRE_TYPE_BYTES && *text == '+'
+                             ? "; it is a total here, so leave out the +"
+                             : "");
     return NULL;
 }
 
@@ -350,7 +369,9 @@ char *wire_parameter_to_text(const WireParameter *row, const json_t *value)
     if (unit)
         return g_strdup_printf("%" JSON_INTEGER_FORMAT "%c", number, units[unit]);
     if (json_is_integer(value))
-        return g_strdup_printf("%" JSON_INTEGER_FORMAT, json_integer_value(value));
+        return g_strdup_printf("%" JSON_INTEGER_FORMAT "%s", number,
+                               row->type == WIRE_TYPE_BYTES && number > 0 && number < MIB ? "B"
+                                                                                          : "");
     if (json_is_boolean(value))
         return g_strdup(json_is_true(value) ? "yes" : "no");
     if (!json_is_array(value))

@@ -203,6 +203,36 @@ static void test_acts(void)
     }
 }
 
+static void test_sizes(void)
+{
+    static const struct {
+        const char *method, *parameter, *text;
+        gint64 bytes; /* -1: refused */
+    } rows[] = {
+        {"guest.disk_add", "size", "1.5G", 3LL << 29},
+        {"guest.disk_add", "size", "4 GiB", 4LL << 30},
+        {"guest.disk_add", "size", "32", 32LL << 30},
+        {"guest.disk_add", "size", "2097152", 2 << 20},
+        {"guest.disk_add", "size", "+10G", -1},
+        {"guest.disk_add", "size", " +10G", -1},
+        {"guest.configure", "swap", "512", 512 << 20},
+        {"guest.configure", "swap", "512B", 512},
+        {"guest.configure", "swap", "0", 0},
+        {"guest.configure", "memory", "4096", 4LL << 30},
+        {"image.put", "size", "512", 512},
+        {"storage.add", "limit", "100000", 100000},
+    };
+    for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
+        const WireParameter *row =
+            wire_parameter_find(wire_method_find(rows[i].method), rows[i].parameter);
+        g_autoptr(json_t) value = wire_parameter_from_text(row, rows[i].text, NULL);
+        g_assert_cmpint(value ? json_integer_value(value) : -1, ==, rows[i].bytes);
+        g_autofree char *text = value ? wire_parameter_to_text(row, value) : NULL;
+        g_autoptr(json_t) again = text ? wire_parameter_from_text(row, text, NULL) : NULL;
+        g_assert_true(!value || json_equal(value, again));
+    }
+}
+
 int main(int argc, char **argv)
 {
     g_test_init(&argc, &argv, NULL);
@@ -210,6 +240,7 @@ int main(int argc, char **argv)
     g_test_add_func("/wire/failure", test_failure_keeps_code_and_field);
     g_test_add_func("/wire/bad", test_bad_messages);
     g_test_add_func("/wire/parameters", test_parameters);
+    g_test_add_func("/wire/sizes", test_sizes);
     g_test_add_func("/wire/guest-ids", test_guest_ids);
     g_test_add_func("/wire/acts", test_acts);
     g_test_add_func("/wire/channel/turns", test_channel_turns);

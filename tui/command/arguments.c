@@ -28,6 +28,11 @@ static void skip_options(Parser *parser)
 static gboolean put(Parser *parser, const WireParameter *parameter, const char *text,
                     GError **error)
 {
+    if (parameter->type == WIRE_TYPE_BYTES && *text == '+' &&
+        wire_parameter_find(parser->method, "grow")) {
+        json_object_set(parser->out->params, "grow", json_true());
+        text++;
+    }
     json_t *value = wire_parameter_from_text(parameter, text, error);
     if (!value)
         return FALSE;
