@@ -1,5 +1,6 @@
 #include "backend/guest/lxc/container.h"
 
+#include "backend/guest/lxc/config.h"
 #include "backend/wire/error.h"
 
 #include <errno.h>
@@ -84,6 +85,58 @@ int lxc_directory_open(const char *path, const char *name, GError **error)
     return directory;
 }
 
+/* NULL with *refused when it is the text's fault. */
+static LxcHandle *load_text(const char *config, size_t length, gboolean *refused)
+{
+    int file = memfd_create("config", MFD_CLOEXEC);
+    g_autofree char *path = g_strdup_printf("/proc/self/fd/%d", file);
+    lxc_silence();
+    g_autoptr(LxcHandle) handle = lxc_container_new("config", NO_SUCH_PATH);
+    gboolean ready = file >= 0 && handle && write(file, config, length) == (ssize_t)length;
+    *refused = ready && !handle->load_config(handle, path);
+    if (file >= 0)
+        (void)close(file);
+    return ready && !*refused ? g_steal_pointer(&handle) : NULL;
+}
+
+/* liblxc tells only its log which line it refuses, so the shortest refused beginning is
+ * searched. The value is not quoted: it may be a secret. The caller frees the result. */
+static char *find_refused(const char *config)
+{
+    g_auto(GStrv) lines = g_strsplit(config, "\n", -1);
+    guint good = 0, bad = g_strv_length(lines);
+    while (bad - good > 1) {
+        guint count = (good + bad) / 2;
+        size_t length = 0;
+        gboolean refused = FALSE;
+        for (guint i = 0; i < count; i++)
+            length += strlen(lines[i]) + 1;
+        g_autoptr(LxcHandle) handle = load_text(config, length, &refused);
+        *(refused ? &bad : &good) = count;
+    }
+    char *equals = bad ? strchr(lines[bad - 1], '=') : NULL;
+    if (!equals)
+        return g_strdup_printf("line %u is not KEY = VALUE", bad);
+    *equals = '\0';
+    const char *key = g_strstrip(lines[bad - 1]);
+    return g_strdup_printf(lxc_config_item_is_supported(key)
+                               ? "line %u has a value that %.100s cannot take"
+                               : "line %u has the unknown key %.100s",
+                           bad, key);
+}
+
+static char *explain_refusal(const char *path, const char *name)
+{
+    int directory = lxc_directory_open(path, name, NULL);
+    g_autofree char *config = directory < 0 ? NULL : lxc_config_read(directory, NULL);
+    gboolean refused = FALSE;
+    g_autoptr(LxcHandle) handle = config ? load_text(config, strlen(config), &refused) : NULL;
+    if (directory >= 0)
+        (void)close(directory);
+    return refused ? find_refused(config)
+                   : g_strdup_printf("'lxc-info -n %s -P %s' says why", name, path);
+}
+
 static LxcHandle *open_handle(const char *path, const char *name, GError **error)
 {
     lxc_silence();
@@ -97,9 +150,9 @@ static LxcHandle *open_handle(const char *path, const char *name, GError **error
         return NULL;
     }
     if (!handle->load_config(handle, NULL)) {
-        wire_error_set(error, WIRE_ERROR_CONFIG,
-                       "liblxc does not accept %s/%s/config; 'lxc-info -n %s -P %s' says why",
-                       path, name, name, path);
+        g_autofree char *why = explain_refusal(path, name);
+        wire_error_set(error, WIRE_ERROR_CONFIG, "liblxc does not accept %s/%s/config: %s",
+                       path, name, why);
         return NULL;
     }
     return g_steal_pointer(&handle);
@@ -107,21 +160,14 @@ static LxcHandle *open_handle(const char *path, const char *name, GError **error
 
 LxcHandle *lxc_handle_try(const char *config, GError **error)
 {
-    size_t length = strlen(config);
-    int file = memfd_create("config", MFD_CLOEXEC);
-    g_autofree char *path = g_strdup_printf("/proc/self/fd/%d", file);
-    lxc_silence();
-    g_autoptr(LxcHandle) handle = lxc_container_new("config", NO_SUCH_PATH);
-    if (file < 0 || !handle || write(file, config, length) != (ssize_t)length) {
+    gboolean refused = FALSE;
+    LxcHandle *handle = load_text(config, strlen(config), &refused);
+    g_autofree char *why = refused && error ? find_refused(config) : NULL;
+    if (refused)
+        wire_error_set(error, WIRE_ERROR_CONFIG, "liblxc does not accept it: %s", why);
+    else if (!handle)
         wire_error_set(error, WIRE_ERROR_FAILED, "liblxc could not look at a configuration");
-        g_clear_pointer(&handle, lxc_handle_free);
-    } else if (!handle->load_config(handle, path)) {
-        wire_error_set(error, WIRE_ERROR_CONFIG, "liblxc does not accept it");
-        g_clear_pointer(&handle, lxc_handle_free);
-    }
-    if (file >= 0)
-        (void)close(file);
-    return g_steal_pointer(&handle);
+    return handle;
 }
 
 LxcHandle *lxc_handle_open(const char *path, const char *name, GError **error)
