@@ -24,6 +24,12 @@
 
 #define DISK "disk.raw"
 
+/* QEMU opens a disk with O_DIRECT, which on btrfs needs whole blocks. */
+static guint64 in_blocks(guint64 size)
+{
+    return (size + 4095) / 4096 * 4096;
+}
+
 static gboolean btrfs_activate(const StoragePlace *place, GError **error)
 {
     int directory = storage_files_open(place, error);
@@ -181,7 +187,7 @@ static int give_to(int subvolume, const StorageWish *wish)
 static int make_disk(int subvolume, guint64 size)
 {
     int disk = openat(subvolume, DISK, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    int problem = disk < 0 || ftruncate(disk, (off_t)size) < 0 ? errno : 0;
+    int problem = disk < 0 || ftruncate(disk, (off_t)in_blocks(size)) < 0 ? errno : 0;
     if (disk >= 0)
         (void)close(disk);
     return problem;
@@ -258,8 +264,10 @@ static gboolean fill(const StoragePlace *place, const Spot *spot, const StorageA
     const StorageAddress to = {STORAGE_AT_FILE, disk, NULL, STORAGE_RAW};
     if (wish->format == STORAGE_TREE)
         return storage_copy_tree(from->path, path, job, error);
+    guint64 size = wish->size;
     return storage_copy_image(place, from, snapshot, &to, FALSE, job, error) &&
-           (!wish->size || storage_image_resize(&to, wish->size, error));
+           (size || storage_image_size(&to, &size, error)) &&
+           storage_image_resize(&to, in_blocks(size), error);
 }
 
 static gboolean btrfs_clone(const StoragePlace *place, const StorageAddress *from,
@@ -388,7 +396,7 @@ static gboolean btrfs_resize(const StoragePlace *place, const char *volume, guin
     if (!btrfs_locate(place, volume, &address, error))
         return FALSE;
     if (address.format != STORAGE_TREE)
-        return storage_image_resize(&address, size, error);
+        return storage_image_resize(&address, in_blocks(size), error);
     int subvolume = open(address.path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     int problem = subvolume < 0 ? errno : subvolume_limit(subvolume, size);
     if (subvolume >= 0)

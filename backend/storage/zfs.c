@@ -194,7 +194,7 @@ static gboolean create(const StoragePlace *place, const char *name, const Storag
     if (wish->format != STORAGE_TREE)
         return RUN(place, CHANGE, NULL, error, "create", "-s", "-V", text, full);
     return RUN(place, CHANGE, NULL, error, "create", "-o", "acltype=posix", "-o", "xattr=sa",
-               "-o", mountpoint, "-o", text, full);
+               "-o", mountpoint, "-o", size ? text : "refquota=none", full);
 }
 
 static gboolean destroy(const StoragePlace *place, const char *name, GError **error)
