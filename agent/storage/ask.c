@@ -13,6 +13,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -280,6 +281,39 @@ static json_t *measure(const json_t *catalog, const char *name, GError **error)
                      "fullness", fullness);
 }
 
+/* The directories that it makes are added to made, outermost first. QEMU and the users of
+ * containers must get through them, whatever the umask is. */
+static gboolean make_directory(const char *path, GPtrArray *made, GError **error)
+{
+    g_autofree char *above = g_path_get_dirname(path);
+    if (access(path, F_OK) == 0 || errno != ENOENT)
+        return TRUE;
+    if (!make_directory(above, made, error))
+        return FALSE;
+    if (mkdir(path, 0755) < 0 || chmod(path, 0755) < 0)
+        return errno == EEXIST ||
+               wire_fail(error, WIRE_ERROR_STORAGE, "%s cannot be created: %s", path,
+                         g_strerror(errno));
+    g_ptr_array_add(made, g_strdup(path));
+    return TRUE;
+}
+
+/* A mount point is not made: somebody else mounts on it. */
+static json_t *prepare(const json_t *catalog, const char *name, GError **error)
+{
+    const json_t *parameters = json_object_get(json_object_get(catalog, name), "parameters");
+    g_autofree char *path =
+        g_canonicalize_filename(wire_get_string(parameters, "path", "/"), "/");
+    g_autoptr(GPtrArray) made = g_ptr_array_new_with_free_func(g_free);
+    json_t *answer =
+        wire_get_boolean(parameters, "mountpoint", FALSE) || make_directory(path, made, error)
+            ? measure(catalog, name, error)
+            : NULL;
+    for (guint i = made->len; !answer && i-- > 0;)
+        (void)rmdir(made->pdata[i]);
+    return answer;
+}
+
 json_t *storage_listing_json(const StorageListing *listing)
 {
     json_t *volumes = json_array();
@@ -335,11 +369,8 @@ static json_t *leave_storage(const json_t *catalog, const char *name, GError **e
 static const struct {
     const char *name;
     json_t *(*run)(const json_t *catalog, const char *name, GError **error);
-} acts[] = {{"leave", leave_storage},
-            {"measure", measure},
-            {"list", list},
-            {"scan", scan},
-            {"media", list_media}};
+} acts[] = {{"leave", leave_storage}, {"measure", measure}, {"prepare", prepare},
+            {"list", list},           {"scan", scan},       {"media", list_media}};
 
 static char *answer_question(const json_t *question)
 {

@@ -9,6 +9,7 @@
  *
  *   measure  {filesystem, total, used, marker, fullness}: what is wrong with it is an error.
  *            fullness is 0 where a full one stops no guests
+ *   prepare  the same for a storage that is new: its directory is made if it is missing
  *   list     {volumes, more}
  *   scan     {offers}: what a storage of that kind could be made of
  *   leave    {}: the node does not have it any more

@@ -8,14 +8,14 @@
 
 #include <string.h>
 
-static gboolean is_here(const Agent *agent, const json_t *document)
+gboolean storage_catalog_has_node(const json_t *document, const char *name)
 {
     const json_t *nodes = json_object_get(document, "nodes");
     size_t index;
     const json_t *node;
     json_array_foreach(nodes, index, node)
     {
-        if (g_strcmp0(json_string_value(node), agent->node) == 0)
+        if (g_strcmp0(json_string_value(node), name) == 0)
             return TRUE;
     }
     return json_array_size(nodes) == 0;
@@ -30,7 +30,7 @@ static gboolean add_document(const StoreDocument *document, gpointer user)
 {
     const Reading *reading = user;
     g_autoptr(json_t) storage = document_parse(document->content);
-    if (storage && is_here(reading->agent, storage))
+    if (storage && storage_catalog_has_node(storage, reading->agent->node))
         json_object_set(reading->catalog, document->path + strlen(STORAGE_CATALOG_PATH "/"),
                         storage);
     return TRUE;

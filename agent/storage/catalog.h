@@ -15,7 +15,11 @@
 #include <jansson.h>
 
 #define STORAGE_CATALOG_PATH "storage"
+/* In a document: when the storage was added, in seconds since 1970, and later than all before
+ * it. One without counts as older than all that have it. */
+#define STORAGE_CATALOG_ADDED "added"
 
+gboolean storage_catalog_has_node(const json_t *document, const char *name);
 /* The storages that this node has: name -> document. A new object. */
 json_t *storage_catalog_documents(const Agent *agent);
 /* The same for whoever uses them: those that nobody is to touch now have "trouble", the reason.

@@ -6,6 +6,7 @@
 #include "agent/rpc/handlers.h"
 #include "agent/storage/ask.h"
 #include "agent/storage/catalog.h"
+#include "agent/storage/change.h"
 #include "agent/storage/images.h"
 #include "agent/storage/storages.h"
 #include "agent/storage/upload.h"
@@ -120,22 +121,49 @@ static gboolean check_path(const Request *request, GError **error)
     return *path == '/';
 }
 
-static StoreTransaction *build_add(const Store *store, gpointer user, GError **error)
+/* The storage as the request has it: a new object. */
+static json_t *read_document(const Request *request, GError **error)
 {
-    const Request *request = user;
     const StorageDriver *driver =
         storage_driver_find(wire_get_string(request->params, "kind", ""));
     const json_t *content = json_object_get(request->params, "content");
     if (!name_is_good(asked(request), error) || !check_content(driver, content, error) ||
         !check_nodes(request, error) || !check_path(request, error))
         return NULL;
-    g_autoptr(json_t) parameters = storage_driver_parameters(driver, request->params, error);
-    if (!parameters)
-        return NULL;
-    g_autoptr(json_t) document =
-        json_pack("{s:s,s:O,s:O*,s:O*}", "kind", driver->kind, "parameters", parameters,
-                  "content", content, "nodes", json_object_get(request->params, "nodes"));
+    json_t *parameters = storage_driver_parameters(driver, request->params, error);
+    return parameters ? json_pack("{s:s,s:o,s:O*,s:O*}", "kind", driver->kind, "parameters",
+                                  parameters, "content", content, "nodes",
+                                  json_object_get(request->params, "nodes"))
+                      : NULL;
+}
+
+static gboolean find_newest(const StoreDocument *document, gpointer user)
+{
+    g_autoptr(json_t) storage = document_parse(document->content);
+    gint64 *added = user;
+    *added = MAX(*added, wire_get_integer(storage, STORAGE_CATALOG_ADDED, 0) + 1);
+    return TRUE;
+}
+
+/* A storage that is changed keeps its age, and so its place among the defaults. */
+static StoreTransaction *build_add(const Store *store, gpointer user, GError **error)
+{
+    const Request *request = user;
     g_autofree char *path = g_strdup_printf(STORAGE_CATALOG_PATH "/%s", asked(request));
+    g_autoptr(json_t) document = read_document(request, error);
+    g_autoptr(json_t) stored = document_read(store, path, NULL);
+    g_autoptr(json_t) own = storage_catalog_documents(request->agent);
+    const json_t *old =
+        json_object_size(stored) ? stored : json_object_get(own, asked(request));
+    if (!document || (old && !wire_get_boolean(request->params, "replace", FALSE) &&
+                      !storage_change_check(store, asked(request), old, document, error)))
+        return NULL;
+    gint64 added = g_get_real_time() / G_USEC_PER_SEC;
+    store_each(store, STORAGE_CATALOG_PATH, find_newest, &added);
+    if (old)
+        added = wire_get_integer(old, STORAGE_CATALOG_ADDED, 0);
+    if (added)
+        json_object_set_new(document, STORAGE_CATALOG_ADDED, json_integer(added));
     return document_replace(store, path, document);
 }
 
@@ -167,10 +195,54 @@ static void on_written(guint64 revision, const GError *error, gpointer user)
     request_finish(user, error ? NULL : json_object(), error ? g_error_copy(error) : NULL);
 }
 
+static gpointer run_prepare(gpointer catalog, GError **error)
+{
+    return storage_ask("prepare", json_object_iter_key(json_object_iter(catalog)), catalog,
+                       SCAN_SECONDS, error);
+}
+
+static void on_prepared(gpointer result, const GError *error, gpointer user)
+{
+    Request *request = user;
+    GError *refusal = NULL;
+    json_decref(result);
+    if (!error) {
+        document_change(request->agent->store, request->params, build_add, on_written, request);
+        return;
+    }
+    wire_error_set(&refusal, wire_error_code(error),
+                   "%s. Nothing was changed; --unchecked adds the storage anyway",
+                   error->message);
+    request_fail(request, refusal);
+}
+
 static void serve_add(Request *request)
 {
+    GError *error = NULL;
     request->object = g_strdup(asked(request));
-    document_change(request->agent->store, request->params, build_add, on_written, request);
+    /* What would be refused anyway gets no directory. */
+    StoreTransaction *trial = build_add(request->agent->store, request, &error);
+    if (!trial) {
+        request_fail(request, error);
+        return;
+    }
+    store_transaction_free(trial);
+    g_autoptr(json_t) document = read_document(request, NULL);
+    if (wire_get_boolean(request->params, "unchecked", FALSE) ||
+        !storage_catalog_has_node(document, request->agent->node)) {
+        on_prepared(NULL, NULL, request);
+        return;
+    }
+    g_autofree char *key = g_strdup_printf("new storage %s", asked(request));
+    worker_submit(request->agent->workers,
+                  &(WorkerJob){.key = key,
+                               .deadline = SCAN_DEADLINE,
+                               .run = run_prepare,
+                               .data = json_pack("{s:O}", asked(request), document),
+                               .free_data = wire_json_free,
+                               .free_result = wire_json_free,
+                               .done = on_prepared,
+                               .user = request});
 }
 
 static void serve_remove(Request *request)

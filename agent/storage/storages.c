@@ -21,6 +21,7 @@ enum {
     MEASURE_SECONDS = 15,
     LIST_SECONDS = 20,
     DEAD_SECONDS = 30,
+    NEW_SECONDS = 120,
     DEADLINE = 20000, /* ms */
     VOLUMES_DEADLINE = 25000,
     POOLS_EVERY_ROUNDS = 3
@@ -32,7 +33,7 @@ typedef struct {
     char *trouble;    /* see storage_table_trouble() */
     gint64 answered;  /* seconds since 1970 */
     StorageFill fill;
-    gboolean waiting;
+    gboolean waiting, measured;
     guint round; /* in which it was last seen */
 } Entry;
 
@@ -140,6 +141,10 @@ static void publish_silence(StorageTable *table, const Entry *entry, const GErro
                                "silent", "reason",
                                wire_string(entry->trouble ? entry->trouble : error->message),
                                "stale_since", (json_int_t)entry->answered));
+    g_autofree char *failed = g_strdup_printf("storage/%s", entry->name);
+    alarms_clear(table->agent->alarms, failed);
+    if (!entry->document)
+        return; /* see alarm_pools() */
     alarms_raise(table->agent->alarms, EVENT_ERROR, key, entry->name,
                  "storage %s on %s does not answer: check its server or disk", entry->name,
                  table->agent->node);
@@ -231,6 +236,13 @@ static gpointer run_measure(gpointer data, GError **error)
     return storage_ask("measure", work->name, catalog, MEASURE_SECONDS, error);
 }
 
+static gpointer run_prepare(gpointer data, GError **error)
+{
+    const Work *work = data;
+    g_autoptr(json_t) catalog = json_pack("{s:O}", work->name, work->document);
+    return storage_ask("prepare", work->name, catalog, MEASURE_SECONDS, error);
+}
+
 static void on_measured(gpointer result, const GError *error, gpointer user)
 {
     const Work *work = user;
@@ -275,7 +287,14 @@ static void measure(StorageTable *table, Entry *entry)
     Work *work = g_new0(Work, 1);
     work->name = g_strdup(entry->name);
     work->document = json_incref(entry->document);
-    submit(table, key, DEADLINE, work, run_measure, wire_json_free, on_measured);
+    /* Only once, and only just after it was added: later a missing directory may be a missing
+     * disk, in whose place nothing must be written. */
+    gboolean is_new =
+        !entry->measured &&
+        now() - wire_get_integer(entry->document, STORAGE_CATALOG_ADDED, 0) < NEW_SECONDS;
+    entry->measured = TRUE;
+    submit(table, key, DEADLINE, work, is_new ? run_prepare : run_measure, wire_json_free,
+           on_measured);
 }
 
 /* ---- pools ---- */
@@ -305,9 +324,25 @@ static void drop_lost_pools(StorageTable *table)
         const Entry *entry = value;
         if (!is_pool(entry) || entry->round == table->round)
             continue;
+        g_autofree char *failed = g_strdup_printf("storage/%s", entry->name);
+        alarms_clear(table->agent->alarms, failed);
         inventory_remove(table->agent->inventory, OBJECT_STORAGE, entry->name);
         g_hash_table_iter_remove(&iterator);
     }
+}
+
+/* All pools are asked at once, so they have one alarm; and none when libvirt has its own. */
+static void alarm_pools(const StorageTable *table, gboolean silent)
+{
+    const Agent *agent = table->agent;
+    if (silent && !inventory_find(agent->inventory, OBJECT_ALARM, "driver/kvm"))
+        alarms_raise(
+            agent->alarms, EVENT_ERROR, "pools", agent->node,
+            "libvirt's storage pools on %s do not answer: check libvirtd, and the pools' "
+            "servers and disks",
+            agent->node);
+    else
+        alarms_clear(agent->alarms, "pools");
 }
 
 static void on_pools(gpointer result, const GError *error, gpointer user)
@@ -320,11 +355,16 @@ static void on_pools(gpointer result, const GError *error, gpointer user)
         GHashTableIter iterator;
         gpointer value;
         g_hash_table_iter_init(&iterator, table->entries);
+        gboolean any = FALSE;
         while (g_hash_table_iter_next(&iterator, NULL, &value))
-            if (is_pool(value))
+            if (is_pool(value)) {
                 publish_silence(table, value, error);
+                any = TRUE;
+            }
+        alarm_pools(table, any && wire_error_code(error) == WIRE_ERROR_TIMEOUT);
         return;
     }
+    alarm_pools(table, FALSE);
     for (guint i = 0; i < pools->len; i++) {
         const Storage *pool = pools->pdata[i];
         const Entry *present = g_hash_table_lookup(table->entries, pool->name);

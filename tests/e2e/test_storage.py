@@ -222,7 +222,7 @@ def refusals(lab, rpc):
     refused("on a directory that is read-only nothing is made", "storage", "Read-only", rpc, "volume.create",
             storage="locked", name="x", size=MIB)
     lab.sh("printf '[client.guest]\\n\\tkey = AQBSdFhhAAAAABAAcWbAsZ/YhZPJ5Jg3RyY9Sg==\\n' >/etc/ceph/ceph.client.guest.keyring")
-    rpc.call("storage.add", storage="stranger", kind="rbd", pool="rbd", user="guest", nodes=["node1"])
+    rpc.call("storage.add", storage="stranger", kind="rbd", pool="rbd", user="guest", nodes=["node1"], unchecked=True)
     reason(rpc, "stranger", "keyring")
     volume = rpc.task("volume.create", storage="dir", name="gone", size=MIB)["result"]["volume"]
     lab.sh("rm /srv/local/plain/images/gone.qcow2")
@@ -296,7 +296,9 @@ def hanging(lab, rpc):
 
 
 def offline(lab, rpc):
-    rpc.call("storage.add", storage="nas", kind="nfs", server="127.0.0.1", export="/srv/nothing")
+    nas = dict(storage="nas", kind="nfs", server="127.0.0.1", export="/srv/nothing")
+    refused("a storage whose server is not there is not added", "unavailable", "port 2049", rpc, "storage.add", **nas)
+    rpc.call("storage.add", unchecked=True, **nas)
     reason(rpc, "nas", "port 2049")
     lab.sh("for p in /proc/[0-9]*; do read -r name <$p/comm; [ $name != ceph-mon ] || kill -STOP ${p#/proc/}; "
            "done 2>/dev/null; true")

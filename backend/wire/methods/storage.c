@@ -23,7 +23,8 @@ static const WireParameter storage_add_parameters[] = {
     {"kind", WIRE_TYPE_STRING, true, .choices = kind_choices + 1, .label = "Kind",
      .help = kind_words + 2},
     {"path", WIRE_TYPE_STRING, false, 2, 1024, .when = "kind=dir|btrfs", .label = "Directory",
-     .offers = "storage.scan", .help = "the storage's directory, an absolute path"},
+     .offers = "storage.scan",
+     .help = "the storage's directory, an absolute path; created if it is missing"},
     {"mountpoint", WIRE_TYPE_BOOLEAN, false, .when = "kind=dir|btrfs",
      .label = "Is a mount point",
      .help = "the directory is a mount point; while nothing is mounted, the storage is offline "
@@ -56,6 +57,10 @@ static const WireParameter storage_add_parameters[] = {
              "default: no limit"},
     {"nodes", WIRE_TYPE_STRINGS, false, 1, 32, .label = "Nodes", .names = WIRE_NAMES_NODE,
      .help = "the nodes that have the storage; default: all"},
+    {"unchecked", WIRE_TYPE_BOOLEAN, false, .label = "Add while offline",
+     .help = "add the storage even if it does not work now"},
+    {"replace", WIRE_TYPE_BOOLEAN, false, .label = "Replace while in use",
+     .help = "change the location or the nodes of a storage that guests have disks on"},
     END_OF_PARAMETERS};
 
 static const WireParameter storage_remove_parameters[] = {
@@ -67,7 +72,7 @@ static const WireParameter image_get_parameters[] = {
     {"image", WIRE_TYPE_STRING, true, 1, 128,
      .help = "a name from 'gantry image ls'; with url, the name to save the image as"},
     {"storage", WIRE_TYPE_STRING, false, 1, 64, .names = WIRE_NAMES_STORAGE,
-     .help = "the storage for the image; default: the first that may hold it"},
+     .help = "the storage for the image; default: the oldest that may hold it"},
     {"url", WIRE_TYPE_STRING, false, 8, 2048, .help = "the URL of an image that is not listed"},
     {"checksum", WIRE_TYPE_STRING, false, 64, 128,
      .help = "with url: the image's SHA-256 or SHA-512 checksum"},
@@ -109,8 +114,10 @@ const WireMethod wire_methods_storage[] = {
     {"storage.scan", ADMIN, false, false, storage_add_parameters + 1 /* all but the name */,
      "finds what this node could use for a new storage of a given kind",
      "offers: suggested values for the parameters of storage.add"},
-    STORED_COMMAND("storage.add", ADMIN, storage_add_parameters,
-                   "adds a storage to the cluster, or changes one", "an empty object"),
+    STORED_COMMAND(
+        "storage.add", ADMIN, storage_add_parameters,
+        "adds a storage to the cluster, or changes one; fails if it does not work on this node",
+        "an empty object"),
     STORED_COMMAND("storage.remove", ADMIN, storage_remove_parameters,
                    "removes a storage from the configuration; its data is kept",
                    "an empty object"),

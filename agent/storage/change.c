@@ -1,0 +1,87 @@
+#include "agent/storage/change.h"
+
+#include "agent/cluster/document.h"
+#include "agent/guest/documents.h"
+#include "agent/storage/catalog.h"
+#include "backend/storage/driver.h"
+#include "backend/wire/error.h"
+#include "backend/wire/message.h"
+
+enum { NAMED_MAX = 5 };
+
+typedef struct {
+    const Store *store;
+    const json_t *old, *new;
+    const StorageDriver *driver;
+    StoragePlace place;
+    gboolean moves;
+    GString *names;
+    guint count;
+} Change;
+
+static gboolean moves(const json_t *old, const json_t *new)
+{
+    static const char *const keys[] = {"path", "server", "export", "group", "pool", "config"};
+    for (size_t i = 0; i < G_N_ELEMENTS(keys); i++) {
+        g_autofree char *before = g_canonicalize_filename(
+            wire_get_string(json_object_get(old, "parameters"), keys[i], ""), "/");
+        g_autofree char *after = g_canonicalize_filename(
+            wire_get_string(json_object_get(new, "parameters"), keys[i], ""), "/");
+        if (!g_str_equal(before, after))
+            return TRUE;
+    }
+    return !json_equal(json_object_get(old, "kind"), json_object_get(new, "kind"));
+}
+
+/* Whether a value or a word of a guest's definition, XML or not, is a volume of the storage. */
+static gboolean names_volume(const Change *change, const StoreDocument *definition)
+{
+    static const char *const separators[] = {"'\"<>:\n", "'\"<>:\n= \t"};
+    g_autoptr(GBytes) bytes = store_content_bytes(definition->content);
+    g_autofree char *text = g_strndup(g_bytes_get_data(bytes, NULL), g_bytes_get_size(bytes));
+    for (size_t i = 0; text && i < G_N_ELEMENTS(separators); i++) {
+        g_auto(GStrv) words = g_strsplit_set(text, separators[i], -1);
+        for (char **word = words; *word; word++) {
+            g_autofree char *volume = change->driver->volume_at(&change->place, *word);
+            if (volume)
+                return TRUE;
+        }
+    }
+    return FALSE;
+}
+
+static gboolean check_guest(const StoreDocument *document, gpointer user)
+{
+    Change *change = user;
+    if (!g_str_has_suffix(document->path, "/definition"))
+        return TRUE;
+    g_autofree char *path = g_path_get_dirname(document->path);
+    g_autoptr(json_t) guest = document_read(change->store, path, NULL);
+    const char *node = wire_get_string(guest, "node", "");
+    if (storage_catalog_has_node(change->old, node) &&
+        (change->moves || !storage_catalog_has_node(change->new, node)) &&
+        names_volume(change, document) && change->count++ < NAMED_MAX)
+        g_string_append_printf(change->names, "%s%s", change->names->len ? ", " : "",
+                               wire_get_string(guest, "name", "?"));
+    return TRUE;
+}
+
+gboolean storage_change_check(const Store *store, const char *name, const json_t *old,
+                              const json_t *new, GError **error)
+{
+    g_autoptr(GString) names = g_string_new(NULL);
+    Change change = {.store = store,
+                     .old = old,
+                     .new = new,
+                     .driver = storage_driver_find(wire_get_string(old, "kind", "")),
+                     .place = {name, json_object_get(old, "parameters")},
+                     .moves = moves(old, new),
+                     .names = names};
+    if (change.driver)
+        store_each(store, GUEST_DOCUMENTS_FOLDER, check_guest, &change);
+    return !change.count ||
+           wire_fail(error, WIRE_ERROR_BUSY,
+                     "storage %s exists, and this change would take it from guests that have "
+                     "disks on it: %s%s. Move their disks first, or say --replace",
+                     name, names->str, change.count > NAMED_MAX ? " and more" : "");
+}

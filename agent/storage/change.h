@@ -1,0 +1,12 @@
+/* storage/change - whether a storage may be changed while guests have disks on it. */
+#pragma once
+
+#include "backend/store/store.h"
+
+#include <jansson.h>
+
+/* old and new are the storage's documents (catalog.h). WIRE_ERROR_BUSY, which names the guests,
+ * when one would lose a volume: the storage is somewhere else then, or not on the guest's node.
+ * It reads the definitions in the store, and does not block. */
+gboolean storage_change_check(const Store *store, const char *name, const json_t *old,
+                              const json_t *new, GError **error);
