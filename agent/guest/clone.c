@@ -46,9 +46,9 @@ static json_t *choose_addresses(const GuestCreation *creation, const json_t *ori
         if (json_object_get(original, guest_field_of_card(card, "mac")))
             json_object_set_new(own, guest_field_of_card(card, "mac"), json_string(mac));
         if (strcmp(fixed, "dhcp") != 0 && !json_object_get(own, name))
-            job_log(creation->job,
-                    "the copy has the address %s, as the original: change it before both run",
-                    fixed);
+            job_warn(creation->job,
+                     "the copy has the address %s, as the original: change it before both run",
+                     fixed);
     }
     return own;
 }

@@ -2,8 +2,10 @@
 
 #include "agent/guest/guests.h"
 #include "agent/guest/left.h"
+#include "agent/guest/removal.h"
 #include "agent/guest/tasks.h"
 #include "agent/guest/volumes.h"
+#include "agent/task/needs.h"
 #include "backend/guest/driver.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
@@ -20,20 +22,16 @@ static char *read_definition(const TaskRequest *request, const GuestDriver **dri
     return (*driver)->definition(&settings, request->native, TRUE, error);
 }
 
-/* The volumes that go with the guest: a new array. */
-static json_t *read_owned(const TaskRequest *request)
+static json_t *make_plan(const TaskRequest *request, GError **error)
 {
-    const GuestDriver *driver;
-    if (!wire_get_boolean(request->params, "all_disks", FALSE))
-        return json_array();
-    g_autofree char *definition = read_definition(request, &driver, NULL);
-    g_autoptr(GuestNeeds) needs = guest_needs_new(NULL);
-    guest_needs_begin_other(needs, request->object);
-    if (!definition || !driver->definition_needs(definition, needs, NULL))
-        return json_array();
-    g_autoptr(json_t) owned = guest_volumes_owned(
-        json_object_get(request->settings, "storages"), request->object, needs);
-    return json_incref(json_object_get(owned, "volumes"));
+    GuestSettings settings = {0};
+    GuestNeedsDoor door = task_needs_door(request);
+    g_autoptr(GPtrArray) lxc_paths = guest_task_settings_read(request->settings, &settings);
+    settings.needs = &door;
+    const GuestOwner guest = {guest_driver_of_id(request->object), &settings,
+                              json_object_get(request->settings, "storages"), request->object,
+                              request->native};
+    return guest_removal_plan(&guest, request->params, error);
 }
 
 /* What is no longer there may have left snapshots. */
@@ -63,36 +61,34 @@ static gboolean release(const TaskRequest *request, const json_t *volume, const 
     return TRUE;
 }
 
-/* The guest's driver has said that it stays. */
-static void forget_kept(json_t *result, const json_t *catalog, const json_t *volume)
-{
-    StoragePlace place;
-    const StorageDriver *driver =
-        storage_place_name(catalog, wire_get_string(volume, "storage", ""), &place, NULL);
-    json_t *kept = json_object_get(result, "kept");
-    for (size_t i = json_array_size(kept); i > 0; i--) {
-        const char *path = wire_get_string(json_array_get(kept, i - 1), "path", "");
-        g_autofree char *same = driver->volume_at(&place, path);
-        if (g_strcmp0(same, wire_get_string(volume, "volume", "")) == 0)
-            json_array_remove(kept, i - 1);
-    }
-}
-
-/* result may be NULL. */
-static void release_all(const TaskRequest *request, const json_t *owned, const Job *job,
-                        json_t *result)
+static void release_all(const TaskRequest *request, const json_t *owned, const Job *job)
 {
     size_t index;
     const json_t *volume;
     json_array_foreach(owned, index, volume)
     {
         g_autoptr(GError) failure = NULL;
-        if (release(request, volume, job, &failure))
-            forget_kept(result, json_object_get(request->settings, "storages"), volume);
-        else
-            job_log(job, "%s:%s stays: %s", wire_get_string(volume, "storage", ""),
-                    wire_get_string(volume, "volume", ""), failure->message);
+        if (!release(request, volume, job, &failure))
+            job_warn(job, "%s:%s could not be deleted, and stays: %s",
+                     wire_get_string(volume, "storage", ""),
+                     wire_get_string(volume, "volume", ""), failure->message);
     }
+}
+
+/* A container whose definition alone is deleted answers with its directory as "kept". */
+static void report_kept(json_t *kept, const Job *job, json_t **result)
+{
+    size_t index;
+    const json_t *one;
+    json_array_foreach(kept, index, one)
+    {
+        job_log(job, "%s stays: %s", wire_get_string(one, "path", "?"),
+                wire_get_string(one, "why", "?"));
+    }
+    if (!*result)
+        *result = json_object();
+    if (!json_is_string(json_object_get(*result, "kept")))
+        json_object_set(*result, "kept", kept);
 }
 
 /* ---- the job that the guest's driver gets: the volumes stay in the note when its part goes
@@ -142,16 +138,21 @@ gboolean guest_delete_run(const TaskRequest *request, const Job *job, json_t **r
                 request->object, left);
         return TRUE;
     }
-    g_autoptr(json_t) owned = read_owned(request);
-    Deletion deletion = {.job = job, .owned = owned};
+    g_autoptr(json_t) plan = make_plan(request, error);
+    if (!plan)
+        return FALSE;
+    TaskRequest for_driver = *request;
+    for_driver.params = json_object_get(plan, "params");
+    Deletion deletion = {.job = job, .owned = json_object_get(plan, "volumes")};
     (void)keep_note(NULL, &deletion, NULL);
-    if (!guest_task_run(guest_drivers, request, &(Job){&driver_events, &deletion}, result,
+    if (!guest_task_run(guest_drivers, &for_driver, &(Job){&driver_events, &deletion}, result,
                         error)) {
         if (!deletion.begun)
             (void)job_note(job, NULL, NULL);
         return FALSE;
     }
-    release_all(request, owned, job, *result);
+    release_all(request, deletion.owned, job);
+    report_kept(json_object_get(plan, "kept"), job, result);
     return TRUE;
 }
 
@@ -177,7 +178,7 @@ gboolean guest_delete_recover(const TaskRequest *request, const json_t *note, co
         g_propagate_error(error, g_steal_pointer(&failure));
         return FALSE;
     }
-    release_all(request, deletion.owned, job, NULL);
+    release_all(request, deletion.owned, job);
     *outcome = g_strdup(GONE);
     return TRUE;
 }

@@ -2,10 +2,10 @@
  * theirs.
  *
  * The drivers of guests remove files and directories. What else a storage has of a volume, its
- * snapshots, and images that are no files, only the storage can remove; so all volumes that the
- * definition names and that are named after the guest are released when the guest is gone. One
- * that another guest needs stays, and the task's log says so. The volumes are in the task's
- * note before the definition goes, so that a recovery releases them, too.
+ * snapshots, and images that are no files, only the storage can remove; so the volumes of the
+ * plan (removal.h) are released when the guest is gone. One that cannot be stays, with a
+ * warning. The volumes are in the task's note before the definition goes, so that a recovery
+ * releases them, too.
  */
 #pragma once
 

@@ -1,11 +1,11 @@
-/* guest.disks: what disks a guest has, from its driver, and what could be given to it, from the
- * storages. */
+/* guest.disks and guest.unused: what disks a guest has, from its driver, and what could be
+ * given to it, from the storages. */
 #include "agent/guest/disks.h"
 
 #include "agent/guest/guests.h"
+#include "agent/guest/unused.h"
 #include "agent/guest/volumes.h"
 #include "agent/storage/catalog.h"
-#include "backend/guest/disks.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
@@ -44,19 +44,53 @@ static json_t *names_of(const json_t *disks, gboolean drives)
     return names;
 }
 
+/* The size of a container's volume is its storage's to know. */
+static void add_limits(const json_t *catalog, json_t *disks)
+{
+    size_t index;
+    json_t *disk;
+    json_array_foreach(disks, index, disk)
+    {
+        guint64 limit = strcmp(wire_get_string(disk, "format", ""), "tree") == 0
+                            ? guest_volumes_limit(catalog, wire_get_string(disk, "where", ""))
+                            : 0;
+        if (limit)
+            json_object_set_new(disk, "size", json_integer((json_int_t)limit));
+    }
+}
+
+static GuestOwner owner_of(const Listing *listing, GuestSettings *settings)
+{
+    *settings = (GuestSettings){listing->uri, (const char *const *)listing->paths};
+    return (GuestOwner){listing->driver, settings, listing->catalog, listing->id,
+                        listing->native};
+}
+
 static gpointer run_list(gpointer data, GError **error)
 {
-    const Listing *listing = data;
-    const GuestSettings settings = {listing->uri, (const char *const *)listing->paths};
-    json_t *disks = listing->driver->disks->list(&settings, listing->native, error);
+    GuestSettings settings;
+    const GuestOwner guest = owner_of(data, &settings);
+    json_t *disks = guest_disks_attached(&guest, error);
     if (!disks)
         return NULL;
-    json_t *offers = guest_volumes_media(listing->catalog);
+    g_autoptr(json_t) unused = guest_unused_list(&guest, disks);
+    json_t *offers = guest_volumes_media(guest.catalog), *volumes = json_array();
+    for (size_t i = 0; i < json_array_size(unused); i++)
+        json_array_append(volumes, json_object_get(json_array_get(unused, i), "volume"));
     json_object_set_new(offers, "disk", names_of(disks, FALSE));
     json_object_set_new(offers, "drive", names_of(disks, TRUE));
-    json_object_set_new(offers, "volume",
-                        guest_volumes_spare(listing->catalog, listing->id, disks));
+    json_object_set_new(offers, "volume", volumes);
+    add_limits(guest.catalog, disks);
+    json_array_extend(disks, unused);
     return json_pack("{s:o,s:o}", "disks", disks, "offers", offers);
+}
+
+static gpointer run_unused(gpointer data, GError **error)
+{
+    GuestSettings settings;
+    const GuestOwner guest = owner_of(data, &settings);
+    json_t *unused = guest_unused_recorded(&guest, error);
+    return unused ? json_pack("{s:o}", "unused", unused) : NULL;
 }
 
 static void on_listed(gpointer result, const GError *error, gpointer user)
@@ -64,7 +98,7 @@ static void on_listed(gpointer result, const GError *error, gpointer user)
     request_finish(user, result, error ? g_error_copy(error) : NULL);
 }
 
-void guest_disks_serve(Request *request)
+static void serve(Request *request, WorkerFunction run)
 {
     const Agent *agent = request->agent;
     GError *error = NULL;
@@ -81,13 +115,23 @@ void guest_disks_serve(Request *request)
                          .id = g_strdup(guest->id),
                          .paths = g_strdupv(agent->config->lxc_paths),
                          .catalog = storage_catalog(agent)};
-    g_autofree char *key = g_strdup_printf("disks of %s", guest->id);
+    g_autofree char *key = g_strdup_printf("%s of %s", request->method->name, guest->id);
     worker_submit(agent->workers, &(WorkerJob){.key = key,
                                                .deadline = LIST_DEADLINE,
-                                               .run = run_list,
+                                               .run = run,
                                                .data = listing,
                                                .free_data = listing_free,
                                                .free_result = wire_json_free,
                                                .done = on_listed,
                                                .user = request});
+}
+
+void guest_disks_serve(Request *request)
+{
+    serve(request, run_list);
+}
+
+void guest_unused_serve(Request *request)
+{
+    serve(request, run_unused);
 }

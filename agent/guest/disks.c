@@ -1,6 +1,7 @@
 #include "agent/guest/disks.h"
 
 #include "agent/guest/creation.h"
+#include "agent/guest/unused.h"
 #include "agent/task/start.h"
 #include "backend/guest/disks.h"
 #include "backend/wire/error.h"
@@ -24,7 +25,47 @@ static gboolean find_disk(const Work *work, GuestDisk *disk, GError **error)
                                      error);
 }
 
+static GuestOwner owner_of(const Work *work)
+{
+    return (GuestOwner){work->driver, &work->settings, work->volumes.catalog,
+                        work->request->object, work->request->native};
+}
+
 /* ---- one more ---- */
+
+/* The one that was asked for, or that of the guest's first disk; NULL: the node's default. The
+ * caller frees it. */
+static char *choose_storage(const Work *work, StorageFormat format)
+{
+    const GuestOwner guest = owner_of(work);
+    StoragePlace place;
+    if (field(work, "storage"))
+        return g_strdup(field(work, "storage"));
+    g_autoptr(json_t) disks = guest_disks_attached(&guest, NULL);
+    for (size_t i = 0; i < json_array_size(disks); i++) {
+        const json_t *disk = json_array_get(disks, i);
+        const char *volume = wire_get_string(disk, "volume", NULL);
+        g_autofree char *storage = volume ? g_strndup(volume, strcspn(volume, ":")) : NULL;
+        if (storage && strcmp(wire_get_string(disk, "kind", ""), "disk") == 0 &&
+            guest_volumes_place(guest.catalog, storage,
+                                format == STORAGE_TREE ? STORAGE_ROOTDIR : STORAGE_IMAGES,
+                                &place, NULL))
+            return g_steal_pointer(&storage);
+    }
+    return NULL;
+}
+
+static gboolean make_volume(Work *work, const char *use, StorageWish wish,
+                            const StorageAddress *from, StorageAddress *address, GError **error)
+{
+    g_autofree char *storage = choose_storage(work, wish.format);
+    if (!guest_volumes_make(&work->volumes, storage, use, wish, from, address, error))
+        return FALSE;
+    if (field(work, "format") && address->format != wish.format)
+        job_warn(work->job, "the disk is %s, not %s: its storage has no other format",
+                 storage_format_name(address->format), field(work, "format"));
+    return TRUE;
+}
 
 /* A directory for a container belongs to its root user. */
 static gboolean plan_volume(const Work *work, StorageWish *wish, GError **error)
@@ -67,8 +108,7 @@ static gboolean run_add(Work *work, json_t **result, GError **error)
     StorageWish wish;
     g_auto(StorageAddress) address = {0};
     return plan_volume(work, &wish, error) &&
-           guest_volumes_make(&work->volumes, field(work, "storage"), "disk", wish, NULL,
-                              &address, error) &&
+           make_volume(work, "disk", wish, NULL, &address, error) &&
            attach(work, &address, result, error);
 }
 
@@ -89,18 +129,45 @@ static gboolean run_import(Work *work, json_t **result, GError **error)
     return has_drives(work, error) && plan_volume(work, &wish, error) &&
            guest_volumes_find(work->volumes.catalog, field(work, "image"), STORAGE_IMPORT,
                               work->request->uid == 0, &image, error) &&
-           guest_volumes_make(&work->volumes, field(work, "storage"), "disk", wish, &image,
-                              &address, error) &&
+           make_volume(work, "disk", wish, &image, &address, error) &&
            attach(work, &address, result, error);
 }
 
+/* Its snapshots may name a disk that a guest had: that does not keep it from having it again.
+ */
 static gboolean run_attach(Work *work, json_t **result, GError **error)
 {
+    const GuestOwner guest = owner_of(work);
+    const char *volume = field(work, "volume");
     g_auto(StorageAddress) address = {0};
-    return guest_volumes_find_disk(work->volumes.catalog, field(work, "volume"), &address,
-                                   error) &&
-           guest_volumes_allow(work->request, &address, error) &&
+    g_autoptr(json_t) disks = guest_disks_attached(&guest, error);
+    g_autoptr(json_t) unused = disks && g_str_has_prefix(volume, "unused")
+                                   ? guest_unused_recorded(&guest, NULL)
+                                   : NULL;
+    if (!disks || !guest_volumes_find_disk(
+                      guest.catalog, wire_get_string(unused, volume, volume), &address, error))
+        return FALSE;
+    g_autofree char *name = guest_volumes_at(
+        guest.catalog,
+        address.path ? address.path : wire_get_string(address.network, "name", ""));
+    gboolean is_free = name && !guest_volumes_is_of_snapshot(name) &&
+                       !guest_disks_use(guest.catalog, disks, name);
+    return (is_free ? guest_volumes_allow_own : guest_volumes_allow)(work->request, &address,
+                                                                     error) &&
            attach(work, &address, result, error);
+}
+
+/* The guest has lost the volume already, so a failure here is only a warning. */
+static void keep_unused(const Work *work, const char *volume)
+{
+    const GuestOwner guest = owner_of(work);
+    g_autoptr(GError) failure = NULL;
+    if (!guest_unused_record(&guest, volume, &failure))
+        job_warn(work->job, "%s", failure->message);
+    job_warn(work->job,
+             "%s is kept: 'gantry guest disk-attach' attaches it again, 'gantry volume delete' "
+             "deletes it",
+             volume);
 }
 
 static gboolean run_detach(Work *work, json_t **result, GError **error)
@@ -111,10 +178,8 @@ static gboolean run_detach(Work *work, json_t **result, GError **error)
                                      work->job, error))
         return FALSE;
     g_autofree char *volume = guest_volumes_name(work->volumes.catalog, &disk.address, NULL);
-    job_log(work->job,
-            "%s stays: 'gantry guest disk-attach' gives it back, 'gantry volume "
-            "delete' removes it",
-            volume);
+    if (disk.role != GUEST_VOLUME_CD)
+        keep_unused(work, volume);
     *result = json_pack("{s:o}", "volume", wire_string(volume));
     return TRUE;
 }
@@ -150,6 +215,16 @@ static gboolean run_resize(Work *work, json_t **result, GError **error)
     guint64 size = (guint64)wire_get_integer(work->request->params, "size", 0);
     if (!find_disk(work, &disk, error))
         return FALSE;
+    if (wire_get_boolean(work->request->params, "grow", FALSE)) {
+        guint64 now = disk.address.format == STORAGE_TREE
+                          ? guest_volumes_limit(work->volumes.catalog, disk.address.path)
+                          : disk.size;
+        if (!now)
+            return wire_fail(error, WIRE_ERROR_STATE,
+                             "the disk %s has no size to add to: give its new total size",
+                             disk.name);
+        size += now;
+    }
     if (size < disk.size) {
         g_autofree char *now = g_format_size_full(disk.size, G_FORMAT_SIZE_IEC_UNITS);
         wire_error_set_field(
@@ -177,9 +252,8 @@ static gboolean make_target(Work *work, const GuestDisk *disk, StorageAddress *t
         wish.uid = status.st_uid;
         wish.gid = status.st_gid;
     }
-    return guest_volumes_make(&work->volumes, field(work, "storage"),
-                              disk->role == GUEST_VOLUME_SEED ? "cloudinit" : "disk", wish,
-                              disk->runs ? NULL : &disk->address, to, error);
+    return make_volume(work, disk->role == GUEST_VOLUME_SEED ? "cloudinit" : "disk", wish,
+                       disk->runs ? NULL : &disk->address, to, error);
 }
 
 /* What nobody uses any more of the old volume and the new one goes. */
@@ -208,6 +282,8 @@ static gboolean run_move(Work *work, json_t **result, GError **error)
     json_array_remove(list, 0); /* the new one, which is in use */
     g_autofree char *new = guest_volumes_name(work->volumes.catalog, &to, NULL);
     job_log(work->job, "the disk %s is %s now, until now it was %s", disk.name, new, old);
+    if (keep)
+        keep_unused(work, old);
     *result = json_pack("{s:o}", "volume", wire_string(new));
     return job_note(work->job, work->volumes.note, error) &&
            guest_volumes_release(work->request, work->volumes.note, work->job, error);

@@ -7,7 +7,7 @@
  *
  * Of a move it has both the new volume and the old one: when the task ends, whichever the
  * guest does not use any more goes. A disk that is only taken away from its guest stays where
- * it is, and can be given to it again.
+ * it is, as an unused one (unused.h), and can be given to it again.
  */
 #pragma once
 
@@ -15,3 +15,5 @@
 
 /* guest.disks, a RequestHandler: what disks it has, and what could be given to it. */
 void guest_disks_serve(Request *request);
+/* guest.unused, likewise. */
+void guest_unused_serve(Request *request);

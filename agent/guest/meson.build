@@ -24,10 +24,12 @@ agent_sources += files(
   'observation.c',
   'owners.c',
   'pools.c',
+  'removal.c',
   'reports.c',
   'show.c',
   'stored.c',
   'tasks.c',
+  'unused.c',
   'volumes.c',
   'words.c',
 )

@@ -1,8 +1,11 @@
 /* cluster.needs, migration.needs and guest.removal: who needs a path, and what would go with a
  * guest. Asked in a worker. */
+#include "agent/guest/disks.h"
 #include "agent/guest/guests.h"
 #include "agent/guest/needs.h"
+#include "agent/guest/removal.h"
 #include "agent/rpc/handlers.h"
+#include "agent/storage/catalog.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -13,7 +16,8 @@ typedef struct {
     char *node;
     json_t *params;
     const GuestDriver *driver; /* of guest.removal */
-    char *native;
+    char *native, *id;
+    json_t *catalog;
 } Question;
 
 static void question_free(gpointer data)
@@ -23,6 +27,8 @@ static void question_free(gpointer data)
     json_decref(question->params);
     g_free(question->node);
     g_free(question->native);
+    g_free(question->id);
+    json_decref(question->catalog);
     g_free(question);
 }
 
@@ -39,6 +45,8 @@ static void ask(Request *request, const Guest *guest, WorkerFunction run)
     question->params = json_incref(request->params);
     question->driver = guest ? guest->driver : NULL;
     question->native = guest ? g_strdup(guest->summary->native) : NULL;
+    question->id = guest ? g_strdup(guest->id) : NULL;
+    question->catalog = guest ? storage_catalog(request->agent) : NULL;
     /* Two nodes may ask each other at once: what others ask has threads of its own. */
     worker_submit(request->agent->workers,
                   &(WorkerJob){.key = request->peer ? "needs of other nodes" : "needs",
@@ -139,8 +147,12 @@ static void serve_needs_here(Request *request)
 static gpointer run_removal(gpointer data, GError **error)
 {
     const Question *question = data;
-    return question->driver->removal(cluster_needs_settings(question->needs), question->native,
-                                     question->params, error);
+    const GuestOwner guest = {question->driver, cluster_needs_settings(question->needs),
+                              question->catalog, question->id, question->native};
+    json_t *plan = guest_removal_plan(&guest, question->params, error);
+    (void)json_object_del(plan, "params");
+    (void)json_object_del(plan, "volumes");
+    return plan;
 }
 
 static void serve_removal(Request *request)
@@ -158,5 +170,6 @@ const HandlerRow handlers_needs[] = {
     {"cluster.needs", serve_needs},
     {"migration.needs", serve_needs_here},
     {"guest.removal", serve_removal},
+    {"guest.unused", guest_unused_serve},
     {NULL, NULL},
 };

@@ -1,6 +1,7 @@
 #include "agent/guest/volumes.h"
 
 #include "agent/guest/tasks.h"
+#include "agent/storage/catalog.h"
 #include "agent/task/needs.h"
 #include "backend/storage/files.h"
 #include "backend/storage/image.h"
@@ -26,20 +27,22 @@ static gboolean holds(const json_t *storage, const StorageDriver *driver,
     return (held & (unsigned)content) != 0;
 }
 
-static gint compare_names(gconstpointer a, gconstpointer b)
+static gint compare_storages(gconstpointer a, gconstpointer b, gpointer catalog)
 {
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
+    const char *one = *(const char *const *)a, *other = *(const char *const *)b;
+    gint64 first = wire_get_integer(json_object_get(catalog, one), STORAGE_CATALOG_ADDED, 0);
+    gint64 second = wire_get_integer(json_object_get(catalog, other), STORAGE_CATALOG_ADDED, 0);
+    return first != second ? (first < second ? -1 : 1) : strcmp(one, other);
 }
 
-/* The catalog's names in their order: an object's is of chance. */
-static GPtrArray *sorted_names(const json_t *catalog)
+GPtrArray *guest_volumes_storages(const json_t *catalog)
 {
     GPtrArray *names = g_ptr_array_new();
     const char *name;
     json_t *storage;
     json_object_foreach((json_t *)(gintptr)catalog, name, storage)
         g_ptr_array_add(names, (gpointer)(gintptr)name);
-    g_ptr_array_sort(names, compare_names);
+    g_ptr_array_sort_with_data(names, compare_storages, (gpointer)(gintptr)catalog);
     return names;
 }
 
@@ -57,7 +60,7 @@ const StorageDriver *guest_volumes_place(const json_t *catalog, const char *name
                              name, storage_content_name(content));
         return NULL;
     }
-    g_autoptr(GPtrArray) names = sorted_names(catalog);
+    g_autoptr(GPtrArray) names = guest_volumes_storages(catalog);
     for (guint i = 0; i < names->len; i++) {
         const StorageDriver *driver = storage_place_find(catalog, names->pdata[i], place, NULL);
         if (driver && holds(json_object_get(catalog, names->pdata[i]), driver, content) &&
@@ -95,7 +98,7 @@ static gboolean has_volume(const StorageDriver *driver, const StoragePlace *plac
 static const char *find_home(const json_t *catalog, const StorageAddress *address,
                              guint64 *size)
 {
-    g_autoptr(GPtrArray) names = sorted_names(catalog);
+    g_autoptr(GPtrArray) names = guest_volumes_storages(catalog);
     for (guint i = 0; i < names->len; i++) {
         StoragePlace place;
         const StorageDriver *driver =
@@ -263,33 +266,30 @@ gboolean guest_volumes_release(const TaskRequest *request, const json_t *note, c
     return TRUE;
 }
 
-/* vm-101-disk-0 in images/ is of vm/101. */
-static gboolean is_owned(const char *volume, const char *guest)
+int guest_volumes_owner(const char *volume)
 {
-    g_autofree char *name = g_path_get_basename(volume);
-    g_autofree char *owner = g_strdelimit(g_strconcat(guest, "-", NULL), "/", '-');
-    return g_str_has_prefix(name, owner);
+    g_autoptr(GRegex) pattern =
+        g_regex_new("[:/](?:vm|ct)-([0-9]{1,9})-[^/]*$", G_REGEX_RAW, 0, NULL);
+    g_autoptr(GMatchInfo) match = NULL;
+    g_autofree char *number = volume && g_regex_match(pattern, volume, 0, &match)
+                                  ? g_match_info_fetch(match, 1)
+                                  : NULL;
+    return number ? (int)g_ascii_strtoll(number, NULL, 10) : 0;
 }
 
-json_t *guest_volumes_owned(const json_t *catalog, const char *guest, const GuestNeeds *needs)
+gboolean guest_volumes_is_owned(const char *volume, const char *guest)
 {
-    g_autofree char *text = guest_needs_text(needs);
-    g_auto(GStrv) places = g_strsplit(text, "\n", -1);
-    json_t *volumes = json_array();
-    const char *name;
-    json_t *storage;
-    json_object_foreach((json_t *)(gintptr)catalog, name, storage)
-    {
-        StoragePlace place;
-        const StorageDriver *driver = storage_place_name(catalog, name, &place, NULL);
-        for (size_t i = 0; driver && places[i]; i++) {
-            g_autofree char *volume = driver->volume_at(&place, places[i]);
-            if (volume && is_owned(volume, guest))
-                json_array_append_new(
-                    volumes, json_pack("{s:s,s:s}", "storage", name, "volume", volume));
-        }
-    }
-    return json_pack("{s:o}", "volumes", volumes);
+    g_autofree char *owner = g_strdelimit(g_strconcat(guest, "-", NULL), "/", '-');
+    const char *slash = volume ? strrchr(volume, '/') : NULL;
+    const char *before = slash ? slash : volume ? strchr(volume, ':') : NULL;
+    return before && g_str_has_prefix(before + 1, owner);
+}
+
+gboolean guest_volumes_is_of_snapshot(const char *volume)
+{
+    return g_regex_match_simple(
+        ":rootdir/.*[.]|[:/]ct-[0-9]+-disk-[0-9]+[.]|@|[.](memory|nvram)$", volume, G_REGEX_RAW,
+        0);
 }
 
 /* What a definition calls the address: a path, or the end of one where it is no file. */
@@ -300,8 +300,8 @@ static char *needed_name(const StorageAddress *address)
                : g_strdup(address->path);
 }
 
-gboolean guest_volumes_allow(const TaskRequest *request, const StorageAddress *address,
-                             GError **error)
+static gboolean allow(const TaskRequest *request, const StorageAddress *address,
+                      GuestNeedsQuestion question, GError **error)
 {
     GuestSettings settings = {0};
     GuestNeedsDoor door = task_needs_door(request);
@@ -309,28 +309,59 @@ gboolean guest_volumes_allow(const TaskRequest *request, const StorageAddress *a
     g_autoptr(GPtrArray) paths = g_ptr_array_new_with_free_func(g_free);
     settings.needs = &door;
     g_ptr_array_add(paths, needed_name(address));
-    return guest_needs_allow(&settings, &(GuestNeedsQuestion){.paths = paths}, error);
+    question.paths = paths;
+    return guest_needs_allow(&settings, &question, error);
+}
+
+gboolean guest_volumes_allow(const TaskRequest *request, const StorageAddress *address,
+                             GError **error)
+{
+    return allow(request, address, (GuestNeedsQuestion){0}, error);
+}
+
+gboolean guest_volumes_allow_own(const TaskRequest *request, const StorageAddress *address,
+                                 GError **error)
+{
+    return allow(request, address,
+                 (GuestNeedsQuestion){.kind = guest_driver_of_id(request->object)->kind,
+                                      .native = request->native},
+                 error);
 }
 
 /* ---- by their paths ---- */
 
 /* The storage that has the path, and *volume, its name there. Of storages within each other,
  * the inner one. */
-static const StorageDriver *storage_at(const TaskRequest *request, const char *path,
-                                       StoragePlace *place, char **volume, GError **error)
+static const char *name_at(const json_t *catalog, const char *path, char **volume)
 {
-    json_t *catalog = json_object_get(request->settings, "storages"), *storage;
-    const char *name, *found = NULL;
-    json_object_foreach(catalog, name, storage)
-    {
-        const StorageDriver *driver = storage_place_name(catalog, name, place, NULL);
-        g_autofree char *there = driver ? driver->volume_at(place, path) : NULL;
+    g_autoptr(GPtrArray) names = guest_volumes_storages(catalog);
+    const char *found = NULL;
+    for (guint i = 0; i < names->len; i++) {
+        StoragePlace place;
+        const StorageDriver *driver =
+            storage_place_name(catalog, names->pdata[i], &place, NULL);
+        g_autofree char *there = driver ? driver->volume_at(&place, path) : NULL;
         if (!there || (*volume && strlen(there) >= strlen(*volume)))
             continue;
         g_free(*volume);
         *volume = g_steal_pointer(&there);
-        found = name;
+        found = names->pdata[i];
     }
+    return found;
+}
+
+char *guest_volumes_at(const json_t *catalog, const char *where)
+{
+    g_autofree char *volume = NULL;
+    const char *storage = name_at(catalog, where, &volume);
+    return storage ? g_strdup_printf("%s:%s", storage, volume) : NULL;
+}
+
+static const StorageDriver *storage_at(const TaskRequest *request, const char *path,
+                                       StoragePlace *place, char **volume, GError **error)
+{
+    const json_t *catalog = json_object_get(request->settings, "storages");
+    const char *found = name_at(catalog, path, volume);
     if (!found)
         wire_error_set(error, WIRE_ERROR_NOT_FOUND, "%s is in no storage of this node", path);
     const StorageDriver *driver =
@@ -508,7 +539,7 @@ static void search_storage(Search *search, const StorageDriver *driver,
 static gboolean search_all(const json_t *catalog, Search *search, const char *storage,
                            StorageAddress *address, GError **error)
 {
-    g_autoptr(GPtrArray) names = sorted_names(catalog);
+    g_autoptr(GPtrArray) names = guest_volumes_storages(catalog);
     StoragePlace place;
     if (storage && !storage_place_find(catalog, storage, &place, error))
         return FALSE;
@@ -569,17 +600,8 @@ gboolean guest_volumes_find(const json_t *catalog, const char *text, StorageCont
 
 static gboolean is_volume(const json_t *catalog, const char *path)
 {
-    const char *name;
-    json_t *storage;
-    json_object_foreach((json_t *)(gintptr)catalog, name, storage)
-    {
-        StoragePlace place;
-        const StorageDriver *driver = storage_place_name(catalog, name, &place, NULL);
-        g_autofree char *volume = driver ? driver->volume_at(&place, path) : NULL;
-        if (volume)
-            return TRUE;
-    }
-    return FALSE;
+    g_autofree char *volume = NULL;
+    return name_at(catalog, path, &volume) != NULL;
 }
 
 /* Whoever makes an image may write any file of the node into its header. */
@@ -631,41 +653,6 @@ gboolean guest_volumes_find_disk(const json_t *catalog, const char *text,
     return TRUE;
 }
 
-/* The end of a path in a storage is the volume's name there. */
-static gboolean has_disk(const json_t *disks, const char *volume)
-{
-    size_t index;
-    const json_t *disk;
-    json_array_foreach(disks, index, disk)
-    {
-        if (g_str_has_suffix(wire_get_string(disk, "where", ""), volume))
-            return TRUE;
-    }
-    return FALSE;
-}
-
-json_t *guest_volumes_spare(const json_t *catalog, const char *guest, const json_t *disks)
-{
-    json_t *spare = json_array();
-    g_autoptr(GPtrArray) names = sorted_names(catalog);
-    for (guint i = 0; i < names->len; i++) {
-        StoragePlace place;
-        StorageListing listing = {0};
-        const StorageDriver *driver =
-            storage_place_find(catalog, names->pdata[i], &place, NULL);
-        if (!driver || !driver->activate(&place, NULL) || !driver->list(&place, &listing, NULL))
-            continue;
-        for (guint v = 0; v < listing.volumes->len; v++) {
-            const char *name = ((const StorageVolume *)listing.volumes->pdata[v])->name;
-            g_autofree char *word = g_strdup_printf("%s:%s", place.name, name);
-            if (is_owned(name, guest) && !has_disk(disks, name))
-                json_array_append_new(spare, wire_string(word));
-        }
-        storage_listing_clear(&listing);
-    }
-    return spare;
-}
-
 static void add_media(json_t *media, const json_t *storage, const StorageDriver *driver,
                       const StoragePlace *place)
 {
@@ -690,7 +677,7 @@ static void add_media(json_t *media, const json_t *storage, const StorageDriver 
 json_t *guest_volumes_media(const json_t *catalog)
 {
     json_t *media = json_pack("{s:[],s:[],s:[]}", "image", "iso", "template");
-    g_autoptr(GPtrArray) names = sorted_names(catalog);
+    g_autoptr(GPtrArray) names = guest_volumes_storages(catalog);
     for (guint i = 0; i < names->len; i++) {
         StoragePlace place;
         const StorageDriver *driver =

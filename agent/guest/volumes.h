@@ -17,8 +17,11 @@ typedef struct {
     json_t *note;      /* an object that has "volumes"; others may keep more in it */
 } GuestVolumes;
 
-/* The storage of that name, or the first, by name, that may hold such things and is there.
- * place borrows from the catalog. */
+/* The names of a catalog, borrowed from it, the oldest storage first: adding one changes no
+ * default. */
+GPtrArray *guest_volumes_storages(const json_t *catalog);
+/* The storage of that name, or the oldest that may hold such things and is there. place borrows
+ * from the catalog. */
 const StorageDriver *guest_volumes_place(const json_t *catalog, const char *name,
                                          StorageContent content, StoragePlace *place,
                                          GError **error);
@@ -57,21 +60,28 @@ void guest_volumes_limit_at(const TaskRequest *request, const char *path, guint6
 gboolean guest_volumes_remove_at(const TaskRequest *request, const char *path, GuestFile meant,
                                  GError **error);
 
-/* The volumes that a definition names and that are named after this guest (vm/101), as a note
- * has them: a new object. No storage is asked. */
-json_t *guest_volumes_owned(const json_t *catalog, const char *guest, const GuestNeeds *needs);
+/* These go by names alone, and ask no storage. A volume is STORAGE:VOLUME here.
+ *
+ * The volume at a path, or at pool/image; NULL: no storage has that. The caller frees it. */
+char *guest_volumes_at(const json_t *catalog, const char *where);
+/* The guest number in its name; 0: it has none, or volume is NULL. */
+int guest_volumes_owner(const char *volume);
+gboolean guest_volumes_is_owned(const char *volume, const char *guest /* vm/101 */);
+/* Whether it is what a snapshot keeps beside a disk: a copy of it, memory, firmware variables.
+ */
+gboolean guest_volumes_is_of_snapshot(const char *volume);
 
 /* FALSE when a guest of the cluster needs what is there, or when that is not known. */
 gboolean guest_volumes_allow(const TaskRequest *request, const StorageAddress *address,
                              GError **error);
+/* The same, but the task's own guest does not count. */
+gboolean guest_volumes_allow_own(const TaskRequest *request, const StorageAddress *address,
+                                 GError **error);
 
 /* A volume that is to be a guest's disk again: STORAGE:VOLUME, one that may hold disks. An
  * image that stands on another is taken only if that is a storage's, too. */
 gboolean guest_volumes_find_disk(const json_t *catalog, const char *text,
                                  StorageAddress *address, GError **error);
-/* The disks that are named after this guest (vm/101) and are not among those that it has
- * (GuestDisks.list): a new array of "STORAGE:VOLUME". */
-json_t *guest_volumes_spare(const json_t *catalog, const char *guest, const json_t *disks);
 
 /* What there is to be named so: {"image": ["STORAGE:VOLUME", ..], "iso": .., "template": ..}.
  */

@@ -28,10 +28,10 @@ static json_t *read_steps(const json_t *params, GError **error)
 }
 
 /* A task asks with an administrator's rights, so a step is one whose row says all about who may
- * call it: an act on a guest, or waiting. */
+ * call it: an act on a guest or a volume, or waiting. */
 static gboolean may_be_step(const WireMethod *method)
 {
-    return method->waits ||
+    return method->waits || (g_str_has_prefix(method->name, "volume.") && method->task) ||
            (g_str_has_prefix(method->name, "guest.") && (method->task || method->stored));
 }
 

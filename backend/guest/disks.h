@@ -25,7 +25,9 @@ void guest_disk_clear(GuestDisk *disk);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(GuestDisk, guest_disk_clear)
 
 typedef struct GuestDisks {
-    /* {disk, kind, where, format, size, bus} of each: a new array. kind is disk, cd or seed. */
+    /* {disk, kind, where, format, size, bus} of each: a new array. kind is disk, cd or seed.
+     * A VM's also has "backing", [{source, format}], and "pending" when it comes with the next
+     * start. */
     json_t *(*list)(const GuestSettings *settings, const char *native, GError **error);
     gboolean (*find)(const GuestSettings *settings, const char *native, const char *name,
                      GuestDisk *disk, GError **error);
@@ -56,6 +58,12 @@ typedef struct GuestDisks {
      * NULL: no guest of this kind has drives. */
     gboolean (*insert)(const GuestSettings *settings, const char *native, const char *name,
                        const StorageAddress *medium, const Job *job, GError **error);
+
+    /* One word of printable ASCII that stays with the guest: its record of unused volumes
+     * (agent/guest/unused.h). NULL: it has none. The caller frees it. */
+    char *(*read_unused)(const GuestSettings *settings, const char *native);
+    gboolean (*write_unused)(const GuestSettings *settings, const char *native,
+                             const char *word, GError **error);
 } GuestDisks;
 
 extern const GuestDisks guest_disks_kvm, guest_disks_lxc;

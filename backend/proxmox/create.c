@@ -241,6 +241,8 @@ static gboolean plan_key(Plan *plan, const char *key, GError **error)
     if (is_of_call(key) || g_str_has_prefix(key, "boot") || g_strcmp0(text, old) == 0 ||
         (!plan->now && strcmp(key, "rootfs") == 0))
         return TRUE;
+    if (g_str_has_prefix(key, "unused"))
+        return refuse(key, "a disk becomes unused when its own key is deleted", error);
     return proxmox_key_is_disk(key)
                ? plan_disk(plan, key, value, error)
                : proxmox_keys_read(plan->call->kind, key, text, fields_of(plan, key), error);
@@ -255,6 +257,10 @@ static void plan_deleted(const Plan *plan, const char *key)
         json_object_set_new(plan->words, "tags", json_array());
     else if (strcmp(key, "description") == 0)
         json_object_set_new(plan->words, "notes", json_string(""));
+    else if (g_str_has_prefix(key, "unused"))
+        proxmox_steps_add(plan->steps, NULL, "volume.delete",
+                          json_pack("{s:O,s:O}", "volume", json_object_get(plan->now, key),
+                                    "confirm", json_object_get(plan->now, key)));
     else if (proxmox_key_is_disk(key))
         plan_detach(plan, key);
     else if (g_str_has_prefix(key, "net") && proxmox_key_card(key) >= 0)
@@ -592,7 +598,8 @@ static json_t *create(const ProxmoxCall *call, GError **error)
         TEXT("storage"), TEXT("pool"), YES_OR_NO("start"), YES_OR_NO("force"),                 \
         YES_OR_NO("unique")
 #define CHANGE                                                                                 \
-    {"delete", PROXMOX_LIST}, {"revert", PROXMOX_LIST}, TEXT("digest"), TEXT("background_delay")
+    {"delete", PROXMOX_LIST}, {"revert", PROXMOX_LIST}, TEXT("digest"),                        \
+        TEXT("background_delay"), TEXT("unused[n]")
 
 static const ProxmoxParameter vm_parameters[] = {CREATION, TEXT("archive"), VM_KEYS,
                                                  PROXMOX_END};

@@ -55,6 +55,11 @@ static json_t *resize(const ProxmoxCall *call, GError **error)
     gint64 size;
     if (!disk)
         return NULL;
+    if (*text == '+' && !wire_get_integer(disk, "size", 0)) {
+        wire_error_set_field(error, WIRE_ERROR_PARAMS, "size",
+                             "the disk has no size to add to: give its new total size");
+        return NULL;
+    }
     if (!read_size(text, wire_get_integer(disk, "size", 0), &size)) {
         wire_error_set_field(error, WIRE_ERROR_PARAMS, "size", "'%s' is no size like +10G",
                              text);
@@ -81,6 +86,14 @@ static json_t *move(const ProxmoxCall *call, GError **error)
     return proxmox_start(call, "guest.disk_move", params, call->guest, error);
 }
 
+static gboolean delete_volume(const ProxmoxCall *call, const json_t *volume, GError **error)
+{
+    g_autoptr(json_t) deleted =
+        proxmox_finish(call, "volume.delete",
+                       json_pack("{s:O,s:O}", "volume", volume, "confirm", volume), error);
+    return deleted != NULL;
+}
+
 static gboolean unlink_one(const ProxmoxCall *call, const char *key, gboolean destroy,
                            GError **error)
 {
@@ -88,22 +101,33 @@ static gboolean unlink_one(const ProxmoxCall *call, const char *key, gboolean de
     g_autoptr(json_t) done =
         disk ? proxmox_finish(call, "guest.disk_detach", address(call, disk), error) : NULL;
     const json_t *volume = json_object_get(done, "volume");
-    /* What is in a drive is not the guest's own. */
-    if (!done || !destroy || !volume || strcmp(wire_get_string(disk, "kind", ""), "cd") == 0)
+    /* What is in a drive is not the guest's own, nor is another number's volume. */
+    if (!done || !destroy || !volume || strcmp(wire_get_string(disk, "kind", ""), "cd") == 0 ||
+        json_is_false(json_object_get(disk, "owned")))
         return done != NULL;
-    g_autoptr(json_t) deleted =
-        proxmox_finish(call, "volume.delete",
-                       json_pack("{s:O,s:O}", "volume", volume, "confirm", volume), error);
-    return deleted != NULL;
+    return delete_volume(call, volume, error);
+}
+
+static gboolean delete_unused(const ProxmoxCall *call, const char *key, GError **error)
+{
+    g_autoptr(json_t) config = proxmox_guest_config(call, FALSE, NULL, error);
+    const json_t *volume = json_object_get(config, key);
+    if (!volume)
+        return config &&
+               wire_fail(error, WIRE_ERROR_NOT_FOUND, "disk '%s' does not exist", key);
+    return delete_volume(call, volume, error);
 }
 
 static json_t *unlink_all(const ProxmoxCall *call, GError **error)
 {
     const json_t *keys = json_object_get(call->params, "idlist");
     gboolean destroy = wire_get_boolean(call->params, "force", FALSE);
-    for (size_t i = 0; i < json_array_size(keys); i++)
-        if (!unlink_one(call, json_string_value(json_array_get(keys, i)), destroy, error))
+    for (size_t i = 0; i < json_array_size(keys); i++) {
+        const char *key = json_string_value(json_array_get(keys, i));
+        if (g_str_has_prefix(key, "unused") ? !delete_unused(call, key, error)
+                                            : !unlink_one(call, key, destroy, error))
             return NULL;
+    }
     return NULL;
 }
 

@@ -174,6 +174,9 @@ json_t *proxmox_guest_config(const ProxmoxCall *call, gboolean now, json_t *disk
         {.node = call->node, .method = "storage.list"},
         {.node = call->node,
          .method = "guest.fields",
+         .params = json_pack("{s:s}", "guest", call->guest)},
+        {.node = call->node,
+         .method = "guest.unused",
          .params = json_pack("{s:s}", "guest", call->guest)}};
     call->agents->ask(questions, G_N_ELEMENTS(questions), call->agents->user);
     const ProxmoxFacts facts = {
@@ -194,6 +197,7 @@ json_t *proxmox_guest_config(const ProxmoxCall *call, gboolean now, json_t *disk
         if (now)
             (void)json_object_update(set, json_object_get(questions[3].result, "pending"));
         proxmox_keys_write(call->kind, set, made);
+        (void)json_object_update(made, json_object_get(questions[4].result, "unused"));
         add_words(made, facts.guest);
         add_digest(made);
     }
@@ -276,20 +280,47 @@ static json_t *shut_down(const ProxmoxCall *call, GError **error)
     return proxmox_act(call, "guest.shutdown", error);
 }
 
-/* The disks go with it, as in Proxmox; the name is asked for so that it is this one. */
+/* As in Proxmox only what the guest's number owns goes: its disks, its unusedN, and the rest if
+ * that is asked for. A node of version 0.1.0 says nothing of owners, and knows only all_disks.
+ */
+static void choose_disks(const ProxmoxCall *call, const json_t *disks, json_t *params)
+{
+    gboolean unreferenced = wire_get_boolean(call->params, "destroy-unreferenced-disks", FALSE);
+    json_t *named = json_array(), *disk;
+    size_t index;
+    json_array_foreach(disks, index, disk)
+    {
+        if (json_is_false(json_object_get(disk, "owned")))
+            json_object_set(params, "owned_only", json_true());
+        if (strcmp(wire_get_string(disk, "kind", ""), "unused") != 0)
+            continue;
+        if (unreferenced)
+            json_object_set(params, "unused", json_true());
+        else if (wire_get_string(disk, "disk", NULL))
+            json_array_append(named, json_object_get(disk, "volume"));
+    }
+    json_object_set_new(params, "disks", named);
+}
+
+/* The name is asked for so that it is this one. */
 static json_t *destroy(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) guest =
         proxmox_ask(call, "guest.show", json_pack("{s:s}", "guest", call->guest), error);
-    if (!guest)
+    g_autoptr(json_t) disks =
+        guest
+            ? proxmox_ask(call, "guest.disks", json_pack("{s:s}", "guest", call->guest), error)
+            : NULL;
+    if (!disks)
         return NULL;
+    json_t *params = json_pack("{s:s,s:b}", "confirm", wire_get_string(guest, "name", ""),
+                               "all_disks", TRUE);
+    choose_disks(call, json_object_get(disks, "disks"), params);
     g_autoptr(json_t) steps = json_array();
     if (wire_get_boolean(call->params, "force", FALSE) &&
         strcmp(states[state_of(guest)].status, "running") == 0)
         proxmox_steps_add(steps, call->guest, "guest.stop", json_object());
-    proxmox_steps_add(steps, call->guest, "guest.delete",
-                      json_pack("{s:s,s:b}", "confirm", wire_get_string(guest, "name", ""),
-                                "all_disks", TRUE));
+    proxmox_steps_add(steps, call->guest, "guest.delete", params);
     return proxmox_steps_start(call, steps, "guest.delete", error);
 }
 
@@ -455,7 +486,7 @@ static const ProxmoxParameter resume_parameters[] = {
 static const ProxmoxParameter destroy_parameters[] = {
     SKIPLOCK,
     {"purge", PROXMOX_BOOLEAN, .idle = TRUE},
-    {"destroy-unreferenced-disks", PROXMOX_BOOLEAN, .idle = TRUE},
+    {"destroy-unreferenced-disks", PROXMOX_BOOLEAN},
     {"force", PROXMOX_BOOLEAN},
     PROXMOX_END};
 static const ProxmoxParameter migrate_parameters[] = {

@@ -62,7 +62,8 @@ def one_root_of_two(site):
     done("app2 can be forgotten", site.rpc["node1"], "guest.delete", guest="app2", confirm="app2")
     check("which leaves the files", site.there("/srv/local/shared/bin/busybox"))
     done("app1 stops", site.rpc["node1"], "guest.stop", guest="app1")
-    done("the last one takes them along", site.rpc["node1"], "guest.delete", guest="app1", confirm="app1", all_disks=True)
+    done("the last one takes them along when they are named", site.rpc["node1"], "guest.delete", guest="app1",
+         confirm="app1", disks=["/"])
     check("they are gone", not site.there("/srv/local/shared"))
 
 

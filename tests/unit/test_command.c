@@ -222,6 +222,7 @@ static void test_methods_have_commands(void)
         "guest.migrate", "cluster.settings", "cluster.console", "cluster.console_set",
         "image.put",                                        /* after a file's sum is known */
         "ha.start",                                         /* the manager calls it */
+        "guest.unused",                                     /* guest disks */
         "network.plan",                                     /* network set, add and remove */
         "guest.configure", "guest.set",                     /* guest set */
         "guest.agent", "guest.agent_info", "task.sequence", /* Proxmox's API */

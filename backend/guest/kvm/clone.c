@@ -100,8 +100,10 @@ static void put_identity(xmlNode *domain, const GuestWish *wish)
     kvm_edit_text(domain, "uuid", "%s", wish->native);
     if (kvm_edit_find(domain, "genid"))
         kvm_edit_text(domain, "genid", "%s", "");
-    if (metadata)
+    if (metadata) {
         kvm_edit_remove(metadata, "snapshots", NULL, NULL);
+        kvm_edit_remove(metadata, "unused", NULL, NULL);
+    }
     if (system)
         kvm_edit_remove(system, "entry", "name", "uuid");
     forget_addresses(domain);
@@ -125,5 +127,10 @@ gboolean kvm_clone(const GuestSettings *settings, const char *source, const Gues
     g_autoptr(KvmDomain) made = kvm_define(connection, text, VIR_DOMAIN_DEFINE_VALIDATE);
     if (!made)
         kvm_error_set(error, "libvirt does not take the definition of vm %s", wish->name);
+    else if (kvm_edit_find(kvm_edit_root(xml), "devices/tpm"))
+        job_warn(job,
+                 "%s has a new, empty TPM: disks that the original's TPM unlocks (BitLocker, "
+                 "LUKS) need their recovery key",
+                 wish->name);
     return made != NULL;
 }

@@ -119,17 +119,6 @@ static gboolean finish(const KvmAct *act, const json_t *files, gboolean keep_tpm
     return job_note(act->job, NULL, good ? error : NULL) && good;
 }
 
-static void log_kept(const KvmAct *act, const json_t *kept)
-{
-    size_t index;
-    const json_t *one;
-    json_array_foreach(kept, index, one)
-    {
-        job_log(act->job, "%s stays: %s", wire_get_string(one, "path", "?"),
-                wire_get_string(one, "why", "?"));
-    }
-}
-
 gboolean kvm_act_delete(const KvmAct *act, GError **error)
 {
     g_autoptr(json_t) plan = kvm_removal_plan(act, error);
@@ -138,7 +127,6 @@ gboolean kvm_act_delete(const KvmAct *act, GError **error)
     const json_t *files = json_object_get(plan, "files"), *kept = json_object_get(plan, "kept");
     gboolean keep_tpm = wire_get_boolean(plan, "disks_kept", FALSE);
     g_autoptr(json_t) note = note_new("undefine", act->name, files, keep_tpm);
-    log_kept(act, kept);
     if (!job_continue(act->job, error) || !kvm_act_permitted(act, error) ||
         !job_note(act->job, note, error) || !finish(act, files, keep_tpm, NULL, error))
         return FALSE;

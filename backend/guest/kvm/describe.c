@@ -1,4 +1,5 @@
 #include "backend/guest/kvm/describe.h"
+#include "backend/guest/kvm/image.h"
 #include "backend/guest/kvm/snapshots.h"
 #include "backend/guest/kvm/xml.h"
 #include "backend/guest/needs.h"
@@ -49,6 +50,20 @@ static void add_sizes(virDomainPtr domain, json_t *disks)
         json_object_set_new(disk, "capacity", json_integer((json_int_t)info.capacity));
         json_object_set_new(disk, "allocation", json_integer((json_int_t)info.allocation));
         json_object_set_new(disk, "physical", json_integer((json_int_t)info.physical));
+    }
+}
+
+/* libvirt's XML has the backing files only while the domain runs. */
+static void add_backing(json_t *disks)
+{
+    size_t index;
+    json_t *disk;
+    json_array_foreach(disks, index, disk)
+    {
+        if (!json_array_size(json_object_get(disk, "backing")))
+            json_object_set_new(disk, "backing",
+                                kvm_image_chain(wire_get_string(disk, "source", NULL),
+                                                wire_get_string(disk, "format", NULL)));
     }
 }
 
@@ -181,6 +196,7 @@ json_t *kvm_describe(const GuestSettings *settings, const char *native, GError *
     json_object_set_new(object, "managed_save",
                         json_boolean(virDomainHasManagedSaveImage(domain, 0) == 1));
     add_sizes(domain, json_object_get(object, "disks"));
+    add_backing(json_object_get(object, "disks"));
     if (active) {
         add_balloon(domain, json_object_get(object, "balloon"));
         add_addresses(domain, summary->agent, json_object_get(object, "nics"));

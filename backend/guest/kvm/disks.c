@@ -3,6 +3,7 @@
 #include "backend/guest/disks.h"
 #include "backend/guest/kvm/disk.h"
 #include "backend/guest/kvm/fields.h"
+#include "backend/guest/kvm/image.h"
 #include "backend/guest/kvm/kvm.h"
 #include "backend/guest/kvm/monitor.h"
 #include "backend/guest/kvm/needs.h"
@@ -13,6 +14,8 @@
 #include "backend/wire/message.h"
 
 #include <string.h>
+
+#define UNUSED_URI "urn:gantry:unused:1"
 
 enum { RELEASE_SECONDS = 60, POLL = 200 /* ms */ };
 
@@ -90,12 +93,14 @@ static guint64 size_of(KvmDomain *domain, const char *target)
 static json_t *describe(const Subject *subject, const KvmXmlDisk *disk, const xmlNode *element)
 {
     const char *where = disk->network ? disk->network : disk->path ? disk->path : disk->volume;
-    guint64 size = where ? size_of(subject->domain, disk->target) : 0;
-    return json_pack("{s:o,s:s,s:o,s:o,s:o,s:o}", "disk", wire_string(disk->target), "kind",
+    guint64 size =
+        where && !guest_needs_avoids(where) ? size_of(subject->domain, disk->target) : 0;
+    return json_pack("{s:o,s:s,s:o,s:o,s:o,s:o,s:o}", "disk", wire_string(disk->target), "kind",
                      kind_of(disk), "where", where ? wire_string(where) : json_null(), "format",
                      where && disk->format ? wire_string(disk->format) : json_null(), "size",
                      size ? json_integer((json_int_t)size) : json_null(), "bus",
-                     wire_string(kvm_xml_attribute(kvm_xml_child(element, "target"), "bus")));
+                     wire_string(kvm_xml_attribute(kvm_xml_child(element, "target"), "bus")),
+                     "backing", kvm_image_chain(disk->path, disk->format));
 }
 
 static json_t *disks_list(const GuestSettings *settings, const char *native, GError **error)
@@ -109,6 +114,16 @@ static json_t *disks_list(const GuestSettings *settings, const char *native, GEr
         const KvmXmlDisk *disk = disks->pdata[i];
         json_array_append_new(
             list, describe(&subject, disk, kvm_disk_find(effective(&subject), disk->target)));
+    }
+    g_autoptr(GPtrArray) saved =
+        subject.live && subject.saved ? kvm_xml_disks(subject.saved) : NULL;
+    for (guint i = 0; saved && i < saved->len; i++) {
+        const KvmXmlDisk *disk = saved->pdata[i];
+        if (kvm_disk_find(subject.live, disk->target))
+            continue;
+        json_t *pending = describe(&subject, disk, kvm_disk_find(subject.saved, disk->target));
+        json_object_set(pending, "pending", json_true());
+        json_array_append_new(list, pending);
     }
     return list;
 }
@@ -217,10 +232,10 @@ static gboolean disks_attach(const GuestSettings *settings, const char *native,
                                                 : "sata";
     unsigned flags = affected(&subject);
     if (subject.live && subject.saved && !can_be_plugged(bus)) {
-        job_log(job,
-                "a disk on the bus %s can't be plugged in while the VM runs: it has it "
-                "from its next start on",
-                bus);
+        job_warn(job,
+                 "a disk on the bus %s can't be plugged in while the VM runs: it has it "
+                 "from its next start on",
+                 bus);
         flags = VIR_DOMAIN_AFFECT_CONFIG;
     }
     g_autofree char *target =
@@ -551,6 +566,31 @@ static gboolean disks_insert(const GuestSettings *settings, const char *native,
            change(&subject, subject.saved, drive, medium, VIR_DOMAIN_AFFECT_CONFIG, error);
 }
 
+/* ---- unused volumes: <unused volumes='WORD'/> in the metadata ---- */
+
+static char *disks_read_unused(const GuestSettings *settings, const char *native)
+{
+    g_auto(Subject) subject = {0};
+    if (!subject_open(&subject, settings, native, NULL))
+        return NULL;
+    const xmlNode *metadata = kvm_xml_child(kvm_xml_root(effective(&subject)), "metadata");
+    return g_strdup(kvm_xml_attribute(kvm_xml_child(metadata, "unused"), "volumes"));
+}
+
+static gboolean disks_write_unused(const GuestSettings *settings, const char *native,
+                                   const char *word, GError **error)
+{
+    g_auto(Subject) subject = {0};
+    g_autofree char *element = g_markup_printf_escaped("<unused volumes='%s'/>", word);
+    if (!subject_open(&subject, settings, native, error))
+        return FALSE;
+    if (virDomainSetMetadata(subject.domain, VIR_DOMAIN_METADATA_ELEMENT, element, "gantry",
+                             UNUSED_URI, affected(&subject)) == 0)
+        return TRUE;
+    kvm_error_set(error, "the unused disks of vm %s cannot be recorded", subject.name);
+    return FALSE;
+}
+
 const GuestDisks guest_disks_kvm = {
     .list = disks_list,
     .find = disks_find,
@@ -561,4 +601,6 @@ const GuestDisks guest_disks_kvm = {
     .move = disks_move,
     .settle = disks_settle,
     .insert = disks_insert,
+    .read_unused = disks_read_unused,
+    .write_unused = disks_write_unused,
 };

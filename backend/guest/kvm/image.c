@@ -1,6 +1,8 @@
 #include "backend/guest/kvm/image.h"
 
+#include "backend/guest/needs.h"
 #include "backend/storage/image.h"
+#include "backend/wire/message.h"
 
 #include <fcntl.h>
 #include <string.h>
@@ -50,4 +52,22 @@ char *kvm_image_backing(const char *path, const char *format, char **below)
         return g_strdup(plain);
     g_autofree char *directory = g_path_get_dirname(path);
     return g_build_filename(directory, plain, NULL);
+}
+
+json_t *kvm_image_chain(const char *path, const char *format)
+{
+    enum { CHAIN_MAX = 64 };
+    json_t *chain = json_array();
+    while (path && *path == '/' && !guest_needs_avoids(path) &&
+           json_array_size(chain) < CHAIN_MAX) {
+        g_autofree char *kind = NULL, *below = kvm_image_backing(path, format, &kind);
+        if (!below)
+            break;
+        json_t *link =
+            json_pack("{s:o,s:o}", "source", wire_string(below), "format", wire_string(kind));
+        json_array_append_new(chain, link);
+        path = wire_get_string(link, "source", NULL);
+        format = wire_get_string(link, "format", NULL);
+    }
+    return chain;
 }

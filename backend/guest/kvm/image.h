@@ -8,8 +8,12 @@
 #pragma once
 
 #include <glib.h>
+#include <jansson.h>
 
 /* The path of the backing file of the image at path, which is of that format (NULL: raw);
  * absolute, or as written where it is no plain path (json:, nbd:). NULL when it has none, or is
  * not a regular file. *below is the backing file's format, or NULL. Caller frees both. */
 char *kvm_image_backing(const char *path, const char *format, char **below);
+/* All that the image is based on, nearest first: a new array of {source, format}. It ends at a
+ * storage that does not answer. */
+json_t *kvm_image_chain(const char *path, const char *format);

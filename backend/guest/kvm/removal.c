@@ -42,11 +42,12 @@ static gboolean is_own_disk(const KvmXmlDisk *disk)
     return disk->seed || (!disk->readonly && strcmp(disk->device, "disk") == 0);
 }
 
-/* Whether the parameters ask for this disk to be deleted. */
+/* Whether the parameters ask for this disk to be deleted. "leave": agent/guest/removal.h. */
 static gboolean is_wanted(const json_t *params, const KvmXmlDisk *disk)
 {
     return is_named(json_object_get(params, "disks"), disk->target) ||
-           (wire_get_boolean(params, "all_disks", FALSE) && is_own_disk(disk));
+           (wire_get_boolean(params, "all_disks", FALSE) && is_own_disk(disk) &&
+            !is_named(json_object_get(params, "leave"), disk->target));
 }
 
 static gboolean refuse(const Removal *removal, const KvmXmlDisk *disk, GError **error,

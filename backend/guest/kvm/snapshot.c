@@ -3,6 +3,7 @@
 
 #include "backend/guest/kvm/frozen.h"
 #include "backend/guest/kvm/monitor.h"
+#include "backend/guest/kvm/needs.h"
 #include "backend/proc/program.h"
 #include "backend/wire/message.h"
 
@@ -19,12 +20,14 @@ typedef struct {
     KvmXml *record;
     xmlNode *entry;   /* the snapshot's in the record; NULL: there is none */
     GPtrArray *disks; /* of KvmSnapshotDisk */
+    GPtrArray *idle;  /* more of them, while one is taken: those that QEMU does not have open */
 } Work;
 
 static void work_clear(Work *work)
 {
     g_clear_pointer(&work->record, kvm_xml_free);
     g_clear_pointer(&work->disks, g_ptr_array_unref);
+    g_clear_pointer(&work->idle, g_ptr_array_unref);
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Work, work_clear)
 
@@ -212,7 +215,8 @@ static gboolean add_entry(Work *work, gboolean memory, GError **error)
 {
     const KvmAct *act = work->act;
     const char *description = wire_get_string(act->params, "description", NULL);
-    const char *place = ((const KvmSnapshotDisk *)work->disks->pdata[0])->path;
+    const GPtrArray *disks = work->disks->len ? work->disks : work->idle;
+    const char *place = ((const KvmSnapshotDisk *)disks->pdata[0])->path;
     g_autoptr(KvmXml) xml = kvm_domain_xml(act->domain, VIR_DOMAIN_XML_INACTIVE, error);
     if (!xml)
         return FALSE;
@@ -248,7 +252,8 @@ static gboolean copy_variables(const Work *work, GError **error)
 static gboolean take_live(gpointer user, GError **error)
 {
     const Work *work = user;
-    return kvm_snapshot_disks_live(work->act->domain, work->disks, work->name, error) &&
+    return (!work->disks->len ||
+            kvm_snapshot_disks_live(work->act->domain, work->disks, work->name, error)) &&
            copy_variables(work, error);
 }
 
@@ -268,14 +273,45 @@ static gboolean take_at_rest(Work *work, GError **error)
     return taken;
 }
 
-static gboolean take_stopped(const Work *work, GError **error)
+static gboolean take_idle(const Work *work, GError **error)
 {
     g_autofree char *tag = g_strconcat(KVM_SNAPSHOT_PREFIX, work->name, NULL);
-    for (guint i = 0; i < work->disks->len; i++)
-        if (!change_image(((const KvmSnapshotDisk *)work->disks->pdata[i])->path, "-c", tag,
+    for (guint i = 0; i < work->idle->len; i++)
+        if (!change_image(((const KvmSnapshotDisk *)work->idle->pdata[i])->path, "-c", tag,
                           error))
             return FALSE;
-    return copy_variables(work, error);
+    return TRUE;
+}
+
+/* A rollback restores the saved definition, so the snapshot is of that one's disks. A running
+ * VM may have others: one that was added waits for the next start. */
+static gboolean choose_disks(Work *work, gboolean runs, gboolean memory, GError **error)
+{
+    const KvmAct *act = work->act;
+    g_autoptr(KvmXml) saved = kvm_domain_xml(act->domain, VIR_DOMAIN_XML_INACTIVE, error);
+    g_autoptr(KvmXml) live = saved && runs ? kvm_domain_xml(act->domain, 0, error) : NULL;
+    if (!saved || (runs && !live) ||
+        !(work->idle = kvm_snapshot_disks(act->connection, saved, act->name, error)))
+        return FALSE;
+    work->disks =
+        runs ? kvm_snapshot_disks(act->connection, live, act->name, error) : g_ptr_array_new();
+    for (guint i = work->disks ? work->disks->len : 0; i-- > 0;) {
+        const KvmSnapshotDisk *disk = work->disks->pdata[i];
+        if (g_ptr_array_remove(work->idle,
+                               (gpointer)(gintptr)find_path(work->idle, disk->path)))
+            continue;
+        if (memory)
+            return wire_fail(
+                error, WIRE_ERROR_STATE,
+                "the memory of vm %s cannot be taken: its disk %s is not in its saved "
+                "definition. Restart the VM, or take the snapshot without memory",
+                act->name, disk->target);
+        job_warn(act->job,
+                 "the disk %s is not in the snapshot: the VM loses it at its next start",
+                 disk->target);
+        g_ptr_array_remove_index(work->disks, i);
+    }
+    return work->disks != NULL;
 }
 
 /* ---- deleting one, also one that was never whole ---- */
@@ -349,9 +385,8 @@ gboolean kvm_act_snapshot(const KvmAct *act, GError **error)
     g_auto(Work) work = {0};
     gboolean runs = virDomainIsActive(act->domain) == 1;
     gboolean memory = runs && wire_get_boolean(act->params, "memory", FALSE);
-    g_autoptr(KvmXml) xml = kvm_domain_xml(act->domain, 0, error);
     GuestState state;
-    if (!xml || !work_open(&work, act, wire_get_string(act->params, "name", ""), error) ||
+    if (!work_open(&work, act, wire_get_string(act->params, "name", ""), error) ||
         !check_name(&work, error) || !kvm_state_read(act->domain, &state, NULL, error))
         return FALSE;
     if (memory && state != GUEST_STATE_RUNNING) {
@@ -361,13 +396,14 @@ gboolean kvm_act_snapshot(const KvmAct *act, GError **error)
                        act->name);
         return FALSE;
     }
-    work.disks = kvm_snapshot_disks(act->connection, xml, act->name, error);
-    if (!work.disks || !leave_note(&work, runs, error) || !add_entry(&work, memory, error))
+    if (!choose_disks(&work, runs, memory, error) || !leave_note(&work, runs, error) ||
+        !add_entry(&work, memory, error))
         return FALSE;
     gboolean taken =
-        memory ? kvm_memory_save(act, file_of(&work, "memory"), take_live, &work, error)
-        : runs ? take_at_rest(&work, error)
-               : take_stopped(&work, error);
+        take_idle(&work, error) &&
+        (memory ? kvm_memory_save(act, file_of(&work, "memory"), take_live, &work, error)
+         : runs ? take_at_rest(&work, error)
+                : copy_variables(&work, error));
     if (!taken) {
         g_autoptr(GError) failure = NULL;
         if (release(&work, &failure))
@@ -529,6 +565,52 @@ static gboolean is_alone(const Work *work, GError **error)
     return FALSE;
 }
 
+/* Adds the disks that the VM writes to by one of its definitions: their targets by path. */
+static gboolean add_attached(const KvmAct *act, unsigned flags, GHashTable *targets,
+                             GError **error)
+{
+    g_autoptr(KvmXml) xml = kvm_domain_xml(act->domain, flags, error);
+    g_autoptr(GPtrArray) disks = xml ? kvm_xml_disks(xml) : NULL;
+    for (guint i = 0; disks && i < disks->len; i++) {
+        const KvmXmlDisk *disk = disks->pdata[i];
+        if (disk->readonly || g_strcmp0(disk->device, "disk") != 0)
+            continue;
+        char *path = disk->network ? g_strdup(disk->network)
+                                   : kvm_disk_path(act->connection, disk, NULL);
+        if (path)
+            g_hash_table_insert(targets, path, g_strdup(disk->target));
+    }
+    return xml != NULL;
+}
+
+/* Who detaches a disk is told that it is kept. A rollback that has begun must end, though.
+ * dropped gets the disks that the VM will lose. */
+static gboolean compare_disks(const Work *work, GHashTable *dropped, GError **error)
+{
+    const KvmAct *act = work->act;
+    gboolean begun = g_strcmp0(kvm_xml_attribute(work->entry, "state"), "made") != 0;
+    if (!add_attached(act, 0, dropped, error) ||
+        !add_attached(act, VIR_DOMAIN_XML_INACTIVE, dropped, error))
+        return FALSE;
+    for (guint i = 0; i < work->disks->len; i++) {
+        const KvmSnapshotDisk *disk = work->disks->pdata[i];
+        if (!g_hash_table_remove(dropped, disk->path) && !begun)
+            return wire_fail(error, WIRE_ERROR_STATE,
+                             "vm %s can't go back to '%s': that would overwrite the detached "
+                             "volume %s; attach it again first",
+                             act->name, work->name, disk->path);
+    }
+    return TRUE;
+}
+
+static void warn_dropped(gpointer path, gpointer target, gpointer user)
+{
+    const Work *work = user;
+    job_warn(work->act->job,
+             "%s is not in the snapshot '%s': its volume %s is detached and kept",
+             (const char *)target, work->name, (const char *)path);
+}
+
 gboolean kvm_act_rollback(const KvmAct *act, GError **error)
 {
     g_auto(Work) work = {0};
@@ -540,9 +622,14 @@ gboolean kvm_act_rollback(const KvmAct *act, GError **error)
     g_autoptr(KvmXml) then = work.entry ? definition_of(&work) : NULL;
     work.disks =
         then ? kvm_snapshot_disks(act->connection, then, act->name, error) : g_ptr_array_new();
-    return work.disks && check_rollback(&work, error) && is_alone(&work, error) &&
-           leave_note(&work, runs, error) && set_state(&work, "rolling-back", error) &&
-           roll_back(&work, runs, error);
+    g_autoptr(GHashTable) dropped =
+        g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
+    if (!work.disks || !check_rollback(&work, error) || !is_alone(&work, error) ||
+        !compare_disks(&work, dropped, error) || !leave_note(&work, runs, error) ||
+        !set_state(&work, "rolling-back", error))
+        return FALSE;
+    g_hash_table_foreach(dropped, warn_dropped, &work);
+    return roll_back(&work, runs, error);
 }
 
 /* ---- after a crash ---- */

@@ -145,7 +145,8 @@ GPtrArray *kvm_snapshot_disks(KvmConnection *connection, const KvmXml *xml, cons
         if (!path || !file || g_strcmp0(disk->format, "qcow2") != 0) {
             wire_error_set(error, WIRE_ERROR_STATE,
                            "vm %s can have no snapshots: its disk %s is %s, and only qcow2 "
-                           "files have them; convert it with 'qemu-img convert -O qcow2'",
+                           "files have them; move it to a dir or nfs storage with 'gantry "
+                           "guest disk-move --format qcow2'",
                            name, disk->target,
                            !path || !file ? "no file"
                            : disk->format ? disk->format

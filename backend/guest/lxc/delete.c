@@ -1,11 +1,15 @@
 /* guest/lxc_delete - deleting a container: see act.h.
  *
- * With its root file system: liblxc destroys it, which begins with the root file
- * system (of whatever backing) and ends with the directory. Once that began there
- * is no way back, so a crash in the middle is rolled forward.
+ * With its files: its snapshots, its root file system (of whatever backing) and then its
+ * directory. Once that began there is no way back, so a crash in the middle is rolled forward.
+ *
+ * A root outside of the container's directory may hold other people's files. It goes here only
+ * when it is named; one that is a volume of the guest is released by its storage afterwards.
  */
 #include "backend/guest/lxc/act.h"
 
+#include "backend/guest/lxc/config.h"
+#include "backend/guest/lxc/mounts.h"
 #include "backend/guest/lxc/needs.h"
 #include "backend/storage/tree.h"
 #include "backend/wire/error.h"
@@ -18,6 +22,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+enum { NAMES_SHOWN = 30 };
+
 static gboolean check_params(const char *name, const json_t *params, GError **error)
 {
     const char *confirm = wire_get_string(params, "confirm", "");
@@ -27,11 +33,28 @@ static gboolean check_params(const char *name, const json_t *params, GError **er
                              name, confirm);
         return FALSE;
     }
-    if (json_array_size(json_object_get(params, "disks")) > 0) {
+    return TRUE;
+}
+
+/* Whether each named disk exists. *root: "/" is among them. */
+static gboolean check_names(LxcHandle *handle, const json_t *params, gboolean *root,
+                            GError **error)
+{
+    const json_t *names = json_object_get(params, "disks");
+    int directory = lxc_directory_open(handle->config_path, handle->name, NULL);
+    g_autofree char *config = directory < 0 ? NULL : lxc_config_read(directory, NULL);
+    g_autoptr(GPtrArray) mounts = lxc_mounts_read(config ? config : "");
+    if (directory >= 0)
+        (void)close(directory);
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        const char *name = json_string_value(json_array_get(names, i));
+        *root |= strcmp(name, "/") == 0;
+        if (strcmp(name, "/") == 0 || lxc_mounts_find(mounts, name))
+            continue;
         wire_error_set_field(
             error, WIRE_ERROR_PARAMS, "disks",
-            "a container has no disks to name; all_disks deletes its root file "
-            "system with it");
+            "container '%s' has no disks named '%s'; 'gantry guest disks' lists them",
+            handle->name, name);
         return FALSE;
     }
     return TRUE;
@@ -108,21 +131,78 @@ static void name_snapshots(const char *native, json_t *files)
     }
 }
 
-static json_t *removal_json(const char *native, const GPtrArray *paths, gboolean all)
+typedef struct {
+    gboolean files; /* its directory and its snapshots go */
+    gboolean root;  /* and its root file system */
+} Extent;
+
+static gboolean is_within(const char *native, const char *path)
+{
+    g_autofree char *clean = g_canonicalize_filename(path, "/");
+    g_autofree char *prefix = g_strconcat(native, "/", NULL);
+    return g_str_has_prefix(clean, prefix);
+}
+
+/* paths: see find_paths(). */
+static gboolean read_extent(LxcHandle *handle, const GPtrArray *paths, const json_t *params,
+                            Extent *extent, GError **error)
+{
+    gboolean named = FALSE;
+    if (!check_names(handle, params, &named, error))
+        return FALSE;
+    const json_t *leave = json_object_get(params, "leave"); /* see agent/guest/removal.h */
+    gboolean left = FALSE;
+    for (size_t i = 0; i < json_array_size(leave); i++)
+        left |= g_strcmp0(json_string_value(json_array_get(leave, i)), "/") == 0;
+    extent->files = named || wire_get_boolean(params, "all_disks", FALSE);
+    extent->root = (named && !left) || (extent->files && paths->len > 1 &&
+                                        is_within(paths->pdata[0], paths->pdata[1]));
+    return TRUE;
+}
+
+static gint compare_names(gconstpointer a, gconstpointer b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* "; it holds bin, etc, photos", or "" where it can't be read. The caller frees it. */
+static char *describe_content(const char *path)
+{
+    g_autoptr(GDir) listing = guest_needs_avoids(path) ? NULL : g_dir_open(path, 0, NULL);
+    g_autoptr(GPtrArray) names = g_ptr_array_new_with_free_func(g_free);
+    GString *text = g_string_new(NULL);
+    for (const char *name; listing && (name = g_dir_read_name(listing));)
+        g_ptr_array_add(names, g_strdup(name));
+    g_ptr_array_sort(names, compare_names);
+    for (guint i = 0; i < MIN(names->len, NAMES_SHOWN); i++)
+        g_string_append_printf(text, "%s%s", i ? ", " : "; it holds ", (char *)names->pdata[i]);
+    if (names->len > NAMES_SHOWN)
+        g_string_append_printf(text, " and %u more", names->len - NAMES_SHOWN);
+    return g_string_free(text, FALSE);
+}
+
+static void add_entry(json_t *list, const char *path, const char *why)
+{
+    json_array_append_new(list, json_pack("{s:o,s:o*}", "path", wire_string(path), "why",
+                                          why ? wire_string(why) : NULL));
+}
+
+static json_t *removal_json(const GPtrArray *paths, Extent extent)
 {
     json_t *files = json_array(), *kept = json_array();
-    for (guint i = 0; i < paths->len; i++) {
-        const char *path = paths->pdata[i];
-        g_autofree char *above = i ? g_strconcat(paths->pdata[0], "/", NULL) : NULL;
-        if (above && g_str_has_prefix(path, above))
-            continue; /* it is in its directory */
-        if (all)
-            json_array_append_new(files, json_pack("{s:o}", "path", wire_string(path)));
-        else
-            json_array_append_new(kept, json_pack("{s:o,s:s}", "path", wire_string(path), "why",
-                                                  "only its definition goes"));
+    const char *native = paths->pdata[0], *root = paths->len > 1 ? paths->pdata[1] : NULL;
+    const char *stays = extent.files ? NULL : "only its definition goes";
+    add_entry(extent.files ? files : kept, native, stays);
+    if (root && !is_within(native, root)) {
+        g_autofree char *content = describe_content(root);
+        g_autofree char *why = g_strconcat(
+            extent.root
+                ? "its root, as named"
+                : "Gantry did not create this root for it, so it goes only with --disks /",
+            content, NULL);
+        add_entry(extent.root ? files : kept, root, stays ? stays : why);
     }
-    name_snapshots(native, all ? files : kept);
+    name_snapshots(native, extent.files ? files : kept);
     return json_pack("{s:o,s:o}", "files", files, "kept", kept);
 }
 
@@ -131,14 +211,16 @@ json_t *lxc_removal(const GuestSettings *settings, const char *native, const jso
 {
     const char *path;
     g_autofree char *name = NULL;
-    gboolean all = wire_get_boolean(params, "all_disks", FALSE);
+    Extent extent;
     if (!lxc_native_split(settings, native, &path, &name, error))
         return NULL;
     g_autoptr(LxcHandle) handle = lxc_handle_open(path, name, error);
     g_autoptr(GPtrArray) paths = handle ? find_paths(handle, native) : NULL;
-    g_autoptr(json_t) plan = paths ? removal_json(native, paths, all) : NULL;
-    return paths && (!all || may_go(settings, native, name, paths, error)) ? json_incref(plan)
-                                                                           : NULL;
+    if (!paths || !read_extent(handle, paths, params, &extent, error))
+        return NULL;
+    g_autoptr(json_t) plan = removal_json(paths, extent);
+    return !extent.files || may_go(settings, native, name, paths, error) ? json_incref(plan)
+                                                                         : NULL;
 }
 
 /* ---- deleting ---- */
@@ -163,26 +245,40 @@ static gboolean put_aside(int directory, const char *path, const char *name, jso
     return TRUE;
 }
 
+/* liblxc gives up at append-only files and at long paths, so a plain directory is removed here;
+ * unless a hook is to see it first. */
+static gboolean remove_files(LxcHandle *handle, const char *native, gboolean with_root,
+                             const Job *job, GError **error)
+{
+    g_autofree char *value = lxc_handle_item(handle, "lxc.rootfs.path");
+    g_autofree char *hook = lxc_handle_item(handle, "lxc.hook.destroy");
+    g_autofree char *line = g_strconcat("lxc.rootfs.path = ", value, NULL);
+    g_autofree char *root = with_root && !hook ? lxc_mounts_root(line) : NULL;
+    gboolean plain = root && !g_file_test(root, G_FILE_TEST_IS_SYMLINK);
+    if (!lxc_snapshots_remove(native, job, error))
+        return FALSE;
+    job_progress(job, -1, "deleting its files");
+    if (plain && !tree_remove(root, error))
+        return FALSE;
+    if (((with_root && !plain) || handle->set_config_item(handle, "lxc.rootfs.path", "")) &&
+        handle->destroy(handle))
+        return TRUE;
+    lxc_act_fail(handle, "deleted", error);
+    return FALSE;
+}
+
 /* The directory itself stands in the note: after a crash somebody may have made
  * another container of that name. */
-static gboolean destroy(LxcHandle *handle, const char *native, int directory, const Job *job,
-                        GError **error)
+static gboolean destroy(LxcHandle *handle, const char *native, int directory,
+                        gboolean with_root, const Job *job, GError **error)
 {
     struct stat status = {0};
     (void)fstat(directory, &status);
     g_autoptr(json_t) note =
-        json_pack("{s:s, s:I, s:I}", "act", "delete", "device", (json_int_t)status.st_dev,
-                  "inode", (json_int_t)status.st_ino);
-    if (!job_note(job, note, error))
-        return FALSE;
-    if (!lxc_snapshots_remove(native, job, error))
-        return FALSE;
-    job_progress(job, -1, "deleting its root file system");
-    if (!handle->destroy(handle)) {
-        lxc_act_fail(handle, "deleted", error);
-        return FALSE;
-    }
-    return job_note(job, NULL, error);
+        json_pack("{s:s, s:I, s:I, s:b}", "act", "delete", "device", (json_int_t)status.st_dev,
+                  "inode", (json_int_t)status.st_ino, "root", with_root);
+    return job_note(job, note, error) && remove_files(handle, native, with_root, job, error) &&
+           job_note(job, NULL, error);
 }
 
 gboolean lxc_delete(const GuestSettings *settings, const char *native, const json_t *params,
@@ -197,12 +293,14 @@ gboolean lxc_delete(const GuestSettings *settings, const char *native, const jso
     int directory = handle ? lxc_directory_open(path, name, error) : -1;
     if (directory < 0)
         return FALSE;
-    gboolean done = check_clones(handle, directory, error);
-    if (done && wire_get_boolean(params, "all_disks", FALSE)) {
-        g_autoptr(GPtrArray) paths = find_paths(handle, native);
+    Extent extent = {0};
+    g_autoptr(GPtrArray) paths = find_paths(handle, native);
+    gboolean done = check_clones(handle, directory, error) &&
+                    read_extent(handle, paths, params, &extent, error);
+    if (done && extent.files)
         done = may_go(settings, native, name, paths, error) &&
-               destroy(handle, native, directory, job, error);
-    } else if (done)
+               destroy(handle, native, directory, extent.root, job, error);
+    else if (done)
         done = put_aside(directory, path, name, result, error);
     close(directory);
     return done;
@@ -215,7 +313,7 @@ gboolean lxc_tree_remove(const char *path, const char *name, GError **error)
 }
 
 static gboolean finish(const GuestSettings *settings, const char *native, int directory,
-                       const Job *job, GError **error)
+                       const json_t *note, const Job *job, GError **error)
 {
     const char *path;
     g_autofree char *name = NULL;
@@ -228,13 +326,8 @@ static gboolean finish(const GuestSettings *settings, const char *native, int di
     }
     g_autoptr(LxcHandle) handle = lxc_act_open(path, name, GUEST_ACT_DELETE, error);
     g_autoptr(GPtrArray) paths = handle ? find_paths(handle, native) : NULL;
-    if (!handle || !may_go(settings, native, name, paths, error) ||
-        !lxc_snapshots_remove(native, job, error))
-        return FALSE;
-    if (handle->destroy(handle))
-        return TRUE;
-    lxc_act_fail(handle, "deleted", error);
-    return FALSE;
+    return handle && may_go(settings, native, name, paths, error) &&
+           remove_files(handle, native, wire_get_boolean(note, "root", TRUE), job, error);
 }
 
 gboolean lxc_delete_recover(const GuestSettings *settings, const char *native,
@@ -252,7 +345,7 @@ gboolean lxc_delete_recover(const GuestSettings *settings, const char *native,
     if (directory >= 0 && fstat(directory, &status) == 0) {
         gboolean same = (gint64)status.st_dev == wire_get_integer(note, "device", -1) &&
                         (gint64)status.st_ino == wire_get_integer(note, "inode", -1);
-        done = !same || finish(settings, native, directory, job, error);
+        done = !same || finish(settings, native, directory, note, job, error);
     } else if (!done) {
         wire_error_set(error, WIRE_ERROR_FAILED, "%s/%s could not be opened: %s", path, name,
                        g_strerror(errno));

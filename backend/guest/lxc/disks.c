@@ -211,6 +211,20 @@ static gboolean check_place(const Subject *subject, const char *place, GError **
     return !why;
 }
 
+/* Mounts are made in their order, and the new one is the last. */
+static void warn_hidden(const Subject *subject, const char *place, const Job *job)
+{
+    g_autoptr(GPtrArray) mounts = lxc_mounts_read(subject->config);
+    g_autofree char *prefix = g_strconcat(place, "/", NULL);
+    for (guint i = 0; i < mounts->len; i++) {
+        const LxcMount *mount = mounts->pdata[i];
+        if (g_str_has_prefix(mount->inside, prefix))
+            job_warn(job,
+                     "the new disk at %s hides the one at %s: detach %s and attach it again",
+                     place, mount->inside, mount->inside);
+    }
+}
+
 static gboolean disks_attach(const GuestSettings *settings, const char *native,
                              const GuestVolume *volume, const json_t *wish, const Job *job,
                              char **name, GError **error)
@@ -235,6 +249,7 @@ static gboolean disks_attach(const GuestSettings *settings, const char *native,
         (void)lxc_config_write(subject.directory, config, subject.config, NULL);
         return FALSE;
     }
+    warn_hidden(&subject, place, job);
     *name = g_strdup(place);
     return TRUE;
 }
@@ -314,6 +329,27 @@ static gboolean disks_settle(const GuestSettings *settings, const char *native,
     return TRUE;
 }
 
+/* ---- unused volumes: the file "unused" in the container's directory ---- */
+
+static char *disks_read_unused(const GuestSettings *settings, const char *native)
+{
+    g_autofree char *path = g_build_filename(native, "unused", NULL);
+    char *word = NULL;
+    return g_file_test(path, G_FILE_TEST_IS_REGULAR) &&
+                   g_file_get_contents(path, &word, NULL, NULL)
+               ? word
+               : NULL;
+}
+
+static gboolean disks_write_unused(const GuestSettings *settings, const char *native,
+                                   const char *word, GError **error)
+{
+    g_autofree char *path = g_build_filename(native, "unused", NULL);
+    g_autoptr(GError) failure = NULL;
+    return g_file_set_contents(path, word, -1, &failure) ||
+           wire_fail(error, WIRE_ERROR_STORAGE, "%s", failure->message);
+}
+
 const GuestDisks guest_disks_lxc = {
     .list = disks_list,
     .find = disks_find,
@@ -323,4 +359,6 @@ const GuestDisks guest_disks_lxc = {
     .movable = disks_movable,
     .move = disks_move,
     .settle = disks_settle,
+    .read_unused = disks_read_unused,
+    .write_unused = disks_write_unused,
 };

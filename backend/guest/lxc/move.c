@@ -254,7 +254,7 @@ gboolean lxc_move_remove(const char *native, GError **error)
 void lxc_move_vacate(const char *native)
 {
     g_autofree char *name = g_path_get_basename(native), *log = g_strconcat(name, ".log", NULL);
-    const char *const own[] = {LXC_MOVED, log, "rootfs.dev", "apparmor", NULL};
+    const char *const own[] = {LXC_MOVED, log, "rootfs.dev", "apparmor", "unused", NULL};
     g_autoptr(GDir) listing = g_dir_open(native, 0, NULL);
     const char *file;
     /* Whoever finds files or snapshots there needs their configuration, too. */

@@ -511,10 +511,9 @@ static void warn_dropped(const Work *work, const Way *way)
     for (guint i = 0; i < now->len; i++) {
         const LxcMount *mount = now->pdata[i];
         if (!lxc_mounts_find_source(then, mount->source))
-            job_warn(
-                work->job,
-                "%s is not in the snapshot '%s': its volume %s is detached and kept as unused",
-                mount->inside, work->snapshot, mount->source);
+            job_warn(work->job,
+                     "%s is not in the snapshot '%s': its volume %s is detached and kept",
+                     mount->inside, work->snapshot, mount->source);
     }
 }
 

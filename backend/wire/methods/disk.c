@@ -47,7 +47,7 @@ static const WireParameter add_parameters[] = {
     {"size", WIRE_TYPE_BYTES, true, MIB, 64 * TIB, .label = "Size",
      .help = "e.g. 20G; not every storage enforces the size for a container"},
     {"storage", WIRE_TYPE_STRING, false, 1, 64, .label = "Storage", .names = WIRE_NAMES_STORAGE,
-     .help = "the storage for the disk; default: the first that may hold it"},
+     .help = "the storage for the disk; default: that of the guest's first disk"},
     FORMAT,
     BUS,
     PATH,
@@ -59,7 +59,7 @@ static const WireParameter import_parameters[] = {
     {"image", WIRE_TYPE_STRING, true, 1, 1024, .label = "Disk image",
      .names = WIRE_NAMES_MEDIUM, .help = "the image to copy, as STORAGE:VOLUME"},
     {"storage", WIRE_TYPE_STRING, false, 1, 64, .label = "Storage", .names = WIRE_NAMES_STORAGE,
-     .help = "the storage for the disk; default: the first that may hold it"},
+     .help = "the storage for the disk; default: that of the guest's first disk"},
     FORMAT,
     BUS,
     LABEL,
@@ -75,7 +75,7 @@ static const WireParameter drive_parameters[] = {
 static const WireParameter attach_parameters[] = {
     GUEST,
     {"volume", WIRE_TYPE_STRING, true, 3, 1024, .label = "Volume",
-     .help = "STORAGE:VOLUME, one that no guest uses"},
+     .help = "STORAGE:VOLUME, one that no guest uses; or an unused disk, e.g. unused0"},
     BUS,
     PATH,
     LABEL,
@@ -88,6 +88,8 @@ static const WireParameter resize_parameters[] = {
     DISK,
     {"size", WIRE_TYPE_BYTES, true, MIB, 64 * TIB, .label = "New size",
      .help = "the new total size, e.g. 40G; a disk cannot shrink"},
+    {"grow", WIRE_TYPE_BOOLEAN, false, .label = "Add to its size",
+     .help = "grow by the size, not to it; the command line also takes +10G"},
     END_OF_PARAMETERS};
 
 static const WireParameter move_parameters[] = {
@@ -110,8 +112,10 @@ static const WireParameter insert_parameters[] = {
 static const WireParameter eject_parameters[] = {GUEST, DRIVE, END_OF_PARAMETERS};
 
 const WireMethod wire_methods_disk[] = {
-    READ("guest.disks", guest_parameters, "a guest's disks and drives",
+    READ("guest.disks", guest_parameters, "a guest's disks and drives, and its unused volumes",
          "disks, and offers: suggested values for the disk methods' parameters"),
+    READ("guest.unused", guest_parameters, "the volumes that were detached from a guest",
+         "unused: each volume by its name (unused0)"),
     TASK_COMMAND("guest.disk_add", ADMIN, add_parameters,
                  "adds a new disk to a guest, even while it runs",
                  VERB("add a disk to", "Adding a disk to", "got a disk")),
@@ -123,7 +127,7 @@ const WireMethod wire_methods_disk[] = {
                  "attaches an existing volume to a guest, e.g. a detached disk",
                  VERB("attach a disk to", "Attaching a disk to", "got a disk")),
     TASK_COMMAND("guest.disk_detach", ADMIN, detach_parameters,
-                 "detaches a disk from its guest and keeps the volume",
+                 "detaches a disk from its guest and keeps the volume as unused",
                  VERB("detach a disk of", "Detaching a disk of", "has a disk less")),
     TASK_COMMAND("guest.disk_resize", ADMIN, resize_parameters,
                  "grows a disk, even while its guest runs",

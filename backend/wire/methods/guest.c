@@ -66,9 +66,14 @@ static const WireParameter delete_parameters[] = {
     GUEST,
     {"confirm", WIRE_TYPE_STRING, true, 1, 256, .help = "the guest's name, to be sure"},
     {"disks", WIRE_TYPE_STRINGS, false, 0, 64,
-     .help = "disks to delete with it, by target (vda); the others are kept"},
+     .help = "disks to delete with it, as 'gantry guest disks' lists them (vda, /, unused0)"},
     {"all_disks", WIRE_TYPE_BOOLEAN, false,
-     .help = "delete every writable disk, or a container's root file system"},
+     .help = "delete its attached disks, except other guests' volumes and a container's root "
+             "that lies elsewhere"},
+    {"owned_only", WIRE_TYPE_BOOLEAN, false,
+     .help =
+         "with all_disks: also keep a VM's disks that do not have its number in their name"},
+    {"unused", WIRE_TYPE_BOOLEAN, false, .help = "delete its unused volumes"},
     END_OF_PARAMETERS};
 
 static const WireParameter take_parameters[] = {

@@ -29,6 +29,8 @@ static const WireParameter removal_parameters[] = {
     GUEST,
     {"disks", WIRE_TYPE_STRINGS, false, 0, 64, .help = "as for guest.delete"},
     {"all_disks", WIRE_TYPE_BOOLEAN, false, .help = "as for guest.delete"},
+    {"owned_only", WIRE_TYPE_BOOLEAN, false, .help = "as for guest.delete"},
+    {"unused", WIRE_TYPE_BOOLEAN, false, .help = "as for guest.delete"},
     END_OF_PARAMETERS};
 
 const WireMethod wire_methods_needs[] = {
