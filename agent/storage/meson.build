@@ -1,6 +1,7 @@
 agent_sources += files(
   'ask.c',
   'catalog.c',
+  'change.c',
   'fill.c',
   'images.c',
   'methods.c',

@@ -16,7 +16,7 @@ def storages(lab, rpc):
     rpc.call("storage.add", storage="tree", kind="btrfs", path="/srv/btrfs", nodes=["node1"])
     rpc.call("storage.add", storage="rados", kind="rbd", pool="rbd", nodes=["node1"])
     rpc.call("storage.add", storage="safe", kind="dir", path="/srv/shared/safe", shared=True, content=["backup"])
-    rpc.call("storage.add", storage="usb", kind="dir", path="/srv/usb", mountpoint=True)
+    rpc.call("storage.add", storage="usb", kind="dir", path="/srv/usb", mountpoint=True, unchecked=True)
     becomes("the storages are there", {"local", "tree", "rados", "safe"},
             lambda: {s["id"] for s in rpc.call("storage.list")["storages"] if s["state"] == "available"} & {"local", "tree", "rados", "safe"})
 
