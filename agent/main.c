@@ -4,6 +4,7 @@
  */
 #include "agent/api/login.h"
 #include "agent/core/launch.h"
+#include "agent/guest/stop_all.h"
 #include "agent/ha/away.h"
 #include "agent/ha/gate.h"
 #include "agent/move/tree.h"
@@ -51,6 +52,7 @@ static const char summary[] =
     "  gantryd --check FILE          check a configuration file\n"
     "  gantryd bridge [--stream ID]  join an SSH session to the agent\n"
     "  gantryd leave                 say that this machine shuts down or restarts\n"
+    "  gantryd stop-guests [SECONDS] shut all guests down, in reverse start order\n"
     "  gantryd let-start GUEST       let one under high availability start here, unasked\n"
     "\n"
     "See gantryd(8).";
@@ -145,6 +147,7 @@ static int dispatch(int argc, char **argv)
         {"launcher", launcher_command},
         {"password", login_password_main},
         {"leave", ha_leave_main},
+        {"stop-guests", guest_stop_all_main},
         {"may-start", ha_gate_main},
         {"let-start", ha_gate_open_main},
     };

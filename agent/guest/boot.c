@@ -1,23 +1,42 @@
 #include "agent/guest/boot.h"
 
+#include "agent/core/alarms.h"
+#include "agent/core/inventory.h"
 #include "agent/guest/guests.h"
-#include "agent/rpc/request.h"
-#include "backend/wire/message.h"
+#include "agent/ha/away.h"
+#include "agent/ha/manager.h"
+#include "agent/storage/catalog.h"
+#include "agent/task/board.h"
+#include "backend/storage/driver.h"
+#include "backend/wire/error.h"
 
 #include <string.h>
+#include <unistd.h>
 
-enum { LOOK_AGAIN = 1 /* second */, PATIENCE = 300 };
+#define OWNER "start of the node"
+/* In place of the list of guests that are due, until that is known. */
+#define DUE_ALL     "all"
+#define DUE_ORDERED "ordered"
+#define UNORDERED   G_MAXINT64
+
+enum { DRIVERS_PATIENCE = 300 /* s */ };
 
 typedef struct {
     char *id;
     gint64 order, delay;
-} Turn;
+} Due;
 
 struct GuestBoot {
     Agent *agent;
-    GArray *turns; /* of Turn; NULL until all guests are known */
-    guint next, timer;
-    int waited;
+    char *path;    /* of the file that lists the guests that are due */
+    GStrv listed;  /* its lines when the agent began */
+    GArray *due;   /* of Due, in order; NULL until all guests are known */
+    guint timer;   /* ticks each second; the following are counted in ticks */
+    int unknown;   /* how long the drivers have been waited for */
+    int held;      /* how long waiting guests have held up the others */
+    int starting;  /* how much longer the last start is waited for */
+    gint64 delay;  /* what is left of the pause after it */
+    char *started; /* the guest of that start */
 };
 
 /* ---- whether it has booted ---- */
@@ -37,86 +56,249 @@ static char *read_boot(void)
                : NULL;
 }
 
-/* Also writes down that this boot is known. */
-static gboolean has_booted(const Agent *agent)
+/* It is in memory, like the socket, so this does not wait for a disk. */
+static void write_list(const GuestBoot *boot, const char *text)
 {
-    g_autofree char *path = g_build_filename(agent->config->state, "boot", NULL);
-    g_autofree char *now = read_boot(), *before = NULL;
-    (void)g_file_get_contents(path, &before, NULL, NULL);
-    if (!now || g_strcmp0(now, before) == 0)
-        return FALSE;
-    return g_file_set_contents(path, now, -1, NULL);
+    g_autoptr(GError) error = NULL;
+    if (!*text)
+        (void)unlink(boot->path);
+    else if (!g_file_set_contents(boot->path, text, -1, &error))
+        g_warning("the guests to start at boot can't be listed: %s", error->message);
 }
 
-/* ---- one after the other ---- */
-
-static gint compare_turns(gconstpointer a, gconstpointer b)
+/* With no boot on record the agent is new on a running node, where a guest with the autostart
+ * flag is stopped because somebody stopped it. */
+static void note_boot(const GuestBoot *boot)
 {
-    const Turn *one = a, *other = b;
+    g_autofree char *path = g_build_filename(boot->agent->config->state, "boot", NULL);
+    g_autofree char *now = read_boot(), *before = NULL;
+    (void)g_file_get_contents(path, &before, NULL, NULL);
+    if (now && g_strcmp0(now, before) != 0 && g_file_set_contents(path, now, -1, NULL))
+        write_list(boot, before ? DUE_ALL : DUE_ORDERED);
+}
+
+/* ---- which guests ---- */
+
+static gint compare_due(gconstpointer a, gconstpointer b)
+{
+    const Due *one = a, *other = b;
     return one->order != other->order ? (one->order > other->order ? 1 : -1)
                                       : strcmp(one->id, other->id);
 }
 
-static void turn_clear(gpointer data)
+static void due_clear(gpointer data)
 {
-    g_free(((Turn *)data)->id);
+    g_free(((Due *)data)->id);
 }
 
-static GArray *find_turns(const Agent *agent)
+/* Whether it is marked, and nobody else has started it or will. Sets order and delay. */
+static gboolean is_due(const Agent *agent, const Guest *guest, Due *due)
 {
-    GArray *turns = g_array_new(FALSE, FALSE, sizeof(Turn));
+    if (!guest || guest_state_is_active(guest_state(guest)) ||
+        guest_state(guest) == GUEST_STATE_TEMPLATE || ha_manager_has(agent->ha, guest))
+        return FALSE;
+    g_autoptr(json_t) document = guest_table_document(agent->guests, guest);
+    const json_t *startup = json_object_get(document, "startup");
+    due->order = json_is_object(startup) ? wire_get_integer(startup, "order", 0) : UNORDERED;
+    due->delay = wire_get_integer(startup, "delay", 0);
+    return json_is_object(startup) || guest->summary->autostart;
+}
+
+static GArray *find_due(const GuestBoot *boot)
+{
+    const Agent *agent = boot->agent;
+    const char *const *listed = (const char *const *)boot->listed;
+    GArray *found = g_array_new(FALSE, FALSE, sizeof(Due));
     g_autoptr(json_t) all = guest_table_all(agent->guests, agent->node);
     size_t index;
     const json_t *entry;
-    g_array_set_clear_func(turns, turn_clear);
+    g_array_set_clear_func(found, due_clear);
     json_array_foreach(all, index, entry)
     {
-        const Guest *guest = guest_table_find(agent->guests, wire_get_string(entry, "id", ""));
-        g_autoptr(json_t) document = guest ? guest_table_document(agent->guests, guest) : NULL;
-        const json_t *startup = json_object_get(document, "startup");
-        Turn turn = {NULL, wire_get_integer(startup, "order", 0),
-                     wire_get_integer(startup, "delay", 0)};
-        if (!guest || !json_is_object(startup) || guest_state(guest) != GUEST_STATE_STOPPED)
-            continue;
-        turn.id = g_strdup(guest->id);
-        g_array_append_val(turns, turn);
+        const char *id = wire_get_string(entry, "id", "");
+        Due due;
+        if (is_due(agent, guest_table_find(agent->guests, id), &due) &&
+            (g_strv_contains(listed, DUE_ALL) || g_strv_contains(listed, id) ||
+             (g_strv_contains(listed, DUE_ORDERED) && due.order != UNORDERED))) {
+            due.id = g_strdup(id);
+            g_array_append_val(found, due);
+        }
     }
-    g_array_sort(turns, compare_turns);
-    return turns;
+    g_array_sort(found, compare_due);
+    return found;
 }
 
+static void save_due(const GuestBoot *boot)
+{
+    g_autoptr(GString) text = g_string_new(NULL);
+    for (guint i = 0; i < boot->due->len; i++)
+        g_string_append_printf(text, "%s\n", g_array_index(boot->due, Due, i).id);
+    write_list(boot, text->str);
+}
+
+/* ---- what a guest waits for ---- */
+
+static gboolean holds_any(const json_t *catalog, const char *storage, GStrv paths)
+{
+    StoragePlace place;
+    const StorageDriver *driver = storage_place_name(catalog, storage, &place, NULL);
+    for (size_t i = 0; driver && paths[i]; i++) {
+        g_autofree char *volume = driver->volume_at(&place, paths[i]);
+        if (volume)
+            return TRUE;
+    }
+    return FALSE;
+}
+
+/* In words, to be freed; NULL: it may start. Where the store does not know the guest's files,
+ * any storage may have them. */
+static char *find_obstacle(const GuestBoot *boot, const Guest *guest)
+{
+    const Agent *agent = boot->agent;
+    g_autoptr(json_t) catalog = storage_catalog_documents(agent);
+    g_autofree char *files = guest_table_files(agent->guests, guest->number);
+    g_auto(GStrv) paths = g_strsplit(files ? files : "", "\n", -1);
+    StoreStatus store;
+    const char *name;
+    const json_t *document;
+    store_status(agent->store, &store);
+    json_object_foreach(catalog, name, document)
+    {
+        const json_t *storage = inventory_find(agent->inventory, OBJECT_STORAGE, name);
+        if (files ? !holds_any(catalog, name, paths) : boot->held >= GUEST_BOOT_PATIENCE)
+            continue;
+        if (!g_str_equal(wire_get_string(storage, "state", ""),
+                         storage_state_name(STORAGE_AVAILABLE)))
+            return g_strdup_printf("storage %s is available", name);
+        if (wire_get_boolean(storage, "shared", FALSE) && store.state != STORE_WORKING)
+            return g_strdup("this node has quorum");
+    }
+    return NULL;
+}
+
+static char *alarm_key(const char *id)
+{
+    return g_strdup_printf("boot/%s", id);
+}
+
+static void raise_alarm(const GuestBoot *boot, const Guest *guest, const char *obstacle)
+{
+    g_autofree char *key = alarm_key(guest->id);
+    alarms_raise(boot->agent->alarms, EVENT_WARNING, key, guest->id,
+                 "%s %s has not started at boot: it starts when %s, unless you run 'gantry "
+                 "guest autostart %s off'",
+                 guest->id, guest->summary->name, obstacle, guest->id);
+}
+
+/* ---- one after the other ---- */
+
+static gboolean has_task(const GuestBoot *boot, const char *id)
+{
+    return task_engine_find_object(task_board_engine(boot->agent->tasks), id) != NULL;
+}
+
+static void drop(GuestBoot *boot, guint index)
+{
+    g_autofree char *key = alarm_key(g_array_index(boot->due, Due, index).id);
+    alarms_clear(boot->agent->alarms, key);
+    g_array_remove_index(boot->due, index);
+    save_due(boot);
+}
+
+/* A start that is refused leaves no failed task to tell of it. */
 static void on_answer(const json_t *result, const GError *error, gpointer user)
 {
-    if (error)
-        g_warning("a guest that starts with the node did not: %s", error->message);
+    const Agent *agent = user;
+    if (error && wire_error_code(error) != WIRE_ERROR_CANCELLED)
+        event_log_add(agent->events, EVENT_ERROR, agent->node, OWNER,
+                      "a guest has not started at boot: %s", error->message);
 }
 
-static gboolean go_on(gpointer user)
+static void start(GuestBoot *boot, const Due *due)
+{
+    request_call(boot->agent, OWNER, "guest.start", json_pack("{s:s}", "guest", due->id),
+                 on_answer, boot->agent);
+    if (due->order == UNORDERED)
+        return;
+    g_free(boot->started);
+    boot->started = g_strdup(due->id);
+    boot->starting = GUEST_BOOT_PATIENCE;
+    boot->delay = due->delay;
+}
+
+/* Starts the next guest with an order, or all without one. A guest that a task works on, such
+ * as one that is recovered after a power cut, would be refused, so it waits too. */
+static void start_next(GuestBoot *boot)
+{
+    const Agent *agent = boot->agent;
+    gboolean waits = FALSE;
+    for (guint i = 0; i < boot->due->len && !boot->starting;) {
+        Due *due = &g_array_index(boot->due, Due, i);
+        const Guest *guest = guest_table_find(agent->guests, due->id);
+        if (!is_due(agent, guest, due)) {
+            drop(boot, i);
+            continue;
+        }
+        g_autofree char *obstacle = has_task(boot, due->id) ? g_strdup("its task has ended")
+                                                            : find_obstacle(boot, guest);
+        if (!obstacle) {
+            start(boot, due);
+            drop(boot, i);
+            continue;
+        }
+        waits = TRUE;
+        if (boot->held >= GUEST_BOOT_PATIENCE)
+            raise_alarm(boot, guest, obstacle);
+        else if (due->order != UNORDERED)
+            break;
+        i++;
+    }
+    boot->held += waits && boot->held < GUEST_BOOT_PATIENCE;
+}
+
+/* Whether the last start, or the delay after it, is still going on. */
+static gboolean pauses(GuestBoot *boot)
+{
+    if (boot->starting > 0 && has_task(boot, boot->started)) {
+        boot->starting--;
+        return TRUE;
+    }
+    boot->starting = 0;
+    if (boot->delay == 0)
+        return FALSE;
+    boot->delay--;
+    return TRUE;
+}
+
+static gboolean on_tick(gpointer user)
 {
     GuestBoot *boot = user;
-    boot->timer = 0;
-    if (!boot->turns && !guest_table_is_complete(boot->agent->guests) &&
-        boot->waited++ < PATIENCE) {
-        boot->timer = g_timeout_add_seconds(LOOK_AGAIN, go_on, boot);
-        return G_SOURCE_REMOVE;
+    if (!boot->due) {
+        if (!guest_table_is_complete(boot->agent->guests) && boot->unknown++ < DRIVERS_PATIENCE)
+            return G_SOURCE_CONTINUE;
+        boot->due = find_due(boot);
+        save_due(boot);
     }
-    if (!boot->turns)
-        boot->turns = find_turns(boot->agent);
-    if (boot->next >= boot->turns->len)
-        return G_SOURCE_REMOVE;
-    const Turn *turn = &g_array_index(boot->turns, Turn, boot->next++);
-    request_call(boot->agent, "start of the node", "guest.start",
-                 json_pack("{s:s}", "guest", turn->id), on_answer, NULL);
-    boot->timer = g_timeout_add_seconds((guint)turn->delay, go_on, boot);
+    gboolean node_goes_down = access(HA_AWAY_MARK, F_OK) == 0;
+    if (!node_goes_down && !pauses(boot))
+        start_next(boot);
+    if (boot->due->len > 0)
+        return G_SOURCE_CONTINUE;
+    boot->timer = 0;
     return G_SOURCE_REMOVE;
 }
 
 GuestBoot *guest_boot_new(Agent *agent)
 {
     GuestBoot *boot = g_new0(GuestBoot, 1);
+    g_autofree char *text = NULL;
     boot->agent = agent;
-    if (has_booted(agent))
-        boot->timer = g_timeout_add_seconds(LOOK_AGAIN, go_on, boot);
+    boot->path = g_strconcat(agent->config->socket, ".boot", NULL);
+    note_boot(boot);
+    if (g_file_get_contents(boot->path, &text, NULL, NULL)) {
+        boot->listed = g_strsplit(text, "\n", -1);
+        boot->timer = g_timeout_add_seconds(1, on_tick, boot);
+    }
     return boot;
 }
 
@@ -125,6 +307,9 @@ void guest_boot_free(GuestBoot *boot)
     if (!boot)
         return;
     g_clear_handle_id(&boot->timer, g_source_remove);
-    g_clear_pointer(&boot->turns, g_array_unref);
+    g_clear_pointer(&boot->due, g_array_unref);
+    g_strfreev(boot->listed);
+    g_free(boot->started);
+    g_free(boot->path);
     g_free(boot);
 }

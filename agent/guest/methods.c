@@ -168,6 +168,7 @@ static void on_described(gpointer result, const GError *error, gpointer user)
         json_object_set(result, "autostart_order", json_object_get(turn, "order"));
         json_object_set(result, "autostart_delay", json_object_get(turn, "delay"));
     }
+    json_object_set(answer, "start_order", json_object_get(turn, "order"));
     json_object_set_new(answer, "notes", json_incref(json_object_get(document, "notes")));
     json_object_set_new(answer, "description",
                         json_incref(json_object_get(document, "description")));

@@ -1,0 +1,175 @@
+#include "agent/guest/stop_all.h"
+
+#include "agent/task/ask.h"
+#include "backend/wire/error.h"
+#include "backend/wire/message.h"
+#include "backend/wire/vocabulary.h"
+#include "conf/agent.h"
+
+#include <stdio.h>
+
+#define UNORDERED G_MAXINT64
+
+enum { TIMEOUT = 180 /* s */, TIMEOUT_MAX = 86400, FORCE_SECONDS = 60, LOOK_US = 500000 };
+
+typedef struct {
+    const char *id, *name; /* borrowed from the agent's list */
+    gint64 order;
+    gboolean asked, finished;
+} Stopping;
+
+typedef struct {
+    const char *socket;
+    gint64 timeout;
+    gboolean failed;
+} StopAll;
+
+static json_t *show(const StopAll *all, const char *id, GError **error)
+{
+    return agent_ask(all->socket, "guest.show",
+                     json_pack("{s:s,s:b}", "guest", id, "brief", TRUE), error);
+}
+
+static GuestState state_of(const json_t *guest)
+{
+    GuestState state = GUEST_STATE_UNKNOWN;
+    (void)guest_state_from_name(wire_get_string(guest, "state", ""), &state);
+    return state;
+}
+
+/* ---- which guests ---- */
+
+static gboolean is_listed(const json_t *list, const char *id)
+{
+    size_t index;
+    const json_t *guest;
+    json_array_foreach(json_object_get(list, "guests"), index, guest)
+    {
+        if (g_str_equal(wire_get_string(guest, "id", ""), id))
+            return TRUE;
+    }
+    return FALSE;
+}
+
+static gint compare_last_first(gconstpointer a, gconstpointer b)
+{
+    const Stopping *one = a, *other = b;
+    return (one->order < other->order) - (one->order > other->order);
+}
+
+/* A stopped guest with a task may be about to run. */
+static GArray *find_guests(const StopAll *all, const json_t *list, const json_t *ha)
+{
+    GArray *guests = g_array_new(FALSE, FALSE, sizeof(Stopping));
+    size_t index;
+    const json_t *guest;
+    json_array_foreach(json_object_get(list, "guests"), index, guest)
+    {
+        Stopping one = {.id = wire_get_string(guest, "id", ""),
+                        .name = wire_get_string(guest, "name", "")};
+        if (is_listed(ha, one.id) ||
+            !(guest_state_is_active(state_of(guest)) || wire_get_string(guest, "task", NULL)))
+            continue;
+        g_autoptr(json_t) shown = show(all, one.id, NULL);
+        one.order = wire_get_integer(shown, "start_order", UNORDERED);
+        g_array_append_val(guests, one);
+    }
+    g_array_sort(guests, compare_last_first);
+    return guests;
+}
+
+/* ---- stopping them ---- */
+
+/* A paused guest would not hear the request, so it is resumed first. */
+static gboolean request(const StopAll *all, Stopping *one, GuestState state, GError **error)
+{
+    g_autoptr(json_t) answer =
+        state == GUEST_STATE_PAUSED
+            ? agent_ask(all->socket, "guest.resume", json_pack("{s:s}", "guest", one->id),
+                        error)
+            : agent_ask(all->socket, "guest.shutdown",
+                        json_pack("{s:s,s:I,s:s}", "guest", one->id, "timeout",
+                                  (json_int_t)all->timeout, "then", "stop"),
+                        error);
+    if (answer && state != GUEST_STATE_PAUSED) {
+        one->asked = TRUE;
+        (void)printf("shutting down %s %s\n", one->id, one->name);
+    }
+    return answer != NULL;
+}
+
+/* One step for one guest. FALSE: there is no use in going on. A refusal because of another
+ * task, or of a state that has just changed, is tried again. */
+static gboolean advance(const StopAll *all, Stopping *one, GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    g_autoptr(json_t) guest = show(all, one->id, &failure);
+    const char *task = wire_get_string(guest, "task", NULL);
+    if (guest && !guest_state_is_active(state_of(guest))) {
+        one->finished = !task;
+        return TRUE;
+    }
+    if (guest && (one->asked || request(all, one, state_of(guest), &failure)))
+        return TRUE;
+    WireErrorCode code = wire_error_code(failure);
+    one->finished = code == WIRE_ERROR_NOT_FOUND; /* a transient VM goes when it stops */
+    if (one->finished || code == WIRE_ERROR_BUSY || code == WIRE_ERROR_STATE)
+        return TRUE;
+    g_propagate_error(error, g_steal_pointer(&failure));
+    return FALSE;
+}
+
+static void give_up(StopAll *all, Stopping *one, const char *reason)
+{
+    (void)fprintf(stderr, "gantryd stop-guests: %s %s is not stopped: %s\n", one->id, one->name,
+                  reason);
+    one->finished = all->failed = TRUE;
+}
+
+static void stop_together(StopAll *all, Stopping *guests, guint count)
+{
+    gint64 end = g_get_monotonic_time() + (all->timeout + FORCE_SECONDS) * G_TIME_SPAN_SECOND;
+    for (;;) {
+        gboolean late = g_get_monotonic_time() > end, waits = FALSE;
+        for (Stopping *one = guests; one < guests + count; one++) {
+            g_autoptr(GError) error = NULL;
+            if (!one->finished && !advance(all, one, &error))
+                give_up(all, one, error->message);
+            if (!one->finished && late)
+                give_up(all, one, "its tasks have not ended in time; see 'gantry task ls'");
+            waits |= !one->finished;
+        }
+        if (!waits)
+            return;
+        g_usleep(LOOK_US);
+    }
+}
+
+int guest_stop_all_main(int argc, char **argv)
+{
+    g_autoptr(GError) error = NULL;
+    g_autoptr(AgentConfig) config = conf_agent_load(NULL, NULL);
+    StopAll all = {.socket = config ? config->socket : "/run/gantry.sock", .timeout = TIMEOUT};
+    if (argc > 2 || (argc == 2 && !g_ascii_string_to_signed(argv[1], 10, 1, TIMEOUT_MAX,
+                                                            &all.timeout, NULL))) {
+        (void)fprintf(stderr, "usage: gantryd stop-guests [SECONDS], from 1 to %d\n",
+                      TIMEOUT_MAX);
+        return 2;
+    }
+    (void)setvbuf(stdout, NULL, _IOLBF, 0);
+    g_autoptr(json_t) list = agent_ask(all.socket, "guest.list", json_object(), &error);
+    g_autoptr(json_t) ha =
+        list ? agent_ask(all.socket, "ha.list", json_object(), &error) : NULL;
+    if (!ha) {
+        (void)fprintf(stderr, "gantryd stop-guests: %s\n", error->message);
+        return 1;
+    }
+    g_autoptr(GArray) found = find_guests(&all, list, ha);
+    for (guint first = 0, next = 0; first < found->len; first = next) {
+        Stopping *guests = &g_array_index(found, Stopping, first);
+        while (next < found->len && g_array_index(found, Stopping, next).order == guests->order)
+            next++;
+        stop_together(&all, guests, next - first);
+    }
+    return all.failed;
+}
