@@ -27,6 +27,7 @@ agent_sources += files(
   'removal.c',
   'reports.c',
   'show.c',
+  'stop_all.c',
   'stored.c',
   'tasks.c',
   'unused.c',
