@@ -1,11 +1,12 @@
 #!/bin/bash
-# demo.sh [--plain] - a cluster of three nodes with a VM and a container each, and the console
-# on them.
+# demo.sh [--plain] - a cluster of three nodes with a VM and a container each, a shared storage
+# with an image and a template, a backup job and a guest under high availability, in the console.
 #
 # Installs what is missing, builds into build-demo/, starts the nodes in namespaces
 # (tests/lab) and opens the console over SSH. All goes away when the console is left,
 # but the packages, build-demo/ and the cached images. Without a terminal, or with
 # --plain, the dashboard is printed once; status 0 only if all nodes answered.
+# DEMO_BUILD names a build directory that is used as it is.
 set -uo pipefail
 cd "$(dirname "$(readlink -f "$0")")" || exit
 . tests/lib/packages.sh
@@ -17,7 +18,7 @@ case ${1:-} in
 --plain) plain=1 ;;
 '') ;;
 *)
-    sed -n 's/^# \{0,1\}//; 2,8p' "$0"
+    sed -n 's/^# \{0,1\}//; 2,9p' "$0"
     exit 2
     ;;
 esac
@@ -27,7 +28,7 @@ esac
     exit 1
 }
 
-export LAB=demo-$$ BUILD=$PWD/build-demo
+export LAB=demo-$$ BUILD=${DEMO_BUILD:-$PWD/build-demo}
 lab=tests/lab/lab
 log=$(mktemp)
 leave() {
@@ -40,12 +41,40 @@ trap 'exit 130' INT
 trap 'exit 143' TERM HUP
 
 build() {
+    [ -z "${DEMO_BUILD:-}" ] || return 0
     [ -e "$BUILD/build.ninja" ] || meson setup "$BUILD" -Dtests=false || return
     ninja -C "$BUILD"
 }
 
+gantry() { # NODE WORDS...
+    $lab gantry -H "node$1" "${@:2}" </dev/null
+}
+
+# Tiny ones, made of busybox: an image, a template and an ISO.
+shared_storage() {
+    local built
+    built=$($lab image) || return
+    # shellcheck disable=SC2016 # $1 is that shell's
+    $lab run node1 sh -ec 'cd /srv/shared && mkdir -p import template/cache template/iso
+        cp "$1/cloud.qcow2" import/tiny.qcow2
+        cp "$1/lab.iso" template/iso/tiny.iso
+        gzip -1 <"$1/rootfs.tar" >template/cache/busybox.tar.gz' sh "${built##*[[:space:]]}" &&
+        gantry 1 storage add shared dir --path /srv/shared --shared
+}
+
 guests() { # NODE
-    $lab guest "node$1" ct "web$1" --wait && $lab guest "node$1" vm "db$1" --wait
+    local network
+    network=$($lab addr node1) && network=${network%.*} || return
+    gantry "$1" guest create ct "web$1" --template busybox --storage local --memory 64M \
+        --address "$network.1$1/24" --onboot --start &&
+        gantry "$1" guest create vm "db$1" --image tiny --storage shared --memory 128M \
+            --address "$network.2$1/24" --start
+}
+
+protect() {
+    gantry 1 backup job-add nightly 02:30 --storage shared --keep-daily 7 &&
+        gantry 1 backup run web1 --storage shared &&
+        gantry 1 ha add db1
 }
 
 all_guests() {
@@ -63,8 +92,9 @@ start=${EPOCHREALTIME/[.,]/}
 step "Installing what is missing" packages_install packages.txt console agent host lab || exit 1
 step "Building gantry and gantryd" build || exit 1
 step "Starting three nodes and making them a cluster" $lab up 3 || exit 1
-step "Building the images of guests (once)" $lab image || exit 1
-step "Starting a VM and a container on each" all_guests || exit 1
+step "Adding a shared storage with an image and a template" shared_storage || exit 1
+step "Creating a VM and a container on each node" all_guests || exit 1
+step "Adding a backup job, and high availability for db1" protect || exit 1
 echo "Ready after $(seconds "$start") s"
 if [ -n "$plain" ]; then
     $lab gantry --plain node1 node2 node3 </dev/null
