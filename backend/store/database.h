@@ -27,7 +27,9 @@
  *
  * Schema. user_version counts the migrations applied. Row i of the table of
  * migrations leads from version i to i+1, each in one transaction. A file whose
- * version is higher than the table is long is served read-only.
+ * version is higher than the table is long is served read-only. Before a file of
+ * version N is migrated it is copied to PATH.vN; while that copy can't be made, the
+ * file stays as it is and is not written.
  */
 #pragma once
 

@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <unistd.h>
 
 #define BUSY_TIMEOUT_MS 5000
@@ -103,9 +104,59 @@ static gboolean check_integrity(DatabaseFile *file, const char *path, GError **e
     return FALSE;
 }
 
-static gboolean migrate(sqlite3 *handle, const char *const *migrations, gint64 version,
+/* SQLite would create it by the umask; definitions hold passwords. */
+static gboolean create_file(const char *path, GError **error)
+{
+    int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    if (fd < 0) {
+        set_error_for(error, path, errno == ENOSPC ? SQLITE_FULL : SQLITE_CANTOPEN, errno,
+                      "can't be opened");
+        return FALSE;
+    }
+    (void)close(fd);
+    return TRUE;
+}
+
+static gboolean sync_path(const char *path)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    gboolean synced = fd >= 0 && fsync(fd) == 0;
+    int cause = errno;
+    if (fd >= 0)
+        (void)close(fd);
+    errno = cause;
+    return synced;
+}
+
+/* The way back to the release that wrote it. Under its name a copy is whole and on disk. */
+static gboolean copy_before_migration(sqlite3 *handle, const char *path, gint64 version,
+                                      GError **error)
+{
+    g_autofree char *copy = g_strdup_printf("%s.v%" G_GINT64_FORMAT, path, version);
+    g_autofree char *partial = g_strconcat(copy, ".partial", NULL);
+    g_autofree char *directory = g_path_get_dirname(path);
+    g_autoptr(sqlite3_stmt) statement = database_prepare(handle, "VACUUM INTO ?", error);
+    if (!statement)
+        return FALSE;
+    (void)unlink(partial);
+    database_bind_text(statement, 1, partial);
+    gboolean written = create_file(partial, error) && database_execute(statement, error);
+    if (written && sync_path(partial) && rename(partial, copy) == 0 && sync_path(directory))
+        return TRUE;
+    if (written)
+        set_error_for(error, copy, SQLITE_IOERR, errno, "can't be written");
+    g_prefix_error(error, "the database is not upgraded before it is copied to %s: ", copy);
+    (void)unlink(partial);
+    return FALSE;
+}
+
+static gboolean migrate(sqlite3 *handle, const DatabaseSettings *settings, gint64 version,
                         GError **error)
 {
+    const char *const *migrations = settings->migrations;
+    if (version > 0 && migrations[version] &&
+        !copy_before_migration(handle, settings->path, version, error))
+        return FALSE;
     for (; migrations[version]; version++) {
         g_autofree char *script =
             g_strdup_printf("BEGIN IMMEDIATE; %s; PRAGMA user_version = %d; COMMIT",
@@ -132,11 +183,13 @@ static gboolean check_schema(DatabaseFile *file, const DatabaseSettings *setting
     }
     if (*version > known || *version < 0) {
         file->permanent = TRUE;
-        wire_error_set(error, WIRE_ERROR_STORAGE,
-                       "%s has schema version %" G_GINT64_FORMAT
-                       ", this gantryd knows up to %" G_GINT64_FORMAT
-                       ": it is not written; install the version of gantryd that wrote it",
-                       settings->path, *version, known);
+        wire_error_set(
+            error, WIRE_ERROR_STORAGE,
+            "%s has schema version %" G_GINT64_FORMAT
+            ", this gantryd knows up to %" G_GINT64_FORMAT
+            ": it is not written; install the version of gantryd that wrote it, or go "
+            "back to the copy %s.v%" G_GINT64_FORMAT " from before the upgrade",
+            settings->path, *version, known, settings->path, known);
         return FALSE;
     }
     if (*version == 0 && tables > 0) {
@@ -172,25 +225,12 @@ static gboolean prepare_for_writing(DatabaseFile *file, const DatabaseSettings *
         if (!database_run(file->handle, limit, error))
             return FALSE;
     }
-    if (!migrate(file->handle, settings->migrations, version, error))
+    if (!migrate(file->handle, settings, version, error))
         return FALSE;
     if (sqlite3_db_readonly(file->handle, "main")) {
         set_error_for(error, settings->path, SQLITE_READONLY, EROFS, "read-only");
         return FALSE;
     }
-    return TRUE;
-}
-
-/* SQLite would create it by the umask; definitions hold passwords. */
-static gboolean create_file(const char *path, GError **error)
-{
-    int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-    if (fd < 0) {
-        set_error_for(error, path, errno == ENOSPC ? SQLITE_FULL : SQLITE_CANTOPEN, errno,
-                      "can't be opened");
-        return FALSE;
-    }
-    (void)close(fd);
     return TRUE;
 }
 

@@ -5,6 +5,8 @@
 
 #include <string.h>
 
+/* A released row is never edited: files that it made are out there. Version 2 was released in
+ * two forms, with its last table called `former` or `alone`; the third row takes both. */
 const char *const store_migrations[] = {
     "CREATE TABLE document (path TEXT PRIMARY KEY NOT NULL, revision INTEGER NOT NULL,"
     "  content BLOB NOT NULL) STRICT;"
@@ -21,6 +23,12 @@ const char *const store_migrations[] = {
     "  applied INTEGER NOT NULL, base BLOB NOT NULL) STRICT;"
     "CREATE TABLE alone (path TEXT PRIMARY KEY NOT NULL, revision INTEGER NOT NULL,"
     "  content BLOB NOT NULL) STRICT",
+
+    "CREATE TABLE IF NOT EXISTS alone (path TEXT PRIMARY KEY NOT NULL,"
+    "  revision INTEGER NOT NULL, content BLOB NOT NULL) STRICT;"
+    "CREATE TABLE IF NOT EXISTS former (path, revision, content);"
+    "INSERT OR IGNORE INTO alone SELECT path, revision, content FROM former;"
+    "DROP TABLE former",
     NULL,
 };
 

@@ -61,7 +61,8 @@ static void set_up(Fixture *fixture, gconstpointer data)
 
 static void tear_down(Fixture *fixture, gconstpointer data)
 {
-    static const char *const names[] = {"store.db", "store.db-wal", "store.db-shm", "away"};
+    static const char *const names[] = {"store.db",    "store.db-wal", "store.db-shm",
+                                        "store.db.v1", "store.db.v2",  "away"};
     store_close(fixture->store);
     for (size_t i = 0; i < G_N_ELEMENTS(names); i++) {
         g_autofree char *path = g_build_filename(fixture->directory, names[i], NULL);
@@ -440,6 +441,66 @@ static void test_older_schema(Fixture *fixture, gconstpointer data)
     g_assert_cmpuint(store_revision(fixture->store), ==, 42);
 }
 
+static gint64 number_in(const char *path, const char *sql)
+{
+    sqlite3 *handle;
+    g_assert_cmpint(sqlite3_open_v2(path, &handle, SQLITE_OPEN_READONLY, NULL), ==, SQLITE_OK);
+    sqlite3_stmt *statement = database_prepare(handle, sql, NULL);
+    g_assert_nonnull(statement);
+    g_assert_cmpint(sqlite3_step(statement), ==, SQLITE_ROW);
+    gint64 number = sqlite3_column_int64(statement, 0);
+    database_statement_free(statement);
+    g_assert_cmpint(sqlite3_close(handle), ==, SQLITE_OK);
+    return number;
+}
+
+static void make_version_2(Fixture *fixture, const char *table)
+{
+    g_autofree char *rename = g_strdup_printf("ALTER TABLE alone RENAME TO %s", table);
+    put(fixture, "a", "1");
+    store_close(g_steal_pointer(&fixture->store));
+    run_sql(fixture->path,
+            "INSERT INTO alone VALUES ('guest/100', 7, x'7b7d'); PRAGMA user_version=2");
+    if (!g_str_equal(table, "alone"))
+        run_sql(fixture->path, rename);
+}
+
+static void test_both_forms_of_version_2(Fixture *fixture, gconstpointer data)
+{
+    static const char *const tables[] = {"former", "alone"};
+    g_autofree char *copy = g_strconcat(fixture->path, ".v2", NULL);
+    for (size_t i = 0; i < G_N_ELEMENTS(tables); i++) {
+        g_autofree char *count = g_strdup_printf("SELECT count(*) FROM %s", tables[i]);
+        struct stat status;
+        make_version_2(fixture, tables[i]);
+        open_store(fixture);
+        g_assert_cmpint(fixture->health, ==, DATABASE_WRITABLE);
+        assert_document(fixture, "a", "1");
+        g_assert_cmpint(number_in(fixture->path, "SELECT revision FROM alone"), ==, 7);
+        g_assert_cmpint(number_in(copy, "PRAGMA user_version"), ==, 2);
+        g_assert_cmpint(number_in(copy, count), ==, 1);
+        g_assert_cmpint(stat(copy, &status), ==, 0);
+        g_assert_cmpuint(status.st_mode & 0777, ==, 0600);
+        run_sql(fixture->path, "DELETE FROM alone");
+    }
+}
+
+static void test_no_migration_without_copy(Fixture *fixture, gconstpointer data)
+{
+    g_autofree char *copy = g_strconcat(fixture->path, ".v2", NULL);
+    make_version_2(fixture, "alone");
+    g_assert_cmpint(g_mkdir(copy, 0700), ==, 0);
+    open_store(fixture);
+    g_assert_cmpint(fixture->health, ==, DATABASE_READABLE);
+    assert_document(fixture, "a", "1");
+    g_assert_cmpuint(put(fixture, "a", "2"), ==, 0);
+    g_assert_nonnull(strstr(fixture->message, "is not upgraded before it is copied"));
+    g_assert_cmpint(number_in(fixture->path, "PRAGMA user_version"), ==, 2);
+    g_assert_cmpint(g_rmdir(copy), ==, 0);
+    WAIT_FOR(fixture->health == DATABASE_WRITABLE);
+    g_assert_cmpint(number_in(copy, "PRAGMA user_version"), ==, 2);
+}
+
 static void test_foreign_database(Fixture *fixture, gconstpointer data)
 {
     store_close(g_steal_pointer(&fixture->store));
@@ -531,6 +592,8 @@ int main(int argc, char **argv)
     ADD("not-a-database", test_not_a_database);
     ADD("newer-schema", test_newer_schema);
     ADD("older-schema", test_older_schema);
+    ADD("both-forms-of-version-2", test_both_forms_of_version_2);
+    ADD("no-migration-without-copy", test_no_migration_without_copy);
     ADD("foreign-database", test_foreign_database);
     ADD("becomes-writable", test_becomes_writable);
     ADD("callbacks-that-call-back", test_callbacks_that_call_back);
