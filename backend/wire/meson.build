@@ -1,7 +1,7 @@
 subdir('methods')
 wire_lib = static_library('wire',
   'channel.c', 'error.c', 'message.c', 'method.c', 'method_check.c', 'object.c', 'pump.c', 'ssh_key.c',
-  'text.c',
+  'text.c', 'version.c',
   'vocabulary.c', method_sources,
   include_directories: root_inc, dependencies: [glib, jansson], pic: true)
 wire = declare_dependency(link_with: wire_lib, include_directories: root_inc,

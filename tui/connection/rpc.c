@@ -3,6 +3,7 @@
 #include "backend/wire/channel.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/version.h"
 #include "config.h"
 
 #include <string.h>
@@ -166,6 +167,8 @@ static void take_line(const char *text, size_t length, gpointer user)
             client->events.notified(message->method, message->params, client->user);
     } else {
         Call *call = g_hash_table_lookup(client->calls, &message->id);
+        if (client->peer)
+            wire_version_explain(message->error, client->peer->node, client->peer->agent);
         if (call)
             answer(call, message->kind == WIRE_RESPONSE ? message->result : NULL,
                    message->error);

@@ -1,0 +1,22 @@
+#include "backend/wire/version.h"
+
+#include "backend/wire/error.h"
+#include "config.h"
+
+#include <string.h>
+
+gboolean wire_version_is_older(const char *version)
+{
+    return version && g_ascii_isdigit(*version) && strverscmp(version, GANTRY_VERSION) < 0;
+}
+
+void wire_version_explain(GError *error, const char *node, const char *version)
+{
+    WireErrorCode code = error ? wire_error_code(error) : WIRE_ERROR_FAILED;
+    if ((code != WIRE_ERROR_METHOD && code != WIRE_ERROR_PARAMS) ||
+        !wire_version_is_older(version))
+        return;
+    g_autofree char *message = error->message;
+    error->message = g_strdup_printf("%s (%s runs Gantry %s; upgrade it for what is new in %s)",
+                                     message, node, version, GANTRY_VERSION);
+}
