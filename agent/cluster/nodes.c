@@ -321,3 +321,10 @@ json_t *cluster_nodes_list(const ClusterFacts *facts)
     store_each(facts->documents, FOLDER, list_one, &listing);
     return listing.list;
 }
+
+gboolean cluster_nodes_is_preview(const Store *store, const char *name)
+{
+    g_autoptr(json_t) node = cluster_nodes_find(store, name);
+    return g_str_equal(wire_get_string(node, "agent", ""), "0.1.0") &&
+           !json_object_get(node, "host");
+}

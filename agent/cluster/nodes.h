@@ -42,3 +42,7 @@ char *cluster_nodes_name(const Store *store, guint number);
 const char *cluster_nodes_twin(const Store *store, const char *name);
 /* The document of that node: a new object, empty if there is none. store may be NULL. */
 json_t *cluster_nodes_find(const Store *store, const char *name);
+
+/* Whether the node's agent is of the preview, which calls itself 0.1.0 but names no host. A
+ * 0.1.0 that has never reached libvirt is taken for it too. */
+gboolean cluster_nodes_is_preview(const Store *store, const char *name);

@@ -1,6 +1,7 @@
 #include "agent/guest/needs.h"
 
 #include "agent/cluster/cluster.h"
+#include "agent/cluster/nodes.h"
 #include "agent/guest/guests.h"
 #include "agent/move/place.h"
 #include "agent/move/route.h"
@@ -50,6 +51,8 @@ static void look_at_members(ClusterNeeds *needs, const Agent *agent)
         const MembershipNode *seen = up && name ? membership_view_named(view, name) : NULL;
         if (!name || g_str_equal(name, needs->node))
             continue;
+        if (seen && seen->member && cluster_nodes_is_preview(agent->store, name))
+            continue; /* it can't be asked: the store speaks for it */
         if (seen && seen->member)
             g_ptr_array_add(needs->members, g_strdup(name));
         else if (!up || !view->quorate)
@@ -189,8 +192,8 @@ static gboolean ask_here(const ClusterNeeds *self, const GuestNeedsQuestion *que
     return TRUE;
 }
 
-/* Of nodes that are off. Their paths are taken for the same as those here: nobody can be
- * asked. */
+/* Of nodes that are off, or too old. Their paths are taken for the same as those here: nobody
+ * can be asked. */
 static gboolean ask_store(const ClusterNeeds *self, const GuestNeedsQuestion *question,
                           GPtrArray *users, GError **error)
 {

@@ -77,6 +77,15 @@ gboolean move_place_make(const char *id, uid_t uid, gid_t gid, GError **error)
     return FALSE;
 }
 
+gboolean move_place_share(const char *id, gid_t gid, GError **error)
+{
+    g_autofree char *path = move_place_path(id, NULL);
+    if (lchown(path, 0, gid) == 0 && chmod(path, S_ISVTX | 0731) == 0)
+        return TRUE;
+    return wire_fail(error, WIRE_ERROR_FAILED, "opening the directory %s to QEMU: %s", path,
+                     g_strerror(errno));
+}
+
 static int open_place(const char *id)
 {
     g_autofree char *path = move_place_path(id, NULL);
@@ -90,9 +99,13 @@ int move_place_connect(const char *id, const char *name, GError **error)
     int within = place >= 0 && is_of_qemu(name)
                      ? openat(place, QEMU, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
                      : fcntl(place, F_DUPFD_CLOEXEC, 0);
-    int socket = within < 0 ? -1 : openat(within, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+    gboolean shared = place >= 0 && fstat(place, &owner) == 0 && owner.st_mode & S_ISVTX;
+    int socket = within < 0
+                     ? -1
+                     : openat(shared ? place : within, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
     if (socket >= 0 && fstat(within, &owner) == 0 && fstat(socket, &found) == 0 &&
-        S_ISSOCK(found.st_mode) && (owner.st_uid == 0 || found.st_uid == owner.st_uid)) {
+        S_ISSOCK(found.st_mode) &&
+        ((owner.st_uid == 0 && !shared) || found.st_uid == owner.st_uid)) {
         g_autofree char *path = g_strdup_printf("/proc/self/fd/%d", socket);
         made = peer_socket_connect(path, error);
     } else {

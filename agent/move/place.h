@@ -33,6 +33,9 @@ char *move_place_socket(const char *kind, const char *guest);
 
 /* uid and gid own "qemu" in it: QEMU's where it listens, 0 where root does. */
 gboolean move_place_make(const char *id, uid_t uid, gid_t gid, GError **error);
+/* Lets QEMU, by its group, make its sockets in the place itself, where a source of the preview
+ * has them. The directory becomes sticky, so what is root's there stays root's. */
+gboolean move_place_share(const char *id, gid_t gid, GError **error);
 /* A connection to a socket there, or -1. */
 int move_place_connect(const char *id, const char *name, GError **error);
 /* Whoever is let in to libvirt holds the place until libvirt has answered: a descriptor to be

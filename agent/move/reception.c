@@ -417,9 +417,20 @@ static gboolean is_agreed(const Reception *reception, GError **error)
     return FALSE;
 }
 
+/* The source tells QEMU where to listen, and the preview names the place itself. */
+static gboolean admit_preview(const Reception *reception, GError **error)
+{
+    g_auto(MoveSession) session = {.route = &reception->route};
+    gboolean preview;
+    return move_session_is_preview(&session, &preview, error) &&
+           (!preview || move_place_share(reception->offer->id, reception->gid, error));
+}
+
 static json_t *do_images(Reception *reception, const json_t *command, GError **error)
 {
     const MoveOffer *offer = reception->offer;
+    if (!offer->host && !admit_preview(reception, error))
+        return NULL;
     for (guint i = 0; i < offer->disks->len; i++) {
         const MoveDisk *disk = offer->disks->pdata[i];
         const MovePlace *place = move_verdict_find(reception->verdict, disk->target);

@@ -4,6 +4,7 @@
 #include "agent/task/needs.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/version.h"
 
 enum { CALL_SECONDS = 60, HELLO = 1 /* its number */ };
 
@@ -73,6 +74,8 @@ static json_t *await_response(const MoveSession *session, gint64 id, gboolean *r
         wire_error_set(error, wire_error_from_name(wire_get_string(data, "code", "failed")),
                        "%s: %s", session->route->node,
                        wire_get_string(failure, "message", "refused"));
+        wire_version_explain(error ? *error : NULL, session->route->node,
+                             wire_get_string(session->greeting, "agent", NULL));
         return NULL;
     }
 }
@@ -86,24 +89,32 @@ static gboolean open_session(MoveSession *session, gboolean *refused, GError **e
     session->calls = HELLO;
     session->stream =
         peer_book_ask(route->book, route->own, route->node, route->port, purpose, error);
-    g_autoptr(json_t) hello =
-        session->stream ? await_response(session, HELLO, refused, error) : NULL;
-    return hello != NULL;
+    session->greeting = session->stream ? await_response(session, HELLO, refused, error) : NULL;
+    if (!session->greeting)
+        move_session_clear(session);
+    return session->stream != NULL;
+}
+
+gboolean move_session_is_preview(MoveSession *session, gboolean *preview, GError **error)
+{
+    if (!session->stream && !open_session(session, NULL, error))
+        return FALSE;
+    *preview = wire_get_integer(session->greeting, "minor", 0) == 0;
+    return TRUE;
 }
 
 void move_session_clear(MoveSession *session)
 {
     peer_stream_free(g_steal_pointer(&session->stream));
+    json_decref(g_steal_pointer(&session->greeting));
 }
 
 json_t *move_session_call(MoveSession *session, const char *method, json_t *params,
                           gboolean *refused, GError **error)
 {
     g_autoptr(json_t) given = params;
-    if (!session->stream && !open_session(session, refused, error)) {
-        move_session_clear(session);
+    if (!session->stream && !open_session(session, refused, error))
         return NULL;
-    }
     gint64 id = ++session->calls;
     gboolean answered = FALSE;
     g_autoptr(json_t) message = json_pack("{s:s,s:I,s:s,s:O}", "jsonrpc", "2.0", "id",

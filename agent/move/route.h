@@ -47,7 +47,12 @@ typedef struct {
     const MoveRoute *route;
     PeerStream *stream; /* NULL: none */
     gint64 calls;
+    json_t *greeting; /* what the agent answered to hello; NULL without a stream */
 } MoveSession;
+
+/* Whether the other agent is of the preview, before 0.1.0, whose migrations differ. It opens
+ * the session. */
+gboolean move_session_is_preview(MoveSession *session, gboolean *preview, GError **error);
 
 void move_session_clear(MoveSession *session);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(MoveSession, move_session_clear)

@@ -59,12 +59,39 @@ G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(MoveSource, source_clear)
 
 /* ---- the check ---- */
 
+/* The preview has its sockets elsewhere, and knows neither a container's volumes nor the files
+ * that go along with a VM: it would take the guest without them. */
+static gboolean preview_can_receive(const MoveOffer *offer)
+{
+    for (guint i = 0; i < offer->disks->len; i++) {
+        const MoveDisk *disk = offer->disks->pdata[i];
+        if (disk->seed || move_target_goes_along(disk->target) ||
+            (move_offer_tree(offer) && !move_disk_is_within(offer, disk)))
+            return FALSE;
+    }
+    return offer->mode != MOVE_LIVE;
+}
+
 static gboolean ask_verdict(MoveSource *source, GError **error)
 {
+    g_auto(MoveSession) session = {.route = &source->route};
+    gboolean preview;
+    if (!move_session_is_preview(&session, &preview, error))
+        return FALSE;
+    if (preview && !preview_can_receive(source->offer)) {
+        move_verdict_add(
+            source->verdict,
+            "upgrade that node first: its guests run on meanwhile, and can "
+            "migrate to upgraded nodes",
+            "%s runs the preview of Gantry, from before 0.1.0, which cannot receive "
+            "this migration from a later version",
+            source->route.node);
+        return TRUE;
+    }
     g_autofree char *text = move_offer_text(source->offer);
     g_autoptr(json_t) answer =
-        move_route_call(&source->route, "migration.check",
-                        json_pack("{s:o}", "offer", wire_string(text)), error);
+        move_session_call(&session, "migration.check",
+                          json_pack("{s:o}", "offer", wire_string(text)), NULL, error);
     g_autoptr(MoveVerdict) theirs = answer ? move_verdict_parse(answer, error) : NULL;
     if (!theirs)
         return FALSE;

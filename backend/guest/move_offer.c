@@ -140,6 +140,7 @@ char *move_offer_text(const MoveOffer *offer)
         offer->number, "mode", move_mode_name(offer->mode), "with_disks", offer->with_disks,
         "paused", offer->paused, "persistent", offer->persistent, "autostart", offer->autostart,
         "memory", (json_int_t)offer->memory, "disks", disks);
+    json_object_set_new(object, "version", json_integer(MOVE_VERSION));
     set_text(object, "id", offer->id);
     set_text(object, "name", offer->name);
     set_text(object, "native", offer->native);
@@ -271,6 +272,14 @@ MoveOffer *move_offer_parse(const char *text, size_t length, GError **error)
     const json_t *document = json_object_get(object, "document");
     if (!json_is_object(object)) {
         wrong(error, "it is no JSON object");
+        return NULL;
+    }
+    if (wire_get_integer(object, "version", 1) > MOVE_VERSION) {
+        wire_error_set(
+            error, WIRE_ERROR_VERSION,
+            "the guest comes from a newer Gantry, by version %" G_GINT64_FORMAT
+            " of the migration protocol, and this node knows version %d: upgrade it first",
+            wire_get_integer(object, "version", 1), MOVE_VERSION);
         return NULL;
     }
     if (!guest_kind_from_name(wire_get_string(object, "kind", NULL), &offer->kind) ||

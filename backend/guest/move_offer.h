@@ -22,6 +22,10 @@
 
 #define MOVE_OFFER_MAX (1u << 20) /* bytes of one as text */
 #define MOVE_DISKS_MAX 64
+/* Of an offer and of the conversation that follows it. Members that are not known are passed
+ * over; it is raised only for what an older target must not pass over, which then refuses the
+ * offer. */
+#define MOVE_VERSION 1
 
 typedef enum {
     MOVE_LIVE,    /* it runs on; VMs only */
