@@ -24,6 +24,8 @@ gboolean act_print(const Act *act, const json_t *value);
  * that has the guest or task. NULL and an error when there is none or several. */
 Connection *act_find_connection(const Act *act, GError **error);
 
+/* audit.c */
+gboolean act_audit(const Act *act, GError **error);
 /* show.c: over all nodes where nothing names an object */
 gboolean act_list(const Act *act, GError **error);
 gboolean act_show(const Act *act, GError **error);

@@ -1,7 +1,7 @@
 command_deps = [connection, model, screen, view, yaml]
 command_lib = static_library('command',
   'arguments.c',
-  'ask.c',
+  'ask.c', 'audit.c',
   'client.c',
   'cluster.c',
   'command.c',

@@ -305,10 +305,10 @@ gboolean act_list(const Act *act, GError **error)
         g_autoptr(json_t) result = ask_one(act, error);
         return result && act_print(act, json_object_get(result, act->command->key));
     }
-    ask_for_columns(act);
     if (act->command->kind != COMMAND_SAME &&
         !client_add_peers(act->client, act->options, error))
         return FALSE;
+    ask_for_columns(act); /* only now is it known what all nodes speak */
     g_autoptr(json_t) rows = ask_all(act);
     gboolean is_told =
         act->command->kind == COMMAND_SHARED && act->options->format == OUTPUT_TABLE;

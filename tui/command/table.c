@@ -623,7 +623,7 @@ static const Command commands[] = {
     {"alarm", "ls", COMMAND_LIST, "alarm.list", "alarms", alarm_columns, OBJECT_ALARM, NULL},
     {"token", "ls", COMMAND_SAME, "token.list", "tokens", token_columns, OBJECT_EVENT, NULL},
     {"role", "ls", COMMAND_SAME, "role.list", "roles", role_columns, OBJECT_EVENT, NULL},
-    {"audit", "ls", COMMAND_SAME, "audit.list", "entries", audit_columns, OBJECT_EVENT, NULL},
+    {"audit", "ls", COMMAND_AUDIT, "audit.list", "entries", audit_columns, OBJECT_EVENT, NULL},
     {"api", NULL, COMMAND_API, NULL, NULL, NULL, OBJECT_NODE,
      "calls METHOD with the parameters of a JSON object, and prints the result"},
     {"whoami", NULL, COMMAND_WHOAMI, NULL, NULL, NULL, OBJECT_NODE,

@@ -37,6 +37,7 @@ typedef enum {
     COMMAND_NETWORK_SET, /* a difference, the change, and the confirmation */
     COMMAND_NODE_DRAIN,  /* and undrain */
     COMMAND_GUEST_RECOVER,
+    COMMAND_AUDIT,  /* the logs of all nodes as one */
     COMMAND_EVENTS, /* what happens, until interrupted */
     COMMAND_API,
     COMMAND_WHOAMI,

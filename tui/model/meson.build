@@ -1,5 +1,6 @@
 model_deps = [wire, libm]
 model_lib = static_library('model',
+  'audit.c',
   'claims.c',
   'cluster_words.c',
   'fields.c',

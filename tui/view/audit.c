@@ -2,6 +2,7 @@
 #include "tui/app/console_private.h"
 
 #include "backend/wire/message.h"
+#include "tui/model/audit.h"
 #include "tui/model/verbs.h"
 #include "tui/view/page.h"
 
@@ -39,45 +40,15 @@ static void part_free(gpointer data)
 
 /* ---- the entries of all nodes as one list ---- */
 
-/* Each node tells of itself. Of others it knows what the cluster's store keeps; that is asked
- * for only where the other is silent. */
-static bool is_answered(const AuditView *view, const char *node)
+static json_t *merge(const AuditView *view)
 {
+    g_autoptr(json_t) logs = json_object();
     for (guint i = 0; i < view->parts->len; i++) {
         const Part *part = view->parts->pdata[i];
-        if (part->entries && g_strcmp0(part->node, node) == 0)
-            return true;
+        if (part->entries)
+            json_object_set(logs, part->node, part->entries);
     }
-    return false;
-}
-
-static gint newest_first(gconstpointer a, gconstpointer b)
-{
-    double x = wire_get_number(*(json_t *const *)a, "time", 0);
-    double y = wire_get_number(*(json_t *const *)b, "time", 0);
-    return x < y ? 1 : x > y ? -1 : 0;
-}
-
-static GPtrArray *merge(const AuditView *view)
-{
-    GPtrArray *rows = g_ptr_array_new();
-    for (guint i = 0; i < view->parts->len; i++) {
-        const Part *part = view->parts->pdata[i];
-        size_t k;
-        json_t *entry;
-        json_array_foreach(part->entries, k, entry)
-        {
-            const char *node = wire_get_string(entry, "node", part->node);
-            if (g_strcmp0(node, part->node) == 0 || !is_answered(view, node))
-                g_ptr_array_add(rows, entry);
-        }
-    }
-    g_ptr_array_sort(rows, newest_first);
-    /* What two nodes know of a silent third stands side by side now. */
-    for (guint i = rows->len; i-- > 1;)
-        if (json_equal(rows->pdata[i], rows->pdata[i - 1]))
-            g_ptr_array_remove_index(rows, i);
-    return rows;
+    return audit_merge(logs, G_MAXSIZE);
 }
 
 /* "name=db2 node=node2", without what stands in a column of its own. */
@@ -133,7 +104,7 @@ static void show(AuditView *view)
     static const char *const titles[] = {"When", "By", "What", "On", "Node", "Result", NULL};
     const Model *model = console_model(view->console);
     g_autoptr(Page) page = page_new(screen_glyphs(view->console->screen));
-    g_autoptr(GPtrArray) rows = merge(view);
+    g_autoptr(json_t) rows = merge(view);
     PageTable *table = page_table_new(titles);
     for (guint i = 0; i < view->parts->len; i++) {
         const Part *part = view->parts->pdata[i];
@@ -142,8 +113,8 @@ static void show(AuditView *view)
         if (text)
             page_line(page, ROLE_WARNING, text);
     }
-    for (guint i = 0; i < rows->len; i++)
-        add_row(table, model, rows->pdata[i]);
+    for (guint i = 0; i < json_array_size(rows); i++)
+        add_row(table, model, json_array_get(rows, i));
     page_table_put(page, table);
     page_show(page, view->pager);
     console_changed(view->console);

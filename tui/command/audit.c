@@ -1,0 +1,53 @@
+/* gantry audit ls: the audit logs of all nodes as one. */
+#include "tui/model/audit.h"
+#include "backend/wire/error.h"
+#include "backend/wire/message.h"
+#include "backend/wire/text.h"
+#include "tui/command/act.h"
+
+#include <stdio.h>
+
+enum { ANSWER_DEADLINE = 30000 /* ms */, ENTRIES_DEFAULT = 200 };
+
+/* The entries of each node that answers, by the node's name. NULL when none does. */
+static json_t *ask_nodes(const Act *act, GError **error)
+{
+    g_autoptr(json_t) logs = json_object();
+    g_autoptr(GPtrArray) failures =
+        g_ptr_array_new_with_free_func((GDestroyNotify)g_error_free);
+    for (guint i = 0; i < client_count(act->client); i++) {
+        const ClientNode *node = client_node(act->client, i);
+        GError *failure = node->error ? g_error_copy(node->error) : NULL;
+        g_autoptr(json_t) result =
+            failure ? NULL
+                    : client_call(act->client, node->connection, act->method->name,
+                                  json_copy(act->arguments->params), ANSWER_DEADLINE, &failure);
+        if (result)
+            json_object_set(logs, connection_peer(node->connection)->node,
+                            json_object_get(result, act->command->key));
+        else
+            g_ptr_array_add(failures, failure);
+    }
+    if (json_object_size(logs) == 0 && failures->len > 0) {
+        g_propagate_error(error, g_ptr_array_steal_index(failures, 0));
+        return NULL;
+    }
+    for (guint i = 0; i < failures->len; i++) {
+        const GError *failure = failures->pdata[i];
+        g_autofree char *message = wire_text_clean(failure->message, -1, FALSE);
+        fprintf(stderr, "gantry: %s; of that node, only what the cluster keeps is listed\n",
+                message);
+    }
+    return g_steal_pointer(&logs);
+}
+
+gboolean act_audit(const Act *act, GError **error)
+{
+    g_autoptr(json_t) logs =
+        client_add_peers(act->client, act->options, error) ? ask_nodes(act, error) : NULL;
+    if (!logs)
+        return FALSE;
+    g_autoptr(json_t) entries = audit_merge(
+        logs, (size_t)wire_get_integer(act->arguments->params, "limit", ENTRIES_DEFAULT));
+    return act_print(act, entries);
+}

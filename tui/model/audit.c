@@ -1,0 +1,52 @@
+#include "tui/model/audit.h"
+
+#include "backend/wire/message.h"
+
+#include <stdlib.h>
+
+/* Oldest first, so that the newest can be taken from the end. */
+static json_t *without_copies(const json_t *log, const char *owner, const json_t *logs,
+                              GHashTable *seen)
+{
+    json_t *kept = json_array();
+    for (size_t i = json_array_size(log); i-- > 0;) {
+        json_t *entry = json_array_get(log, i);
+        const char *node = wire_get_string(entry, "node", owner);
+        if (g_str_equal(node, owner) ||
+            (!json_object_get(logs, node) &&
+             g_hash_table_add(seen, json_dumps(entry, WIRE_DUMP | JSON_SORT_KEYS))))
+            json_array_append(kept, entry);
+    }
+    return kept;
+}
+
+static json_t *last(const json_t *log)
+{
+    return json_array_get(log, json_array_size(log) - 1);
+}
+
+json_t *audit_merge(json_t *logs, size_t limit)
+{
+    g_autoptr(GHashTable) seen = g_hash_table_new_full(g_str_hash, g_str_equal, free, NULL);
+    g_autoptr(json_t) rests = json_object();
+    json_t *merged = json_array(), *log;
+    const char *owner;
+    json_object_foreach(logs, owner, log)
+    {
+        json_object_set_new(rests, owner, without_copies(log, owner, logs, seen));
+    }
+    while (json_array_size(merged) < limit) {
+        json_t *newest = NULL;
+        json_object_foreach(rests, owner, log)
+        {
+            if (last(log) && (!newest || wire_get_number(last(log), "time", 0) >
+                                             wire_get_number(last(newest), "time", 0)))
+                newest = log;
+        }
+        if (!newest)
+            break;
+        json_array_append(merged, last(newest));
+        json_array_remove(newest, json_array_size(newest) - 1);
+    }
+    return merged;
+}
