@@ -503,7 +503,17 @@ static void open_stream(Request *request, GuestStreamKind kind)
 
 static void serve_console(Request *request)
 {
-    open_stream(request, GUEST_STREAM_CONSOLE);
+    GError *error = NULL;
+    if (!g_str_equal(wire_get_string(request->params, "what", ""), "shell")) {
+        open_stream(request, GUEST_STREAM_CONSOLE);
+    } else if (request->role == WIRE_ROLE_ADMIN) {
+        open_stream(request, GUEST_STREAM_SHELL);
+    } else {
+        wire_error_set_field(&error, WIRE_ERROR_NOT_ALLOWED, "what",
+                             "a root shell in a container needs the role admin, %s is %s",
+                             request->user, wire_role_name(request->role));
+        request_fail(request, error);
+    }
 }
 
 static void serve_display(Request *request)

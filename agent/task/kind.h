@@ -65,7 +65,7 @@ typedef struct TaskKind {
     gboolean elsewhere; /* its guest may be one of a node that is not there: check() finds it */
     gboolean helps;     /* it makes room, or somebody needs it when there is none: it runs also
                            while its record can't be written */
-    gboolean plans;     /* it only finds out what another task would do: lists leave it out */
+    gboolean plans;     /* it only finds out what another task would do: watches leave it out */
     gboolean peers_cancel; /* the agent of a node that drains may cancel it */
     gconstpointer variant; /* what tells kinds apart that share run() or recover() */
 

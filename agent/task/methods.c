@@ -27,8 +27,7 @@ static void on_listed(GPtrArray *tasks, const GError *error, gpointer user)
     }
     json_t *list = json_array();
     for (guint i = 0; i < tasks->len; i++)
-        if (!task_is_plan(tasks->pdata[i]))
-            json_array_append_new(list, task_json(request, tasks->pdata[i], FALSE));
+        json_array_append_new(list, task_json(request, tasks->pdata[i], FALSE));
     request_answer(request, json_pack("{s:o}", "tasks", list));
 }
 

@@ -132,6 +132,8 @@ static const WireParameter console_parameters[] = {
     {"columns", WIRE_TYPE_INTEGER, false, 1, 1000,
      .help = "the terminal's width, in characters"},
     {"take", WIRE_TYPE_BOOLEAN, false, .help = "take the console over from its current user"},
+    {"what", WIRE_TYPE_STRING, false, .choices = "console|shell",
+     .help = "shell is the same as guest shell, and needs the role admin; default: console"},
     END_OF_PARAMETERS};
 
 static const WireParameter shell_parameters[] = {

@@ -8,7 +8,10 @@
                                                   .help = "the storage's name"                 \
     }
 
-static const WireParameter storage_parameters[] = {STORAGE, END_OF_PARAMETERS};
+static const WireParameter storage_parameters[] = {{"storage", WIRE_TYPE_STRING, true, 1, 256,
+                                                    .names = WIRE_NAMES_STORAGE,
+                                                    .help = "the storage's name"},
+                                                   END_OF_PARAMETERS};
 
 /* Each begins with its separator; the parameter leaves the first one out. */
 #define CHOICE(name, ...)       "|" #name
