@@ -87,6 +87,11 @@ static int check_command(void)
         fprintf(stderr, "%s\n", error->message);
         return 2;
     }
+    /* The agent would start, but who asks for a check wants to hear of a mistyped key. */
+    for (guint i = 0; i < config->warnings->len; i++)
+        fprintf(stderr, "%s\n", (const char *)config->warnings->pdata[i]);
+    if (config->warnings->len)
+        return 2;
     printf("%s: good\n", check_path);
     return 0;
 }

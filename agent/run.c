@@ -101,6 +101,12 @@ static void keep_name(const Run *run, AgentConfig *fresh)
     fresh->node = g_strdup(run->agent.config->node);
 }
 
+static void warn_of_unknown_keys(const AgentConfig *config)
+{
+    for (guint i = 0; i < config->warnings->len; i++)
+        g_warning("%s", (const char *)config->warnings->pdata[i]);
+}
+
 static gboolean on_reload(gpointer user)
 {
     Run *run = user;
@@ -116,6 +122,7 @@ static gboolean on_reload(gpointer user)
         run->agent.config = fresh;
         run->agent.node = fresh->node;
         log_set_level(fresh->log_level);
+        warn_of_unknown_keys(fresh);
         task_board_reload(run->agent.tasks);
         storage_table_reload(run->agent.storages);
         conf_agent_free(before);
@@ -338,6 +345,7 @@ int run_main(const char *config_path)
         return 2;
     }
     log_open(run.agent.config->log_level);
+    warn_of_unknown_keys(run.agent.config);
     umask(0077);
     /* For the children: why is said in backend/guest/lxc/act.h. */
     (void)g_setenv("LXC_MEMFD_REXEC", "1", TRUE);

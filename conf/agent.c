@@ -85,8 +85,8 @@ static const ConfEntry task_entries[] = {
     {"parallel", CONF_INTEGER, .min = 1, .max = 64, .fallback = "8",
      .help = "how many short tasks, such as guest starts, run at once; the rest are queued"},
     {"bulk", CONF_INTEGER, .min = 1, .max = 64, .fallback = "4",
-     .help =
-         "how many migrations, copies and backups run at once; they never delay short tasks"},
+     .help = "how many migrations, copies and backups run at once; they never delay short "
+             "tasks. Unless it is given, it is at most parallel"},
     {"patient", CONF_INTEGER, .min = 1, .max = 1000, .fallback = "64",
      .help = "how many tasks that wait for a guest, such as shutdowns, run at once"},
     {"keep_days", CONF_INTEGER, .min = 1, .max = 3650, .fallback = "30",
@@ -206,6 +206,7 @@ static AgentConfig *build(ConfNode *root, GError **error)
     if (!conf_schema_apply(root, entries, error))
         return NULL;
     AgentConfig *config = g_new0(AgentConfig, 1);
+    config->warnings = g_ptr_array_new_with_free_func(g_free);
     const char *node = conf_string(root, "node");
     config->node = node ? g_strdup(node) : default_node_name();
     config->socket = g_strdup(conf_string(root, "socket"));
@@ -224,6 +225,9 @@ static AgentConfig *build(ConfNode *root, GError **error)
     const ConfNode *tasks = conf_member(root, "tasks");
     config->task_parallel = (guint)conf_integer(tasks, "parallel");
     config->task_bulk = (guint)conf_integer(tasks, "bulk");
+    /* Who has limited all tasks by `parallel`, its first meaning, has limited these too. */
+    if (!conf_member(tasks, "bulk")->given)
+        config->task_bulk = MIN(config->task_bulk, config->task_parallel);
     config->task_patient = (guint)conf_integer(tasks, "patient");
     config->task_keep_days = (guint)conf_integer(tasks, "keep_days");
     config->log_level = (ConfLogLevel)conf_choice(conf_member(root, "log"), "level");
@@ -244,8 +248,14 @@ AgentConfig *conf_agent_load(const char *path, GError **error)
 {
     g_autoptr(GError) problem = NULL;
     g_autoptr(ConfNode) root = conf_yaml_load(path ? path : CONF_AGENT_PATH, &problem);
-    if (root)
-        return build(root, error);
+    if (root) {
+        g_autoptr(GPtrArray) warnings = g_ptr_array_new_with_free_func(g_free);
+        conf_schema_prune(root, entries, warnings);
+        AgentConfig *config = build(root, error);
+        if (config)
+            g_ptr_array_extend_and_steal(config->warnings, g_steal_pointer(&warnings));
+        return config;
+    }
     if (!path && wire_error_code(problem) == WIRE_ERROR_NOT_FOUND)
         return conf_agent_parse(CONF_AGENT_PATH, "", 0, error);
     g_propagate_error(error, g_steal_pointer(&problem));
@@ -264,6 +274,7 @@ void conf_agent_free(AgentConfig *config)
         g_strfreev(config->roles[i].users);
         g_strfreev(config->roles[i].groups);
     }
+    g_clear_pointer(&config->warnings, g_ptr_array_unref);
     g_free(config->ha_watchdog);
     g_free(config->libvirt_uri);
     g_strfreev(config->lxc_paths);

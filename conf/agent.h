@@ -58,12 +58,14 @@ typedef struct {
     guint session_changes;      /* of the store, a second, for each user */
     guint session_changes_at_once;
     ConfLogLevel log_level;
+    GPtrArray *warnings; /* of char *: the keys that were ignored, each with its place */
 } AgentConfig;
 
 /* Reads and checks the whole file; errors as in conf/yaml.h. With path NULL it is
- * CONF_AGENT_PATH, and that this one is absent is no error: the defaults hold. */
+ * CONF_AGENT_PATH, and that this one is absent is no error: the defaults hold. An unknown key
+ * is a warning. */
 AgentConfig *conf_agent_load(const char *path, GError **error);
-/* The same for text; name stands for the file in messages. */
+/* The same for text, where an unknown key is an error; name stands for the file in messages. */
 AgentConfig *conf_agent_parse(const char *name, const char *text, size_t length,
                               GError **error);
 void conf_agent_free(AgentConfig *config);

@@ -170,24 +170,44 @@ static ConsoleWords *read_words(const ConfNode *table)
     return all;
 }
 
-static gboolean check_styles(const ConfNode *table, const ConsoleNames *names, GError **error)
+/* A name that this release does not know: the key of a table's child, or the text of a list's.
+ * With warnings the child is taken out, and *index is left before the next one. */
+static gboolean unknown(const ConfNode *parent, guint *index, const char *path,
+                        const char *what, GPtrArray *warnings, GError **error)
+{
+    const ConfNode *node = conf_item(parent, *index);
+    GError *why = NULL;
+    (void)(node->key ? refuse_key : refuse)(node, path, what, warnings ? &why : error);
+    if (warnings)
+        conf_leave_out((ConfNode *)(gintptr)parent, (*index)--, why, warnings);
+    return warnings != NULL;
+}
+
+static gboolean check_styles(const ConfNode *table, const ConsoleNames *names,
+                             GPtrArray *warnings, GError **error)
 {
     for (guint i = 0; i < conf_length(table); i++) {
         const ConfNode *node = conf_item(table, i);
-        if (names->role && !names->role(node->key))
-            return refuse_key(node, "styles", "a role", error);
-        if (names->style && !names->style(node->text))
+        if (names->role && !names->role(node->key)) {
+            if (!unknown(table, &i, "styles", "a role", warnings, error))
+                return FALSE;
+        } else if (names->style && !names->style(node->text)) {
             return refuse(node, "styles", "a style, as bold white on #303030", error);
+        }
     }
     return TRUE;
 }
 
-static gboolean check_keys(const ConfNode *table, const ConsoleNames *names, GError **error)
+static gboolean check_keys(const ConfNode *table, const ConsoleNames *names,
+                           GPtrArray *warnings, GError **error)
 {
     for (guint i = 0; i < conf_length(table); i++) {
         const ConfNode *node = conf_item(table, i);
-        if (names->action && !names->action(node->key))
-            return refuse_key(node, "keys", "an action", error);
+        if (names->action && !names->action(node->key)) {
+            if (!unknown(table, &i, "keys", "an action", warnings, error))
+                return FALSE;
+            continue;
+        }
         for (guint j = 0; names->key && j < conf_length(node); j++)
             if (!names->key(conf_item(node, j)->text))
                 return refuse(conf_item(node, j), "keys", "a key, as Ctrl-P, F5 or g", error);
@@ -195,27 +215,35 @@ static gboolean check_keys(const ConfNode *table, const ConsoleNames *names, GEr
     return TRUE;
 }
 
-static gboolean check_columns(const ConfNode *table, const ConsoleNames *names, GError **error)
+static gboolean check_columns(const ConfNode *table, const ConsoleNames *names,
+                              GPtrArray *warnings, GError **error)
 {
     for (guint i = 0; i < conf_length(table); i++) {
         const ConfNode *node = conf_item(table, i);
-        if (names->view && !names->view(node->key))
-            return refuse_key(node, "columns", "a view with columns", error);
+        if (names->view && !names->view(node->key)) {
+            if (!unknown(table, &i, "columns", "a view with columns", warnings, error))
+                return FALSE;
+            continue;
+        }
         for (guint j = 0; names->column && j < conf_length(node); j++)
-            if (!names->column(node->key, conf_item(node, j)->text))
-                return refuse(conf_item(node, j), "columns", "a column of this view", error);
+            if (!names->column(node->key, conf_item(node, j)->text) &&
+                !unknown(node, &j, "columns", "a column of this view", warnings, error))
+                return FALSE;
+        if (conf_length(node) == 0) /* the usual ones, rather than none */
+            g_ptr_array_remove_index(table->children, i--);
     }
     return TRUE;
 }
 
-static gboolean check_look(const ConfNode *root, const ConsoleNames *names, GError **error)
+static gboolean check_look(const ConfNode *root, const ConsoleNames *names, GPtrArray *warnings,
+                           GError **error)
 {
     const ConfNode *skin = conf_member(root, "skin");
     if (names->skin && !names->skin(skin->text))
         return refuse(skin, "skin", "a built-in skin", error);
-    return check_styles(conf_member(root, "styles"), names, error) &&
-           check_keys(conf_member(root, "keys"), names, error) &&
-           check_columns(conf_member(root, "columns"), names, error);
+    return check_styles(conf_member(root, "styles"), names, warnings, error) &&
+           check_keys(conf_member(root, "keys"), names, warnings, error) &&
+           check_columns(conf_member(root, "columns"), names, warnings, error);
 }
 
 static gboolean check_command_keys(const ConfNode *root, const ConsoleNames *names,
@@ -255,11 +283,15 @@ static void read_look(ConsoleConfig *config, const ConfNode *root)
     config->columns = read_words(conf_member(root, "columns"));
 }
 
-static ConsoleConfig *build(ConfNode *root, const ConsoleNames *names, GError **error)
+static ConsoleConfig *build(ConfNode *root, const ConsoleNames *names, GPtrArray *warnings,
+                            GError **error)
 {
+    if (warnings)
+        conf_schema_prune(root, entries, warnings);
     if (!conf_schema_apply(root, entries, error))
         return NULL;
-    if (names && (!check_look(root, names, error) || !check_command_keys(root, names, error)))
+    if (names &&
+        (!check_look(root, names, warnings, error) || !check_command_keys(root, names, error)))
         return NULL;
     ConsoleConfig *config = g_new0(ConsoleConfig, 1);
     config->colours = (ConsoleColours)conf_choice(root, "colours");
@@ -288,12 +320,15 @@ static gboolean check_is_shared(const ConfNode *root, GError **error)
 }
 
 ConsoleConfig *conf_shared_parse(const char *name, const char *text, size_t length,
-                                 const ConsoleNames *names, GError **error)
+                                 const ConsoleNames *names, GPtrArray *warnings, GError **error)
 {
     g_autoptr(ConfNode) root = conf_yaml_parse(name, text, length, error);
-    if (!root || !check_is_shared(root, error) ||
-        !conf_schema_apply(root, shared_entries, error) ||
-        (names && !check_look(root, names, error)))
+    if (!root || !check_is_shared(root, error))
+        return NULL;
+    if (warnings)
+        conf_schema_prune(root, shared_entries, warnings);
+    if (!conf_schema_apply(root, shared_entries, error) ||
+        (names && !check_look(root, names, warnings, error)))
         return NULL;
     ConsoleConfig *config = g_new0(ConsoleConfig, 1);
     config->commands = g_new0(ConsoleCommand, 1);
@@ -305,7 +340,7 @@ ConsoleConfig *conf_console_parse(const char *name, const char *text, size_t len
                                   const ConsoleNames *names, GError **error)
 {
     g_autoptr(ConfNode) root = conf_yaml_parse(name, text, length, error);
-    return root ? build(root, names, error) : NULL;
+    return root ? build(root, names, NULL, error) : NULL;
 }
 
 /* The file, or an empty mapping when the user's own does not exist. */
@@ -321,10 +356,11 @@ static ConfNode *load(const char *path, const char *own, GError **error)
     return root;
 }
 
-ConsoleConfig *conf_console_load(const char *path, const ConsoleNames *names, GError **error)
+ConsoleConfig *conf_console_load(const char *path, const ConsoleNames *names,
+                                 GPtrArray *warnings, GError **error)
 {
     g_autoptr(ConfNode) root = load(path, "config.yaml", error);
-    return root ? build(root, names, error) : NULL;
+    return root ? build(root, names, warnings, error) : NULL;
 }
 
 static void free_words(ConsoleWords *all)
@@ -422,9 +458,11 @@ ConsoleCluster *conf_clusters_parse(const char *name, const char *text, size_t l
     return root ? build_clusters(root, error) : NULL;
 }
 
-ConsoleCluster *conf_clusters_load(const char *path, GError **error)
+ConsoleCluster *conf_clusters_load(const char *path, GPtrArray *warnings, GError **error)
 {
     g_autoptr(ConfNode) root = load(path, "clusters.yaml", error);
+    if (root && warnings)
+        conf_schema_prune(root, clusters_entries, warnings);
     return root ? build_clusters(root, error) : NULL;
 }
 

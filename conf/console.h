@@ -6,6 +6,9 @@
  * one is refused with its place like everything else. The shipped
  * conf/config.yaml and conf/clusters.yaml are examples; the tables in console.c
  * are where keys are defined.
+ *
+ * Where a function takes warnings (of char *, to be g_freed) and they are not NULL, an unknown
+ * key, action, role, view or column is left out and told there: settings outlive releases.
  */
 #pragma once
 
@@ -77,21 +80,23 @@ typedef struct {
 
 /* path NULL: the user's config.yaml, which may be absent. Errors as in
  * conf/yaml.h. names may be NULL. */
-ConsoleConfig *conf_console_load(const char *path, const ConsoleNames *names, GError **error);
+ConsoleConfig *conf_console_load(const char *path, const ConsoleNames *names,
+                                 GPtrArray *warnings, GError **error);
 ConsoleConfig *conf_console_parse(const char *name, const char *text, size_t length,
                                   const ConsoleNames *names, GError **error);
 /* What a cluster says for the consoles of all its people: charts, skin, styles, keys and
  * columns of config.yaml, and nothing else. Least of all commands: whoever may change the
  * cluster would run programs on everybody's machine. All else is as by default. */
 ConsoleConfig *conf_shared_parse(const char *name, const char *text, size_t length,
-                                 const ConsoleNames *names, GError **error);
+                                 const ConsoleNames *names, GPtrArray *warnings,
+                                 GError **error);
 #define CONF_SHARED_MAX 65536 /* bytes of such a text */
 void conf_console_free(ConsoleConfig *config);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(ConsoleConfig, conf_console_free)
 
 /* The clusters of clusters.yaml, ended by one without a name; path NULL: the
  * user's own, which may be absent. */
-ConsoleCluster *conf_clusters_load(const char *path, GError **error);
+ConsoleCluster *conf_clusters_load(const char *path, GPtrArray *warnings, GError **error);
 ConsoleCluster *conf_clusters_parse(const char *name, const char *text, size_t length,
                                     GError **error);
 void conf_clusters_free(ConsoleCluster *clusters);

@@ -289,6 +289,38 @@ gboolean conf_schema_apply(ConfNode *root, const ConfEntry *members, GError **er
     return apply(root, &top, "", error);
 }
 
+void conf_leave_out(ConfNode *parent, guint index, GError *why, GPtrArray *warnings)
+{
+    g_ptr_array_add(warnings, g_strconcat(why->message, "; it is ignored", NULL));
+    g_error_free(why);
+    g_ptr_array_remove_index(parent->children, index);
+}
+
+static void prune(ConfNode *node, const ConfEntry *entry, const char *path, GPtrArray *warnings)
+{
+    gboolean mapping = entry->type == CONF_MAPPING && node->kind == CONF_NODE_MAPPING;
+    for (guint i = 0; (mapping || entry->item) && node->children && i < node->children->len;) {
+        ConfNode *child = node->children->pdata[i];
+        const ConfEntry *own = mapping ? find_entry(entry->members, child->key) : entry->item;
+        GError *why = NULL;
+        if (!own) {
+            refuse_key(child, entry->members, path, &why);
+            conf_leave_out(node, i, why, warnings);
+            continue;
+        }
+        g_autofree char *below = child->key
+                                     ? g_strjoin(*path ? "." : "", path, child->key, NULL)
+                                     : g_strdup_printf("%s[%u]", path, i);
+        prune(child, own, below, warnings);
+        i++;
+    }
+}
+
+void conf_schema_prune(ConfNode *root, const ConfEntry *members, GPtrArray *warnings)
+{
+    prune(root, &(ConfEntry){"", CONF_MAPPING, .members = members}, "", warnings);
+}
+
 const ConfNode *conf_member(const ConfNode *mapping, const char *key)
 {
     const ConfNode *child = find_child(mapping, key);

@@ -48,6 +48,12 @@ struct ConfEntry {
 /* Checks a tree that must be a mapping with these members, and completes it. */
 gboolean conf_schema_apply(ConfNode *root, const ConfEntry *members, GError **error);
 
+/* Takes the keys that the table does not name out of a tree, before it is checked: a file that
+ * is in use may be that of another release. Each becomes a line (to be g_freed) in warnings. */
+void conf_schema_prune(ConfNode *root, const ConfEntry *members, GPtrArray *warnings);
+/* The same for one child of a mapping or list, which is freed; why is taken. */
+void conf_leave_out(ConfNode *parent, guint index, GError *why, GPtrArray *warnings);
+
 /* Kind and limits in words: "a whole number from 1 to 64". Caller frees. */
 char *conf_entry_describe(const ConfEntry *entry);
 

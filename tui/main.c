@@ -121,6 +121,8 @@ static int run_console(const Options *options, char *const *targets)
     console->readonly |= options->readonly;
     console->ascii |= options->ascii;
     console->mouse |= options->mouse;
+    for (guint i = 0; options->plain && i < console->warnings->len; i++)
+        fprintf(stderr, "gantry: %s\n", (const char *)console->warnings->pdata[i]);
     if (options->plain)
         return console_plain(console) ? 0 : wire_error_exit_status(WIRE_ERROR_UNREACHABLE);
     if (console_run(console, &error))

@@ -80,7 +80,7 @@ static void serve_console_set(Request *request)
     GError *error = NULL;
     const char *text = wire_get_string(request->params, "text", "");
     g_autoptr(ConsoleConfig) parsed =
-        conf_shared_parse("text", text, strlen(text), NULL, &error);
+        conf_shared_parse("text", text, strlen(text), NULL, NULL, &error);
     if (!parsed)
         request_fail(request, error);
     else

@@ -86,6 +86,11 @@ static gboolean read_list(const char *path, json_t *images, GError **error)
     g_autoptr(ConfNode) root = conf_yaml_load(path, &failure);
     if (g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND))
         return TRUE;
+    g_autoptr(GPtrArray) warnings = g_ptr_array_new_with_free_func(g_free);
+    if (root)
+        conf_schema_prune(root, list_entries, warnings);
+    for (guint i = 0; i < warnings->len; i++)
+        g_warning("%s", (const char *)warnings->pdata[i]);
     if (!root || !conf_schema_apply(root, list_entries, &failure)) {
         g_propagate_error(error, g_steal_pointer(&failure));
         return FALSE;

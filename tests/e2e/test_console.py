@@ -293,11 +293,14 @@ def configuration():
         with proves("what destroys may not be put on a key"):
             if console.ends() == 0 or "may not be on one key" not in console.screen():
                 raise Failed(console.screen())
-    with Terminal("node1", size=(200, 24)).config("config.yaml", "keys:\n  gest.start: [d]\n") as console:
-        with proves("an unknown action is refused with its line"):
-            if console.ends() == 0 or not all(
-                    word in console.screen() for word in ["config.yaml", "gest.start"]):
-                raise Failed(console.screen())
+    former = "keys:\n  gest.start: [d]\n  dashboard.nodes: [F7]\ncolumns:\n  nodes: [name, link]\n"
+    with Terminal("node1", size=(200, 24)).config("config.yaml", former) as console:
+        with proves("an unknown action is a warning with its line"):
+            console.shows("config.yaml:2:3", "gest.start", "it is ignored")
+        with proves("the preview's names of keys and columns work"):
+            console.type("F7")
+            console.shows("Nodes", "State")
+            console.lacks("cpu%")
 
 
 def test(lab):

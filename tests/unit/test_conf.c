@@ -1,6 +1,7 @@
 #include "backend/wire/error.h"
 #include "conf/agent.h"
 
+#include <glib/gstdio.h>
 #include <string.h>
 
 typedef struct {
@@ -244,6 +245,25 @@ static void test_unreadable_files(void)
     g_assert_cmpstr(directory->message, ==, "/: not a regular file");
 }
 
+static void test_unknown_keys_are_warnings(void)
+{
+    static const char text[] = "later: 1\ntasks: {parallel: 2, paralel: 4}\n"
+                               "storages: [{name: a, path: /a, colour: red}]\n";
+    g_autofree char *path = NULL;
+    g_autoptr(GError) error = NULL;
+    g_assert_true(g_close(g_file_open_tmp("gantryd-XXXXXX.yaml", &path, NULL), NULL));
+    g_assert_true(g_file_set_contents(path, text, -1, NULL));
+    g_autoptr(AgentConfig) config = conf_agent_load(path, &error);
+    g_assert_cmpint(g_unlink(path), ==, 0);
+    g_assert_no_error(error);
+    g_assert_cmpuint(config->warnings->len, ==, 3);
+    g_assert_nonnull(
+        strstr(config->warnings->pdata[2], ":3:32: storages[0]: unknown key \"colour\""));
+    g_assert_cmpstr(config->storages[0].path, ==, "/a");
+    g_assert_cmpuint(config->task_parallel, ==, 2);
+    g_assert_cmpuint(config->task_bulk, ==, 2);
+}
+
 int main(int argc, char **argv)
 {
     g_test_init(&argc, &argv, NULL);
@@ -255,5 +275,6 @@ int main(int argc, char **argv)
     g_test_add_func("/conf/agent/full", test_full_file);
     g_test_add_func("/conf/agent/shipped", test_shipped_file);
     g_test_add_func("/conf/documented", test_every_entry_is_documented);
+    g_test_add_func("/conf/agent/unknown-keys", test_unknown_keys_are_warnings);
     return g_test_run();
 }

@@ -135,7 +135,7 @@ static void test_shared(void)
     };
     g_autoptr(GError) error = NULL;
     g_autoptr(ConsoleConfig) config =
-        conf_shared_parse("f", text, strlen(text), &names, &error);
+        conf_shared_parse("f", text, strlen(text), &names, NULL, &error);
     g_assert_no_error(error);
     g_assert_cmpstr(config->skin, ==, "dark");
     g_assert_cmpstr(config->keys[0].words[0], ==, "o");
@@ -143,8 +143,8 @@ static void test_shared(void)
     g_assert_null(config->commands[0].name);
     for (gsize i = 0; i < G_N_ELEMENTS(refused); i++) {
         g_autoptr(GError) wrong = NULL;
-        g_assert_null(
-            conf_shared_parse("f", refused[i].text, strlen(refused[i].text), &names, &wrong));
+        g_assert_null(conf_shared_parse("f", refused[i].text, strlen(refused[i].text), &names,
+                                        NULL, &wrong));
         g_assert_error(wrong, WIRE_ERROR, WIRE_ERROR_CONFIG);
         g_assert_cmpstr(wrong->message, ==, refused[i].message);
     }
@@ -171,10 +171,10 @@ static void test_shipped_files(void)
 {
     g_autoptr(GError) error = NULL;
     g_autofree char *console = shipped("config.yaml"), *clusters = shipped("clusters.yaml");
-    g_autoptr(ConsoleConfig) config = conf_console_load(console, &names, &error);
+    g_autoptr(ConsoleConfig) config = conf_console_load(console, &names, NULL, &error);
     g_assert_no_error(error);
     g_assert_cmpint(config->colours, ==, CONSOLE_COLOURS_AUTO);
-    ConsoleCluster *list = conf_clusters_load(clusters, &error);
+    ConsoleCluster *list = conf_clusters_load(clusters, NULL, &error);
     g_assert_no_error(error);
     g_assert_cmpstr(list[0].name, ==, "lab");
     g_assert_cmpuint(g_strv_length(list[0].nodes), ==, 3);
@@ -194,15 +194,36 @@ static void test_shipped_files(void)
 static void test_absent_files(void)
 {
     g_autoptr(GError) error = NULL;
-    g_autoptr(ConsoleConfig) config = conf_console_load(NULL, &names, &error);
+    g_autoptr(ConsoleConfig) config = conf_console_load(NULL, &names, NULL, &error);
     g_assert_no_error(error);
     g_assert_false(config->mouse);
-    ConsoleCluster *clusters = conf_clusters_load(NULL, &error);
+    ConsoleCluster *clusters = conf_clusters_load(NULL, NULL, &error);
     g_assert_no_error(error);
     g_assert_null(clusters[0].name);
     conf_clusters_free(clusters);
-    g_assert_null(conf_console_load("/nonexistent/config.yaml", NULL, &error));
+    g_assert_null(conf_console_load("/nonexistent/config.yaml", NULL, NULL, &error));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_NOT_FOUND);
+}
+
+static void test_unknown_names_are_warnings(void)
+{
+    static const char text[] =
+        "later: 1\n"
+        "styles: {no-role: bold, title: bold}\n"
+        "keys: {no-way: [a], no-more: [b], sort: [s]}\n"
+        "columns: {no-view: [id], guests: [no-a, id, no-b], nodes: [no-c]}\n";
+    g_autoptr(GError) error = NULL;
+    g_autoptr(GPtrArray) warnings = g_ptr_array_new_with_free_func(g_free);
+    g_autoptr(ConsoleConfig) config =
+        conf_shared_parse("f", text, strlen(text), &names, warnings, &error);
+    g_assert_no_error(error);
+    g_assert_cmpuint(warnings->len, ==, 8);
+    g_assert_cmpstr(warnings->pdata[2], ==,
+                    "f:3:8: keys: \"no-way\" is not an action; it is ignored");
+    g_assert_cmpstr(config->styles[0].name, ==, "title");
+    g_assert_cmpstr(config->keys[0].name, ==, "sort");
+    g_assert_cmpstrv(config->columns[0].words, ((const char *const[]){"id", NULL}));
+    g_assert_null(config->columns[1].name);
 }
 
 static void check_helped(const ConfEntry *entry)
@@ -237,5 +258,6 @@ int main(int argc, char **argv)
     g_test_add_func("/conf/console/documented", test_every_entry_is_documented);
     g_test_add_func("/conf/clusters/bad", test_bad_clusters);
     g_test_add_func("/conf/clusters/via", test_via);
+    g_test_add_func("/conf/console/unknown-names", test_unknown_names_are_warnings);
     return g_test_run();
 }

@@ -17,6 +17,13 @@
         "view." view, view, keys, NULL, where, DO_VIEW, -1, DANGER_NONE, NULL, view, NULL,     \
             NULL, help, __VA_ARGS__                                                            \
     }
+/* A view by a key of the dashboard alone. */
+#define FROM_DASHBOARD(view)                                                                   \
+    {                                                                                          \
+        "dashboard." view, view, NULL, NULL, IN_DASHBOARD, DO_VIEW, -1, DANGER_NONE, NULL,     \
+            view, NULL, NULL, "the same as view." view ", on the dashboard only",              \
+            .retired = true                                                                    \
+    }
 #define ACT(name, label, menu, act, danger, params, help, ...)                                 \
     {                                                                                          \
         name, label, NULL, menu, ON_GUEST, DO_NONE, GUEST_ACT_##act, DANGER_##danger,          \
@@ -85,6 +92,9 @@ static const Action table[] = {
        "clear the filter and marks, or go back to the previous view"),
     DO("menu", "act", "a", OBJECTS | IN_CLUSTER, MENU,
        "list the actions for the marked rows, or for this one"),
+    FROM_DASHBOARD("guests"),
+    FROM_DASHBOARD("nodes"),
+    FROM_DASHBOARD("tasks"),
     DO("palette", "command", ": Ctrl-P", IN_ANY, PALETTE,
        "search for an object, an action or a view"),
     DO("span", "hour/day", "z", IN_CHARTS, SPAN,

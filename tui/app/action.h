@@ -126,6 +126,7 @@ typedef struct {
                              * takes: then the words of a command are in params, too */
     const char
         *synonyms; /* words that people know from elsewhere, for the palette; may be NULL */
+    bool retired;  /* only settings files name it: the palette and the help leave it out */
 } Action;
 
 #define ACTION_KEYS_MAX 4

@@ -394,6 +394,12 @@ static void console_clear(Console *console)
     console_setup_free(console->edited);
 }
 
+void console_warn_all(Console *console, const GPtrArray *warnings)
+{
+    for (guint i = 0; warnings && i < warnings->len; i++)
+        console_say(console, ROLE_WARNING, "%s", (const char *)warnings->pdata[i]);
+}
+
 gboolean console_run(const ConsoleOptions *options, GError **error)
 {
     Console console = {.options = options, .last_key = g_get_monotonic_time()};
@@ -420,6 +426,7 @@ gboolean console_run(const ConsoleOptions *options, GError **error)
     if (shown) {
         if (trouble)
             console_say(&console, ROLE_WARNING, "%s", trouble);
+        console_warn_all(&console, options->warnings);
         GAsyncQueue *warnings = g_async_queue_new_full(g_free);
         GLogFunc before = g_log_set_default_handler(on_warning, warnings);
         run(&console);

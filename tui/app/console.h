@@ -43,6 +43,7 @@ typedef struct {
     guint binding_count;
     const ConsoleCommand *commands; /* ended by one without a name; may be NULL */
     const ConsoleConfig *own;       /* the person's file, over what a cluster says; or NULL */
+    GPtrArray *warnings; /* of char *: what was ignored in the person's files; may be NULL */
 } ConsoleOptions;
 
 /* FALSE when the terminal can't be used or a binding is wrong; nothing was shown

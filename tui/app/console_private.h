@@ -194,3 +194,6 @@ void state_set(State *state, const char *key, const char *value);
 /* NULL, or why it could not be written; to be g_freed. */
 char *state_save(State *state);
 void state_free(State *state);
+
+/* Says each line of an array, which may be NULL, as a warning. */
+void console_warn_all(Console *console, const GPtrArray *warnings);

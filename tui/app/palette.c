@@ -67,8 +67,8 @@ static void offer_objects(GArray *hits, const Model *model, const char *typed,
 static bool is_offered(const Action *action, unsigned where, const char *typed)
 {
     bool here = action->where & where || (action->command == DO_RUN && *typed);
-    return here && action->command != DO_PALETTE && action->command != DO_BACK &&
-           (action->command < DO_UP || action->command > DO_LAST);
+    return here && !action->retired && action->command != DO_PALETTE &&
+           action->command != DO_BACK && (action->command < DO_UP || action->command > DO_LAST);
 }
 
 static HitGroup group_of(const Action *action)

@@ -77,6 +77,7 @@ void console_edit_settings(Console *console)
     if (keys) {
         take(console, setup);
         console_say(console, ROLE_TEXT, "Your settings are in force");
+        console_warn_all(console, said->warnings);
         return;
     }
     console_setup_free(setup);

@@ -112,10 +112,10 @@ static void apply_words(ConsoleSetup *setup)
 static bool read_files(ConsoleSetup *setup, GError **error)
 {
     g_autoptr(GError) trouble = NULL;
-    setup->config = conf_console_load(NULL, console_names(), error);
+    setup->config = conf_console_load(NULL, console_names(), setup->options.warnings, error);
     if (!setup->config)
         return false;
-    setup->named = conf_clusters_load(NULL, &trouble);
+    setup->named = conf_clusters_load(NULL, setup->options.warnings, &trouble);
     if (trouble)
         g_propagate_error(error, g_steal_pointer(&trouble));
     return setup->named != NULL;
@@ -128,6 +128,7 @@ ConsoleSetup *console_setup_new(const char *const *words, GError **error)
     setup->members = g_ptr_array_new_with_free_func((GDestroyNotify)g_array_unref);
     setup->clusters = g_array_new(FALSE, TRUE, sizeof(ClusterSetup));
     setup->bindings = g_array_new(FALSE, TRUE, sizeof(ActionBinding));
+    setup->options.warnings = g_ptr_array_new_with_free_func(g_free);
     if (!read_files(setup, error)) {
         console_setup_free(setup);
         return NULL;
@@ -150,6 +151,7 @@ void console_setup_free(ConsoleSetup *setup)
     g_ptr_array_unref(setup->members);
     g_ptr_array_unref(setup->texts);
     g_array_unref(setup->bindings);
+    g_ptr_array_unref(setup->options.warnings);
     skin_free(setup->skin);
     g_free(setup);
 }

@@ -130,13 +130,16 @@ void shared_take(Console *console, const Cluster *cluster, const char *text)
     guint index;
     if (!g_ptr_array_find(console->clusters, cluster, &index))
         return;
-    ConsoleConfig *config = text ? conf_shared_parse("the cluster's settings", text,
-                                                     strlen(text), console_names(), &error)
-                                 : NULL;
+    g_autoptr(GPtrArray) warnings = g_ptr_array_new_with_free_func(g_free);
+    ConsoleConfig *config =
+        text ? conf_shared_parse("the cluster's settings", text, strlen(text), console_names(),
+                                 warnings, &error)
+             : NULL;
     conf_console_free(console->shared->pdata[index]);
     console->shared->pdata[index] = config;
     if (index == console->cluster)
         shared_apply(console);
+    console_warn_all(console, warnings);
     if (error)
         refuse(console, error);
 }

@@ -49,7 +49,7 @@ static gboolean put(const Act *act, Connection *connection, const char *text, gi
 static gboolean check(const char *name, const char *text, GError **error)
 {
     g_autoptr(ConsoleConfig) parsed =
-        conf_shared_parse(name, text, strlen(text), console_names(), error);
+        conf_shared_parse(name, text, strlen(text), console_names(), NULL, error);
     return parsed != NULL;
 }
 

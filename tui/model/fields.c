@@ -286,6 +286,9 @@ size_t model_object_size(ObjectKind kind)
 
 int model_field_find(ObjectKind kind, const char *name)
 {
+    /* Its former name, which people's columns and filters have. */
+    if (kind == OBJECT_NODE && strcmp(name, "link") == 0)
+        name = "state";
     for (int i = 0; kinds[kind].fields[i].name; i++)
         if (strcmp(kinds[kind].fields[i].name, name) == 0)
             return i;

@@ -22,7 +22,7 @@ static void list(const Console *console, Pager *pager, const char *heading, unsi
     for (guint i = 0; i < action_count(); i++) {
         const Action *action = &actions()[i];
         char key[32];
-        if (!(action->where & where) || action->where & but)
+        if (!(action->where & where) || action->where & but || action->retired)
             continue;
         action_key_text(console->keys, action, key, sizeof key);
         if (!*key && !action->method)
