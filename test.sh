@@ -9,7 +9,7 @@
 #             (tests/vmlab): only when it is named
 #   sanitize  the unit tests, built with AddressSanitizer and UBSan
 #   fuzz      every fuzz target over its corpus, and a fixed number of runs
-#   lint      shellcheck over the scripts; clang-format and clang-tidy over the C
+#   lint      shellcheck and flake8 over the scripts; clang-format and clang-tidy over the C
 #             (tests/lib/tidy.py remembers the files that passed)
 # Without arguments: all but long, in half an hour on two cores, the first time longer. Builds into
 # build-test*/; needs root for the lab.
@@ -125,6 +125,7 @@ check() { # TITLE COMMAND...: a step that counts as a test
 lint() {
     check "shellcheck" shellcheck -S warning -e SC1091,SC2154 demo.sh test.sh .ci/run conf/*.sh conf/own-screen conf/before-start tests/lib/*.sh \
         tests/lab/lab tests/lab/lib/* tests/e2e/run tests/kernel-lab/{boot,init}
+    check "flake8" /usr/bin/python3 -m flake8
     check "the code's shape" tests/lib/shape.sh
     check "clang-format" find agent backend conf man tests tui -name '*.[ch]' -exec clang-format --dry-run -Werror {} +
     check "clang-tidy" tests/lib/tidy.py build-test
