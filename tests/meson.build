@@ -3,6 +3,9 @@ if build_agent
   subdir('sim')
   subdir('e2e')
 endif
+if build_agent and build_console
+  subdir('compat')
+endif
 if get_option('fuzz')
   subdir('fuzz')
 endif

@@ -14,5 +14,5 @@ view_lib = static_library('view', view_sources, include_directories: root_inc,
 view = declare_dependency(link_with: view_lib, dependencies: view_deps)
 
 subdir('command')
-executable('gantry', 'main.c', include_directories: root_inc, dependencies: [command, view],
+gantry = executable('gantry', 'main.c', include_directories: root_inc, dependencies: [command, view],
   install: true)

@@ -2,7 +2,7 @@
 
 #include "agent/local/file.h"
 
-static const char *const migrations[] = {
+const char *const local_migrations[] = {
     "CREATE TABLE task (id TEXT PRIMARY KEY NOT NULL, method TEXT NOT NULL,"
     "  object TEXT NOT NULL, name TEXT NOT NULL, native TEXT NOT NULL,"
     "  owner TEXT NOT NULL, uid INTEGER NOT NULL, params TEXT NOT NULL,"
@@ -26,8 +26,8 @@ static const char *const migrations[] = {
 Local *local_open(const char *path, DatabaseHealthChanged changed, gpointer user)
 {
     Local *local = g_new0(Local, 1);
-    local->database = database_open(&(DatabaseSettings){.path = path, .migrations = migrations},
-                                    changed, user);
+    local->database = database_open(
+        &(DatabaseSettings){.path = path, .migrations = local_migrations}, changed, user);
     return local;
 }
 

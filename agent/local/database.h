@@ -23,6 +23,9 @@
 
 typedef struct Local Local;
 
+/* See DatabaseSettings. A released row is never edited. */
+extern const char *const local_migrations[];
+
 Local *local_open(const char *path, DatabaseHealthChanged changed, gpointer user);
 gboolean local_close(Local *local); /* as database_close() */
 /* Why it can't be written, or NULL. */

@@ -12,9 +12,7 @@ static const ProxmoxRow *const tables[] = {
     proxmox_rows_node,    proxmox_rows_pool,   proxmox_rows_sendkey, proxmox_rows_snapshot,
     proxmox_rows_storage, proxmox_rows_task};
 
-/* The rows of all tables, one after another: the first after NULL, with *table 0; NULL at the
- * end. */
-static const ProxmoxRow *row_after(const ProxmoxRow *row, size_t *table)
+const ProxmoxRow *proxmox_row_after(const ProxmoxRow *row, size_t *table)
 {
     row = row ? row + 1 : tables[*table];
     while (!row->verb && ++*table < G_N_ELEMENTS(tables))
@@ -100,7 +98,8 @@ const ProxmoxRow *proxmox_row_find(const char *verb, const char *path, json_t *p
     if (!words)
         return NULL;
     size_t table = 0;
-    for (const ProxmoxRow *row = row_after(NULL, &table); row; row = row_after(row, &table)) {
+    for (const ProxmoxRow *row = proxmox_row_after(NULL, &table); row;
+         row = proxmox_row_after(row, &table)) {
         g_autoptr(json_t) variables = json_object();
         if (!matches(row->path, words, variables))
             continue;
@@ -141,7 +140,8 @@ GStrv proxmox_api_children(const char *path)
     if (!words)
         return NULL;
     size_t table = 0;
-    for (const ProxmoxRow *row = row_after(NULL, &table); row; row = row_after(row, &table)) {
+    for (const ProxmoxRow *row = proxmox_row_after(NULL, &table); row;
+         row = proxmox_row_after(row, &table)) {
         g_autofree char *word = next_word(row, words);
         known = known || word || matches(row->path, words, variables);
         if (!word)
@@ -188,7 +188,8 @@ char *proxmox_api_usage(const char *path, const char *verb)
     if (!words)
         return NULL;
     size_t table = 0;
-    for (const ProxmoxRow *row = row_after(NULL, &table); row; row = row_after(row, &table)) {
+    for (const ProxmoxRow *row = proxmox_row_after(NULL, &table); row;
+         row = proxmox_row_after(row, &table)) {
         if (matches(row->path, words, variables) && (!verb || g_str_equal(verb, row->verb)))
             add_usage(text, row);
     }

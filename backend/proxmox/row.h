@@ -159,3 +159,6 @@ typedef struct {
 
 /* Adds to object what source has of the fields; null and absent ones are left out. */
 void proxmox_fields_add(json_t *object, const json_t *source, const ProxmoxField *fields);
+/* The rows of all tables, one after another: the first after NULL, with *table 0; NULL at the
+ * end. */
+const ProxmoxRow *proxmox_row_after(const ProxmoxRow *row, size_t *table);

@@ -1,0 +1,46 @@
+"""answers.py - what commands answer in a lab, and how that compares with what a release answered."""
+import json
+import shlex
+
+NODES = ["node1", "node2", "node3"]
+# What is measured or derived at the time of the question. Its presence and type still count.
+MOMENTARY = {"agent", "allocation", "available", "changed", "cpus", "disk_used", "free", "kvm", "memory", "next",
+             "total", "used", "volumes"}
+
+
+def ask(lab, line):
+    """A command, as typed at node1 unless it says otherwise: its exit status, its JSON or None, and all it said."""
+    words = shlex.split(line)
+    host = [] if words[0] == "-H" else ["-H", "node1"]
+    ended = lab.command("gantry", "-o", "json", *host, *words)
+    try:
+        answer = json.loads(ended.stdout)
+    except ValueError:
+        answer = None
+    return ended.returncode, answer, ended.stdout + ended.stderr
+
+
+def fields(value, path=""):
+    """The set of "PATH TYPE" of all that is known in an answer."""
+    if isinstance(value, dict):
+        return {field for key, item in value.items() for field in fields(item, f"{path}.{key}")}
+    if isinstance(value, list):
+        return {field for item in value for field in fields(item, f"{path}[]")}
+    if value is None:
+        return set()
+    kind = "boolean" if isinstance(value, bool) else "string" if isinstance(value, str) else "number"
+    return {f"{path} {kind}"}
+
+
+def missing(recorded, present, path=""):
+    """Where the present answer lacks something of the recorded one. It may have more members and rows."""
+    if isinstance(recorded, dict) and isinstance(present, dict):
+        return [lack for key, item in recorded.items() if key not in MOMENTARY or key not in present
+                for lack in missing(item, present.get(key, "(absent)"), f"{path}.{key}")]
+    if isinstance(recorded, list) and isinstance(present, list):
+        nearest = (min((missing(item, other, f"{path}[]") for other in present), key=len,
+                       default=[f"{path}: no {item!r}"]) for item in recorded)
+        return [lack for lacks in nearest for lack in lacks]
+    if isinstance(recorded, float) and isinstance(present, float) and abs(recorded - present) < 0.001:
+        return []
+    return [] if recorded == present else [f"{path}: was {recorded!r}, is {present!r}"]

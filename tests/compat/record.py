@@ -1,0 +1,204 @@
+#!/usr/bin/python3
+"""record.py TREE NAME - keep in NAME/ what the release that is built in TREE/build stores and answers.
+
+It fills a cluster of three in that release's own lab. Run once for each release; see README.md.
+"""
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+
+HERE = pathlib.Path(__file__).resolve().parent
+TREE, NAME = os.path.realpath(sys.argv[1]), sys.argv[2]
+os.environ["BUILD"] = f"{TREE}/build"
+sys.path.insert(0, str(HERE.parent / "e2e"))
+import lib  # noqa: E402
+from answers import NODES, ask, fields  # noqa: E402
+
+lib.LAB_COMMAND = f"{TREE}/tests/lab/lab"
+
+BY_HAND = r"""
+vm() {
+    qemu-img create -q -f qcow2 "$2/$1.qcow2" 8M
+    virsh -q define /dev/stdin <<XML
+<domain type='qemu'><name>$1</name><memory unit='MiB'>32</memory><os><type arch='x86_64'>hvm</type></os>
+<devices><disk type='file'><driver type='qcow2'/><source file='$2/$1.qcow2'/><target dev='vda'/></disk></devices>
+</domain>
+XML
+}
+root() {
+    mkdir -p "$1/sbin" "$1/etc" "$1/bin" "$1/srv"
+    echo '#!/bin/sh' >"$1/sbin/init" && chmod 755 "$1/sbin/init"
+    echo ID=debian >"$1/etc/os-release"
+    echo precious >"$1/srv/data"
+}
+ct() {
+    root "/var/lib/lxc/$1/rootfs"
+    printf 'lxc.uts.name = %s\nlxc.rootfs.path = dir:/var/lib/lxc/%s/rootfs\n' "$1" "$1" >"/var/lib/lxc/$1/config"
+}
+"""
+GUESTS = {"node1": "vm web /var/lib/libvirt/images; ct box; root /tmp/root; tar -C /tmp/root -czf /tmp/root.tar.gz .;"
+                   "echo 'columns: {nodes: [name, cpu]}' >/srv/shared/console.yaml",
+          "node2": "vm db /var/lib/libvirt/images; ct mail",
+          "node3": "vm away /srv/shared"}
+
+# Lines that begin with + are left out for the preview, which lacks those commands.
+FILL = """
+guest set web --tags prod,eu --notes 'Grüße: "quoted" text' --description 'the shop'
+guest set mail --tags test
+guest autostart box true
+role set rita viewer
+role set @ops operator
+cluster settings --description 'a small cluster' --move-bandwidth 50 --drain-parallel 2
+-H node2 guest start db
+-H node2 guest stop db
++storage add common dir --path /srv/shared --shared --content images,rootdir,backup
++pool add shop --comment 'all of the shop'
++guest create vm made --memory 32M --disk 8M --storage common --ostype l26
++guest create ct tiny --template /tmp/root.tar.gz --storage local --address 192.0.2.7/24
++guest create vm model --memory 32M --disk 8M --storage local
++guest template model
++guest set made --pool shop
++guest autostart tiny true --order 3 --delay 2
++guest snapshot web first --description 'before the change'
++guest snapshot tiny first
++backup run made --storage common --notes 'of {{guestname}}' --protected
++backup run tiny --storage common
++backup job-add nightly 02:30 --storage common --keep-daily 14 --guests web,made
++schedule add weekly 'sun 04:00' backup.verify --with storage=common
++notify add ops http://127.0.0.1:9/hook --severity warning
++token add robot --role operator
++ha add made --priority 3 --restarts 2
+-H node3 node drain node3 --targets node2 --yes
+"""
+# Answers that must come again, value for value.
+SAME = """
+cluster guests
+cluster nodes
+cluster settings
+cluster console-settings show
+role ls
+audit ls
+event ls
+task ls
+guest definition web
+guest definition box
++guest definition made
++guest definition tiny
++guest fields made
++guest fields tiny
++guest snapshots web
++guest snapshots tiny
++pool ls
++storage ls
++backup ls
++backup jobs
++schedule ls
++notify ls
++token ls
++ha ls
+"""
+# A program, run afterwards: each line must end with the same status and the same fields.
+PROGRAM = """
+whoami
+node ls
+node show
+cluster status
+guest ls
+guest show web
+guest show box
+storage show local
+link ls
+alarm ls
+guest show nosuch
+guest start
+guest start web
+guest start web
+guest pause web
+guest resume web
+guest stop web
+guest set web --add-tags new
+guest migrate db node1 --with-disks --plan
+-H node3 node undrain node3 --yes
+guest rename db db2
+role remove rita
++guest disks web
++guest removal web
++volume ls
++guest rollback web first
++guest rollback tiny first
++guest clone model copy
++backup verify --storage common
++backup run tiny --storage common
++backup job-set nightly --keep-daily 7
++schedule run weekly
++ha remove made
++token remove robot
+"""
+KEPT = ["etc/corosync/authkey", "etc/corosync/corosync.conf", "etc/gantry/gantryd.yaml", "etc/libvirt/qemu",
+        "etc/libvirt/libvirtd.conf", "etc/subuid", "etc/subgid", "var/lib/corosync", "var/lib/gantry",
+        "var/lib/libvirt/images", "var/lib/libvirt/qemu/snapshot", "var/lib/lxc"]
+
+
+def commands(text):
+    return [line.lstrip("+") for line in text.strip().splitlines() if NAME != "preview" or line[0] != "+"]
+
+
+def must(lab, line):
+    status, answer, said = ask(lab, line)
+    if status:
+        raise lib.Failed(f"{line}: {said}")
+    return answer
+
+
+def fill(lab):
+    """Returns the load that node1's history has."""
+    for node, script in GUESTS.items():
+        lab.sh(BY_HAND + script, node=node)
+    lib.until(lambda: len(must(lab, "cluster guests")) == 5, "the cluster knows the guests")
+    lab.run("gantry", "cluster", "console-settings", "set", "/srv/shared/console.yaml")
+    for line in commands(FILL):
+        must(lab, line)
+    load = must(lab, "node history hour")["series"]["load"][:-1]
+    lab.agent_restart()  # which writes the history
+    lib.until(lambda: must(lab, "cluster status").get("members") == len(NODES), "the cluster is whole")
+    return [f"{value:.2f}" for value in load if value is not None]
+
+
+def pack(lab, target):
+    """As a loss of power would leave it, with SQLite's logs."""
+    with tempfile.TemporaryDirectory() as directory:
+        for node in NODES:
+            lab.fault("stop", "gantryd", node)
+        for node, paths in [(node, KEPT) for node in NODES] + [("node1", ["srv/shared"])]:
+            ended = lab.try_run("tar", "-C", "/", "-c", "--numeric-owner", "--ignore-failed-read", *paths,
+                                node=node, text=False)
+            pathlib.Path(directory, f"{node if paths is KEPT else 'shared'}.tar").write_bytes(ended.stdout)
+        for node in NODES:
+            lab.fault("cont", "gantryd", node)
+        shutil.make_archive(str(target), "xztar", directory)
+
+
+def record(lab):
+    target = HERE / NAME
+    target.mkdir(exist_ok=True)
+    load = fill(lab)
+    same = {line: must(lab, line) for line in commands(SAME)}
+    same["audit ls"] = [entry for entry in same["audit ls"] if "id" in entry]  # without the store's copies
+    pack(lab, target / "data")
+    program = []
+    for line in commands(PROGRAM):
+        status, answer, said = ask(lab, line)
+        lib.note(f"{status} {line} {said.splitlines()[-1] if status else ''}")
+        program.append({"command": line, "status": status, "fields": sorted(fields(answer))})
+    recorded = {"time": int(time.time()), "network": int(lab("addr", "node1").split(".")[2]), "load": load,
+                "same": same, "program": program}
+    (target / "answers.json").write_text(json.dumps(recorded, indent=1, ensure_ascii=False) + "\n")
+    lib.check(f"{NAME} is recorded", subprocess.run(["xz", "-t", target / "data.tar.xz"], check=False).returncode == 0)
+
+
+lib.run(record, nodes=3, cluster=True)

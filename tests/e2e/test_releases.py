@@ -1,0 +1,128 @@
+#!/usr/bin/env python3
+"""test_releases.py - the data of a cluster as each release wrote it opens whole, and its programs still run.
+
+tests/compat has the data and the answers. Agents drop old tasks, events and history, so the times in local.db and in
+the answers are moved to today, and the history is read by a probe.
+"""
+import json
+import pathlib
+import re
+import subprocess
+import sys
+import tarfile
+import time
+
+import lib
+from lib import check, eventually, same
+
+COMPAT = pathlib.Path(lib.HERE).parent / "compat"
+sys.path.insert(0, str(COMPAT))
+from answers import NODES, ask, fields, missing  # noqa: E402
+
+MOVE_TIMES = """
+import sqlite3, sys
+with sqlite3.connect("/var/lib/gantry/local.db") as db:
+    for table, column in [("event", "time"), ("audit", "time"), ("task", "created"), ("task", "started"),
+                          ("task", "ended")]:
+        db.execute(f"UPDATE {table} SET {column} = {column} + ? WHERE {column} > 0", [int(sys.argv[1])])
+"""
+
+
+def renumbered(text, old, new):
+    """Each lab has a pair of networks of its own."""
+    return re.sub(rf"10\.77\.({old}|{old + 1})\.", lambda found: f"10.77.{int(found[1]) - old + new}.", text)
+
+
+def moved(recorded, age):
+    for line in ["event ls", "audit ls", "task ls"]:
+        for row in recorded["same"][line]:
+            row.update({key: row[key] + age for key in ["time", "created", "started", "ended"] if row.get(key)})
+    return recorded
+
+
+def install(lab, release, networks, age):
+    """The nodes lose power, and come back with the release's files."""
+    for node in NODES:
+        lab("fault", "off", node)
+    with tarfile.open(release / "data.tar.xz") as data:
+        def unpack(name, node):
+            lab.run("tar", "-C", "/", "-x", "--numeric-owner", input=data.extractfile(f"./{name}.tar").read(),
+                    text=False, node=node)
+        unpack("shared", "node1")
+        for node in NODES:
+            lab.sh("find /var/lib/gantry -mindepth 1 -delete", node=node)
+            unpack(node, node)
+            lab.run("/usr/bin/python3", "-c", MOVE_TIMES, age, node=node)
+            conf = lab.run("cat", "/etc/corosync/corosync.conf", node=node)
+            lab.run("tee", "/etc/corosync/corosync.conf", input=renumbered(conf, *networks) + "\n", node=node)
+
+
+def history(lab, name, recorded):
+    file = lab.try_run("cat", "/var/lib/gantry/history", text=False).stdout
+    read = subprocess.run([f"{lib.BUILD}/tests/compat/history-probe", "node1", str(recorded["time"])], input=file,
+                          capture_output=True, check=False)
+    points = read.stdout.decode().split()
+    check(f"{name}: the history has its points", recorded["load"] and " ".join(recorded["load"]) in " ".join(points),
+          f"{read.stderr}\n{recorded['load']}\n{points}")
+
+
+def whole(lab):
+    status = ask(lab, "cluster status")[1] or {}
+    return status.get("quorate") and status.get("members") == 3 and ask(lab, "guest ls")[0] == 0
+
+
+def compare(lab, name, recorded):
+    for line, answer in recorded["same"].items():
+        lacks = []
+
+        def agrees():
+            status, present, said = ask(lab, line)
+            lacks[:] = [said] if status else missing(answer, present)
+            return not lacks
+        check(f"{name}: {line} answers all that it did", eventually(agrees, 60), "\n".join(lacks))
+
+
+def run_program(lab, name, recorded):
+    for step in recorded["program"]:
+        status, answer, said = ask(lab, step["command"])
+        lacks = set(step["fields"]) - fields(answer)
+        check(f"{name}: {step['command']} ends with {step['status']}, and has its fields",
+              status == step["status"] and not lacks, f"status {status}, lacks {sorted(lacks)}\n{said[-1500:]}")
+
+
+def restored(lab):
+    for guest, name in [("made", "made2"), ("tiny", "tiny2")]:
+        backup = min(row["id"] for row in ask(lab, "backup ls")[1] if row["name"] == guest)
+        status, _, said = ask(lab, f"backup restore {backup} --storage common --name {name} --to local")
+        check(f"0.1.0: the backup of {guest} is restored", status == 0, said)
+    same("0.1.0: with the container's files", "precious",
+         lab.sh("cat $(sed -n 's/^lxc.rootfs.path *= *\\(dir:\\)\\?//p' /var/lib/lxc/tiny2/config)/srv/data"))
+
+
+def open_release(lab, release):
+    text = (release / "answers.json").read_text()
+    recorded = json.loads(text)
+    lab("up", "--apart", len(NODES))
+    networks, age = (recorded["network"], int(lab("addr", "node1").split(".")[2])), int(time.time()) - recorded["time"]
+    recorded = moved(json.loads(renumbered(text, *networks)), age)
+    install(lab, release, networks, age)
+    history(lab, release.name, recorded)
+    for node in NODES:
+        lab("fault", "on", node)
+    lib.until(lambda: whole(lab), f"the cluster of {release.name} is whole")
+    compare(lab, release.name, recorded)
+    for node in NODES:
+        lib.succeeds(f"{release.name}: {node} keeps a copy of its store as it was",
+                     lab.try_run("test", "-s", "/var/lib/gantry/store.db.v2", node=node))
+    run_program(lab, release.name, recorded)
+    if "backup ls" in recorded["same"]:
+        restored(lab)
+    lab("down")
+
+
+def test(lab):
+    for answers in sorted(COMPAT.glob("*/answers.json")):
+        open_release(lab, answers.parent)
+
+
+lib.run(test, nodes=0)

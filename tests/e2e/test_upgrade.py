@@ -1,0 +1,236 @@
+#!/usr/bin/env python3
+# long: it builds the earlier releases
+"""test_upgrade.py - a cluster of three is upgraded node by node from each earlier release, while it works.
+
+The releases are built from this repository's history, once, in the lab's cache.
+"""
+import contextlib
+import json
+import os
+import pathlib
+import subprocess
+import threading
+
+import lib
+from lib import becomes, check, holds, proves, same, until
+from terminal import Terminal
+
+NODES = ["node1", "node2", "node3"]
+COMMITS = {"0.1.0": "c2e9899", "preview": "1d850a4"}
+CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "gantry-lab"
+BUILD_RELEASE = """
+git -C "$1" archive "$2" | tar -x
+meson setup build -Doptimization=0 -Ddebug=false -Dtests=false
+ninja -C build
+"""
+# The preview has neither launcher nor keeper, nor their settings.
+AS_PREVIEW = """
+cp -p /etc/rc.gantryd /etc/rc.gantryd.today
+printf '#!/bin/sh\\n[ $# -eq 0 ] || exec sleep 86400\\nexec /opt/gantry/build/agent/gantryd\\n' >/etc/rc.gantryd
+sed -i '/^ha:/,/^  watchdog/d' /etc/gantry/gantryd.yaml
+"""
+VM = """
+qemu-img create -q -f qcow2 "$2/$1.qcow2" 8M
+virsh -q define /dev/stdin <<XML
+<domain type='qemu'><name>$1</name><memory unit='MiB'>32</memory><os><type arch='x86_64'>hvm</type></os>
+<features><acpi/></features><devices><serial type='pty'/><disk type='file'><driver type='qcow2' cache='none'/>
+<source file='$2/$1.qcow2'/><target dev='vda'/></disk></devices></domain>
+XML
+virsh -q start "$1"
+"""
+
+
+def build(commit):
+    tree = CACHE / "releases" / commit
+    if not (tree / "built").exists():
+        tree.mkdir(parents=True, exist_ok=True)
+        ended = subprocess.run(["sh", "-ec", BUILD_RELEASE, "sh", f"{lib.HERE}/../..", commit], cwd=tree,
+                               capture_output=True, text=True, check=False)
+        if ended.returncode:
+            raise lib.Failed(f"{commit} is not built (a shallow clone lacks it): {ended.stdout[-2000:]}{ended.stderr}")
+        (tree / "built").touch()
+    return tree / "build"
+
+
+class Site:
+    """The lab, with the command lines of two releases."""
+
+    def __init__(self, lab, name):
+        self.lab, self.name, self.preview = lab, name, name == "preview"
+        self.old, self.new = f"{build(COMMITS[name])}/tui/gantry", f"{lib.BUILD}/tui/gantry"
+        self.version = subprocess.run([self.new, "--version"], capture_output=True, text=True).stdout.split()[1]
+        lab("up", "--apart", len(NODES))
+        self.today = lab.run("readlink", "/opt/gantry/build")
+        for node in NODES:
+            lab("fault", "off", node)
+            lab.sh('ln -sfn "$1" /opt/gantry/build; find /var/lib/gantry -mindepth 1 -delete;' +
+                   (AS_PREVIEW if self.preview else ""), f"/srv/lab/releases/{COMMITS[name]}/build", node=node)
+            lab("fault", "on", node)
+        for node in NODES:
+            until(lambda: self.attempt(self.old, node, "guest ls").returncode == 0, f"{node} answers")
+        self.run(self.old, "node1", "cluster create lab")
+        self.run(self.old, "node1", "cluster join node2 node3 --yes")
+
+    def attempt(self, program, node, line):
+        return self.lab.command("ws", program, "-H", node, "-o", "json", *line.split())
+
+    def run(self, program, node, line):
+        ended = self.attempt(program, node, line)
+        if ended.returncode:
+            raise lib.Failed(f"{line}: {ended.stderr}{ended.stdout}")
+        with contextlib.suppress(ValueError):
+            return json.loads(ended.stdout)
+
+    def upgrade(self, node):
+        """As the package does: the files, then the daemons of Gantry and no other."""
+        self.lab.sh('ln -sfn "$1" /opt/gantry/build', self.today, node=node)
+        if self.preview:
+            self.lab.sh("mv /etc/rc.gantryd.today /etc/rc.gantryd; pkill -P 1 -x sleep", node=node)
+        else:
+            self.lab.fault("term", "keeper", node)
+            self.lab.fault("term", "launcher", node)
+        same(f"{self.name}: {node} is upgraded", self.version, self.lab.agent_restart(node=node).hello["agent"])
+        until(lambda: self.attempt(self.new, node, f"guest set box --description {node}").returncode == 0,
+              "its store takes changes")
+
+    def processes(self):
+        """Of the guests that never migrate."""
+        return {node: self.lab.sh("pgrep -f 'guest=stay|^.lxc monitor' | sort", node=node) for node in NODES}
+
+    def migrates(self, what, guest, source, target, options=""):
+        program = self.old if self.lab.rpc(source).hello["agent"] != self.version else self.new
+        with proves(f"{self.name}: {what}"):
+            self.run(program, source, f"guest migrate {guest} {target} --yes {options}")
+            assert (self.lab.domstate(guest, source), self.lab.domstate(guest, target)) == (None, "running")
+            until(lambda: [target] == [row["node"] for row in self.run(self.new, "node1", "cluster guests")
+                                       if row["name"] == guest], "the cluster knows where it is")
+
+
+class Load(threading.Thread):
+    """Gives roles through all nodes in turn. Each that is acknowledged must be there in the end."""
+
+    def __init__(self, site):
+        super().__init__(daemon=True)
+        self.site, self.acknowledged, self.ended = site, set(), threading.Event()
+
+    def run(self):
+        for number in range(100000):
+            if self.site.attempt(self.site.old, NODES[number % 3], f"role set user{number} viewer").returncode == 0:
+                self.acknowledged.add(f"user{number}")
+            if self.ended.wait(0.3):
+                return
+
+
+def fill(site):
+    lab, old = site.lab, site.old
+    for number, node in enumerate(NODES, 1):
+        lab.sh(VM, f"stay{number}", "/srv/shared", node=node)
+    lab.sh(VM, "roam", "/srv/shared", node="node2")
+    lab.sh(VM, "heavy", "/var/lib/libvirt/images", node="node2")
+    lab("guest", "node2", "ct", "box", "--wait")
+    until(lambda: len(site.run(old, "node1", "cluster guests")) == 6, "the cluster knows its guests")
+    if site.preview:
+        return
+    site.run(old, "node1", "storage add common dir --path /srv/shared --shared --content images,backup")
+    for guest in ["stay1", "stay2", "stay3", "roam"]:
+        site.run(old, "node1", f"ha add {guest}")
+    site.run(old, "node1", "backup job-add often *:*:0/30 --storage common --guests stay2,box --keep-last 2")
+    until(lambda: len(site.run(old, "node1", "backup ls")) >= 2, "the job has made backups")
+
+
+def consoles(site):
+    for which, program, node, guest in [("old console, new agent", site.old, "node1", "stay1"),
+                                        ("new console, old agent", site.new, "node3", "stay3")]:
+        terminal = Terminal(node, size=(120, 30))
+        terminal.command[-2] = program
+        with terminal as console, proves(f"{site.name}: {which}: all nodes are shown, and a guest's console opens"):
+            console.shows("3/3 nodes")
+            console.go("2", "^ Guests", "stay1", "stay2", "stay3")
+            console.type("/", guest, "Enter")
+            console.lacks("stay2")
+            console.type("c")
+            until(lambda: site.lab.try_run("pgrep", "-f", "gantryd.* stream|exe stream", node=node).stdout,
+                  console.screen)
+
+
+def mixed(site):
+    """node1 is new, the others are old."""
+    for program, age in [(site.old, "old"), (site.new, "new")]:
+        for node in ["node1", "node3"]:
+            table = site.lab.command("ws", program, "-H", node, "guest", "ls")
+            check(f"{site.name}: the {age} command lists all guests through {node}",
+                  table.returncode == 0 and len(table.stdout.splitlines()) == 7, table)
+    same(f"{site.name}: node ls has each node's version", [site.version, "0.1.0", "0.1.0"],
+         [row["agent"] for row in sorted(site.run(site.new, "node3", "node ls"), key=lambda row: row["id"])])
+    consoles(site)
+    site.migrates("a running VM migrates from old to new", "roam", "node2", "node1")
+    site.migrates("and one with its disk", "heavy", "node2", "node1", "--with-disks")
+    if site.preview:
+        plan = site.attempt(site.new, "node1", "guest migrate roam node2 --plan")
+        holds("preview: the plan refuses the way back, and says what to do", "upgrade that node first", plan)
+        holds("preview: a method that it lacks is explained", "node3 runs Gantry 0.1.0; upgrade it",
+              site.attempt(site.new, "node3", "pool ls").stderr)
+    else:
+        site.migrates("a running VM migrates from new to old", "roam", "node1", "node3")
+        site.migrates("and one with its disk", "heavy", "node1", "node3", "--with-disks")
+        site.migrates("and back", "heavy", "node3", "node1", "--with-disks")
+
+
+def between_new_nodes(site):
+    site.migrates("beside an old node, a disk migrates between new ones", "heavy", "node1", "node2", "--with-disks")
+    site.migrates("and back, as its first copy is gone", "heavy", "node2", "node1", "--with-disks")
+
+
+def upgrade(site):
+    lab, load = site.lab, Load(site)
+    before = site.processes()
+    # Without a system, this VM never heeds its power button.
+    lab.sh(VM, "deaf", "/var/lib/libvirt/images")
+    until(lambda: site.attempt(site.old, "node1", "guest show deaf").returncode == 0, "the VM is known")
+    task = lab.rpc().call("guest.shutdown", guest="deaf", timeout=3000)["task"]
+    becomes(f"{site.name}: a task runs", "running", lambda: lab.rpc().call("task.show", task=task)["state"])
+    load.start()
+    try:
+        site.upgrade("node1")
+        same(f"{site.name}: the task runs on", "running", lab.rpc().call("task.show", task=task)["state"])
+        lab.sh("virsh -q destroy deaf")
+        same(f"{site.name}: and ends well", "done", lab.rpc().call("task.wait", task=task)["state"])
+        lab.sh("virsh -q undefine deaf")
+        until(lambda: len(site.run(site.new, "node1", "cluster guests")) == 6, "the VM is gone")
+        mixed(site)
+        site.upgrade("node2")
+        between_new_nodes(site)
+        site.upgrade("node3")
+    finally:
+        load.ended.set()
+        load.join()
+    same(f"{site.name}: no guest has stopped", before, site.processes())
+    lib.note(f"{len(load.acknowledged)} changes were acknowledged meanwhile")
+    for node in NODES:
+        becomes(f"{site.name}: {node} has each change that was acknowledged", set(),
+                lambda: load.acknowledged - {row["who"] for row in site.run(site.new, node, "role ls")})
+
+
+def afterwards(site):
+    def newest():
+        return max(row["id"] for row in site.run(site.new, "node1", "backup ls") if row["name"] == "stay2")
+    last = newest()
+    check("0.1.0: the job goes on making backups", lib.eventually(lambda: newest() > last))
+    site.run(site.new, "node1", "schedule remove often")
+    site.lab("fault", "off", "node3")
+    check("0.1.0: high availability still takes a lost node's guest over", lib.eventually(
+        lambda: "running" in (site.lab.domstate("stay3", "node1"), site.lab.domstate("stay3", "node2"))))
+
+
+def test(lab):
+    for name in COMMITS:
+        site = Site(lab, name)
+        fill(site)
+        upgrade(site)
+        if not site.preview:
+            afterwards(site)
+        lab.closing.close()
+        lab("down")
+
+
+lib.run(test, nodes=0)
