@@ -54,9 +54,8 @@ static const ConfEntry cluster_entries[] = {
     {"device_stop", CONF_LIST, .max = 64, .item = &word_item,
      .help = "the command that stops corosync-qdevice permanently"},
     {"port", CONF_INTEGER, .min = 1, .max = 65535, .fallback = "5440",
-     .help =
-         "the TCP and UDP port on which agents of a cluster reach each other; the same on all "
-         "nodes"},
+     .help = "the TCP port on which agents of a cluster reach each other; the same on all "
+             "nodes. High availability uses the next UDP port"},
     {NULL},
 };
 static const ConfEntry storage_entries[] = {

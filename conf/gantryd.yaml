@@ -44,8 +44,9 @@ roles:
 #  stop: []
 #  device_start: []
 #  device_stop: []
-# The TCP and UDP port, on the ring addresses of corosync.conf, on which the agents of a
-# cluster reach each other, encrypted; the same on all nodes.
+# The TCP port, on the ring addresses of corosync.conf, on which the agents of a
+# cluster reach each other, encrypted; the same on all nodes. The keepers of high availability
+# use the next UDP port.
 #  port: 5440
 
 # High availability. A node that can't reach the majority of the cluster for as long as the lease

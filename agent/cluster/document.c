@@ -48,6 +48,16 @@ gboolean document_check(const Store *store, const char *path, const json_t *para
     return FALSE;
 }
 
+void document_keep_unknown(const Store *store, const char *path, json_t *content,
+                           const char *known)
+{
+    g_autoptr(json_t) present = document_read(store, path, NULL);
+    g_auto(GStrv) names = g_strsplit(known, " ", -1);
+    for (char **name = names; *name; name++)
+        json_object_del(present, *name);
+    json_object_update_missing(content, present);
+}
+
 void document_require(const Store *store, StoreTransaction *transaction, const char *path)
 {
     guint64 revision = document_revision(store, path);

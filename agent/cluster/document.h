@@ -5,6 +5,11 @@
  * WIRE_ERROR_CONFLICT says so. Without that the change is made to what is there now: of two
  * at once, on whichever nodes, the later one is made to what the other left, and both hold.
  *
+ * Nodes of several releases share the documents, so these have no version but a rule: a reader
+ * passes over members that it does not know, and a writer keeps them. A member never changes
+ * its type or meaning; what an older agent must not pass over goes to a path that it does not
+ * read.
+ *
  * What the store holds, and where that is described:
  *
  *   guest/NUMBER, .../gantry, .../definition   guest/documents.h
@@ -46,6 +51,11 @@ typedef StoreTransaction *(*DocumentBuild)(const Store *store, gpointer user, GE
  * is awaited first. done may be called from within, when build refuses at once. */
 void document_change(Store *store, const json_t *params, DocumentBuild build, StoreDone done,
                      gpointer user);
+
+/* For who makes content anew: copies to it the members of the document there, but for those
+ * that known names (with blanks between) and those that content has. */
+void document_keep_unknown(const Store *store, const char *path, json_t *content,
+                           const char *known);
 
 /* Adds to the transaction that the document is as it is here now. */
 void document_require(const Store *store, StoreTransaction *transaction, const char *path);

@@ -6,6 +6,7 @@
 #include "agent/cluster/recover.h"
 #include "agent/guest/documents.h"
 #include "backend/corosync/quorum_device.h"
+#include "backend/store/stream.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
@@ -317,6 +318,23 @@ static void judge_minority(const ClusterFacts *facts, GPtrArray *list)
         *confirm ? confirm : "NODE,...");
 }
 
+static void judge_protocols(const ClusterFacts *facts, GPtrArray *list)
+{
+    g_autoptr(GPtrArray) nodes = corosync_conf_nodes(facts->conf);
+    for (guint i = 0; facts->store_part && i < nodes->len; i++) {
+        const CorosyncNode *node = nodes->pdata[i];
+        guint version = cluster_store_other_version(facts->store_part, node->id);
+        if (version && node->name)
+            add(list, EVENT_ERROR, g_strdup_printf("cluster/protocol/%s", node->name),
+                node->name,
+                "%s speaks version %u of the store's protocol and %s version %d, so they share "
+                "no "
+                "changes: upgrade %s",
+                node->name, version, facts->node, STORE_STREAM_VERSION,
+                version > STORE_STREAM_VERSION ? facts->node : node->name);
+    }
+}
+
 /* What has no quorum is said already. */
 static void judge_store(const ClusterFacts *facts, GPtrArray *list)
 {
@@ -331,6 +349,7 @@ static void judge_store(const ClusterFacts *facts, GPtrArray *list)
             "all nodes makes them the cluster's");
         return;
     }
+    judge_protocols(facts, list);
     if (!facts->store_settled)
         return;
     if (store->state == STORE_DIVERGED)

@@ -51,6 +51,10 @@ typedef struct {
 } ClusterStorePeer;
 const ClusterStorePeer *cluster_store_peer(const ClusterStore *part, guint node);
 
+/* The version of the store's protocol that the node's agent speaks, if it is not this one's:
+ * then nothing of it is understood. Else 0. */
+guint cluster_store_other_version(const ClusterStore *part, guint node);
+
 /* This node leads the store, or is alone in it. */
 gboolean cluster_store_leads(const ClusterStore *part);
 

@@ -59,6 +59,14 @@ void cluster_store_message(ClusterStore *part, const MembershipPeer *from, const
         (void)store_unpacker_feed(peer->unpacker, data, size, take_message, part);
         break;
     default:
+        if (size > 0 && *(const guint8 *)data != STORE_STREAM_VERSION)
+            peer->other_version = *(const guint8 *)data;
         break;
     }
+}
+
+guint cluster_store_other_version(const ClusterStore *part, guint node)
+{
+    const ClusterStoreProcess *peer = cluster_store_find(part, node);
+    return peer ? peer->other_version : 0;
 }

@@ -24,6 +24,7 @@ typedef struct {
     StoreHello hello;
     guint astray; /* so many of them in a row were out of another view */
     ClusterStorePeer line;
+    guint other_version; /* of the stream, if it has spoken another; else 0 */
 } ClusterStoreProcess;
 
 struct ClusterStore {

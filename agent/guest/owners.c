@@ -239,6 +239,7 @@ void guest_owner_write(GuestDocuments *documents, GuestOwner *owner)
         add_origin(content, object);
     else if (object && json_object_get(object, "from"))
         json_object_set(content, "from", json_object_get(object, "from"));
+    document_keep_unknown(documents->store, path, content, "from");
     char *text = json_dumps(content, JSON_COMPACT);
     StoreTransaction *transaction = store_transaction_new();
     if (object && (takes || is_own(documents, owner, object)))

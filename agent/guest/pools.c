@@ -60,6 +60,7 @@ static StoreTransaction *build_add(const Store *store, gpointer user, GError **e
     g_autoptr(json_t) pool = json_pack(
         "{s:s}", "comment",
         wire_get_string(request->params, "comment", wire_get_string(old, "comment", "")));
+    document_keep_unknown(store, path, pool, "");
     if (conf_check_name(request->object))
         return document_replace(store, path, pool);
     wire_error_set_field(error, WIRE_ERROR_PARAMS, "pool",

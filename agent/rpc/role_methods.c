@@ -47,6 +47,7 @@ static StoreTransaction *build_set(const Store *store, gpointer user, GError **e
     if (!path || !is_as_read(store, request, path, error))
         return NULL;
     g_autoptr(json_t) content = json_pack("{s:s}", "role", name);
+    document_keep_unknown(store, path, content, "");
     return document_replace(store, path, content);
 }
 

@@ -5,15 +5,15 @@
 
 #include <string.h>
 
-enum { VERSION = 2, CHUNK_HEAD = 14, LENGTH = 4 };
+enum { CHUNK_HEAD = 14, LENGTH = 4 };
 #define NO_BEGIN G_MAXUINT32
 
 static void code_head(ReplicaCodec *codec, StoreStreamKind *kind)
 {
-    guint8 version = VERSION, number = (guint8)*kind;
+    guint8 version = STORE_STREAM_VERSION, number = (guint8)*kind;
     replica_code_u8(codec, &version);
     replica_code_u8(codec, &number);
-    codec->bad |= version != VERSION;
+    codec->bad |= version != STORE_STREAM_VERSION;
     *kind = number;
 }
 

@@ -21,7 +21,10 @@
 
 #include <glib.h>
 
-#define STORE_CHUNK_MAX (256u << 10) /* bytes of one chunk, about */
+/* It is raised with each change of what the stream carries, replica messages and pieces too:
+ * here is where an agent sees that it can't talk to another, and says so. */
+#define STORE_STREAM_VERSION 2
+#define STORE_CHUNK_MAX      (256u << 10) /* bytes of one chunk, about */
 
 typedef enum { STORE_HELLO = 1, STORE_CHUNK = 2 } StoreStreamKind;
 

@@ -90,6 +90,20 @@ def run_program(lab, name, recorded):
               status == step["status"] and not lacks, f"status {status}, lacks {sorted(lacks)}\n{said[-1500:]}")
 
 
+def commands_of_the_preview(lab, name):
+    entries = ask(lab, "audit ls --limit 1000")[1]
+    same(f"{name}: audit ls has a start on another node, once", ["node2"],
+         [entry["node"] for entry in entries if entry["method"] == "guest.start" and entry["params"]["guest"] == "db"])
+    same(f"{name}: and each rename once, though all nodes keep it", 1,
+         sum(entry["method"] == "guest.rename" for entry in entries))
+    check(f"{name}: task ls has plans", any(task["method"] == "guest.plan" for task in ask(lab, "task ls")[1]))
+    operator = lab.rpc(user="operator")
+    lib.refused(f"{name}: guest.console takes 'what'", "state", "stopped", operator, "guest.console", guest="box",
+                what="console")
+    lib.refused(f"{name}: and gives a shell to admins only", "not-allowed", "admin", operator, "guest.console",
+                guest="box", what="shell")
+
+
 def restored(lab):
     for guest, name in [("made", "made2"), ("tiny", "tiny2")]:
         backup = min(row["id"] for row in ask(lab, "backup ls")[1] if row["name"] == guest)
@@ -115,14 +129,59 @@ def open_release(lab, release):
         lib.succeeds(f"{release.name}: {node} keeps a copy of its store as it was",
                      lab.try_run("test", "-s", "/var/lib/gantry/store.db.v2", node=node))
     run_program(lab, release.name, recorded)
+    commands_of_the_preview(lab, release.name)
     if "backup ls" in recorded["same"]:
         restored(lab)
     lab("down")
 
 
+LATER = """
+import json, sqlite3, sys
+with sqlite3.connect("/var/lib/gantry/store.db") as db:
+    for path, content in db.execute("SELECT path, content FROM document").fetchall():
+        if content.startswith(b"{") and path in sys.argv[2:]:
+            document = json.loads(content)
+            if sys.argv[1] == "add":
+                db.execute("UPDATE document SET content = ? WHERE path = ?",
+                           [json.dumps({**document, "later": [1]}).encode(), path])
+            elif document.get("later") == [1]:
+                print(path)
+"""
+# A document, the command that makes it, and one that changes it.
+DOCUMENTS = {
+    "guest/100": ("guest create vm a --disk 0", "guest rename a b"),
+    "guest/100/gantry": ("guest set 100 --tags one", "guest set 100 --tags two"),
+    "cluster/settings": ("cluster settings --drain-parallel 2", "cluster settings --drain-parallel 3"),
+    "role/user/rita": ("role set rita viewer", "role set rita operator"),
+    "pool/shop": ("pool add shop", "pool add shop --comment other"),
+    "storage/more": ("storage add more dir --path /srv/shared", "storage add more dir --path /srv/shared --shared"),
+    "schedule/job": ("backup job-add job 02:30 --storage local", "backup job-set job --keep-last 3"),
+    "notify/ops": ("notify add ops root", "notify add ops root --severity warning"),
+}
+
+
+def later_release(lab):
+    """The other way in time: what this agent does with a later one's files."""
+    lab("up", 1)
+    for make, _ in DOCUMENTS.values():
+        lab("gantry", "-H", "node1", *make.split())
+    lab("fault", "off", "node1")
+    lab.run("/usr/bin/python3", "-c", LATER, "add", *DOCUMENTS)
+    lab.run("tee", "-a", "/etc/gantry/gantryd.yaml", input="later: true\n")
+    lab("fault", "on", "node1")
+    lib.until(lambda: ask(lab, "guest show a")[0] == 0, "the agent answers")
+    lib.holds("a key of a later gantryd.yaml is a warning", 'unknown key "later"', lab.run("cat", "/var/log/gantryd.log"))
+    for _, change in DOCUMENTS.values():
+        lab("gantry", "-H", "node1", *change.split())
+    lib.until(lambda: [guest["name"] for guest in ask(lab, "cluster guests")[1]] == ["b"], "the store has the name")
+    same("a change keeps the members that a later release has added", sorted(DOCUMENTS),
+         sorted(lab.run("/usr/bin/python3", "-c", LATER, "list", *DOCUMENTS).split()))
+
+
 def test(lab):
     for answers in sorted(COMPAT.glob("*/answers.json")):
         open_release(lab, answers.parent)
+    later_release(lab)
 
 
 lib.run(test, nodes=0)

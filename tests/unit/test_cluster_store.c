@@ -310,6 +310,19 @@ static void test_agent_ends(World *world, gconstpointer data)
     WAIT_FOR(votes(world, 1) == 2 && has(world, 2, "anew"));
 }
 
+static void test_later_protocol(World *world, gconstpointer data)
+{
+    static const guint8 hello[] = {99, 1, 0, 0};
+    const ClusterStore *part = world->nodes[1].part;
+    g_assert_cmpuint(cluster_store_other_version(part, 2), ==, 0);
+    cluster_store_message(world->nodes[1].part, &(MembershipPeer){2, world->nodes[2].process},
+                          hello, sizeof hello);
+    g_assert_cmpuint(cluster_store_other_version(part, 2), ==, 99);
+    end_agent(world, 2);
+    begin_agent(world, 2);
+    WAIT_FOR(votes(world, 1) == 2 && cluster_store_other_version(part, 2) == 0);
+}
+
 /* Without a device neither of two that lose each other goes on. */
 static void test_apart(World *world, gconstpointer data)
 {
@@ -406,6 +419,7 @@ int main(int argc, char **argv)
         void (*run)(World *world, gconstpointer data);
     } scenarios[] = {
         {"/cluster-store/agent-ends", 0, test_agent_ends},
+        {"/cluster-store/later-protocol", 0, test_later_protocol},
         {"/cluster-store/apart", 0, test_apart},
         {"/cluster-store/device", 1, test_device},
         {"/cluster-store/recover", 1, test_recover},
