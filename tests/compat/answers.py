@@ -1,11 +1,15 @@
 """answers.py - what commands answer in a lab, and how that compares with what a release answered."""
 import json
+import re
 import shlex
 
 NODES = ["node1", "node2", "node3"]
 # What is measured or derived at the time of the question. Its presence and type still count.
-MOMENTARY = {"agent", "allocation", "available", "changed", "cpus", "disk_used", "free", "kvm", "memory", "next",
-             "total", "used", "volumes"}
+MOMENTARY = {"agent", "allocation", "available", "changed", "cpus", "disk_used", "doing", "free", "kvm", "log_size",
+             "memory", "next", "progress", "total", "used", "volumes"}
+# Fields that are there only on some machines, or only when something is wrong.
+CIRCUMSTANTIAL = re.compile(r"\.(psi_\w+|\w*reason|cpu_model|physical_cores|sockets|system|time_\w+) "
+                            r"|^\.(disks|disk_rates|filesystems)\[|\.disk_(read|write) ")
 
 
 def ask(lab, line):

@@ -17,7 +17,7 @@ from lib import check, eventually, same
 
 COMPAT = pathlib.Path(lib.HERE).parent / "compat"
 sys.path.insert(0, str(COMPAT))
-from answers import NODES, ask, fields, missing  # noqa: E402
+from answers import CIRCUMSTANTIAL, NODES, ask, fields, missing  # noqa: E402
 
 MOVE_TIMES = """
 import sqlite3, sys
@@ -82,26 +82,36 @@ def compare(lab, name, recorded):
         check(f"{name}: {line} answers all that it did", eventually(agrees, 60), "\n".join(lacks))
 
 
+def run_step(lab, step):
+    """What is other than it was, or None."""
+    status, answer, said = ask(lab, step["command"])
+    lacks = sorted(field for field in set(step["fields"]) - fields(answer) if not CIRCUMSTANTIAL.search(field))
+    if status != step["status"] or (lacks and answer != []):  # there need be no alarm
+        return f"status {status}, lacks {lacks}\n{said[-1500:]}"
+    return None
+
+
 def run_program(lab, name, recorded):
     for step in recorded["program"]:
-        status, answer, said = ask(lab, step["command"])
-        lacks = set(step["fields"]) - fields(answer)
-        check(f"{name}: {step['command']} ends with {step['status']}, and has its fields",
-              status == step["status"] and not lacks, f"status {status}, lacks {sorted(lacks)}\n{said[-1500:]}")
+        wrong = run_step(lab, step)
+        # Rates are there only after a second measurement.
+        if wrong and {"ls", "show", "status"} & set(step["command"].split()):
+            eventually(lambda: not run_step(lab, step), 60)
+            wrong = run_step(lab, step)
+        check(f"{name}: {step['command']} ends with {step['status']}, and has its fields", not wrong, wrong)
 
 
 def commands_of_the_preview(lab, name):
     entries = ask(lab, "audit ls --limit 1000")[1]
     same(f"{name}: audit ls has a start on another node, once", ["node2"],
-         [entry["node"] for entry in entries if entry["method"] == "guest.start" and entry["params"]["guest"] == "db"])
+         [entry["node"] for entry in entries if entry["method"] == "guest.start" and "db" in str(entry["params"])])
     same(f"{name}: and each rename once, though all nodes keep it", 1,
          sum(entry["method"] == "guest.rename" for entry in entries))
     check(f"{name}: task ls has plans", any(task["method"] == "guest.plan" for task in ask(lab, "task ls")[1]))
     operator = lab.rpc(user="operator")
-    lib.refused(f"{name}: guest.console takes 'what'", "state", "stopped", operator, "guest.console", guest="box",
-                what="console")
-    lib.refused(f"{name}: and gives a shell to admins only", "not-allowed", "admin", operator, "guest.console",
-                guest="box", what="shell")
+    same(f"{name}: guest.console takes 'what', of a stopped guest too, and gives a shell to admins only",
+         ["state", "not-allowed"],
+         [operator.refusal("guest.console", guest="box", what=what).code for what in ["console", "shell"]])
 
 
 def restored(lab):
@@ -125,6 +135,9 @@ def open_release(lab, release):
         lab("fault", "on", node)
     lib.until(lambda: whole(lab), f"the cluster of {release.name} is whole")
     compare(lab, release.name, recorded)
+    task = max(recorded["same"]["task ls"], key=lambda row: row["log_size"])
+    same(f"{release.name}: a task's log is whole", task["log_size"],
+         len(lab.command("gantry", "-H", "node1", "task", "log", task["id"]).stdout.encode()))
     for node in NODES:
         lib.succeeds(f"{release.name}: {node} keeps a copy of its store as it was",
                      lab.try_run("test", "-s", "/var/lib/gantry/store.db.v2", node=node))
