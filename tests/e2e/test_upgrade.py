@@ -195,7 +195,7 @@ def upgrade(site):
         same(f"{site.name}: the task runs on", "running", lab.rpc().call("task.show", task=task)["state"])
         lab.sh("virsh -q destroy deaf")
         same(f"{site.name}: and ends well", "done", lab.rpc().call("task.wait", task=task)["state"])
-        lab.sh("virsh -q undefine deaf")
+        site.run(site.new, "node1", "guest delete deaf --confirm deaf --all-disks")
         until(lambda: len(site.run(site.new, "node1", "cluster guests")) == 6, "the VM is gone")
         mixed(site)
         site.upgrade("node2")
