@@ -1,6 +1,7 @@
 #include "backend/guest/kvm/fields.h"
 
 #include "backend/guest/fields.h"
+#include "backend/guest/kvm/cpu.h"
 #include "backend/guest/kvm/devices.h"
 #include "backend/wire/message.h"
 
@@ -68,47 +69,6 @@ static void put_cores(xmlNode *domain, const json_t *value)
     put_topology(domain, "cores", number_of(value));
 }
 
-/* The levels of the x86-64 psABI as Proxmox VE has them: QEMU's plainest processor and the
- * features that come with the level. https://gitlab.com/x86-psABIs/x86-64-ABI */
-static const char *const level2[] = {"cx16",   "lahf_lm", "popcnt", "pni",
-                                     "sse4.1", "sse4.2",  "ssse3",  NULL};
-static const char *const level2_aes[] = {"cx16",   "lahf_lm", "popcnt", "pni", "sse4.1",
-                                         "sse4.2", "ssse3",   "aes",    NULL};
-static const char *const level3[] = {"cx16",  "lahf_lm", "popcnt", "pni",   "sse4.1", "sse4.2",
-                                     "ssse3", "aes",     "avx",    "avx2",  "bmi1",   "bmi2",
-                                     "f16c",  "fma",     "abm",    "movbe", "xsave",  NULL};
-static const struct {
-    const char *name;
-    const char *const *features;
-} levels[] = {{"x86-64-v2", level2}, {"x86-64-v2-AES", level2_aes}, {"x86-64-v3", level3}};
-
-static void put_cpu(xmlNode *domain, const json_t *value)
-{
-    const char *type = json_string_value(value);
-    xmlNode *cpu = kvm_edit_element(domain, "cpu");
-    gboolean host = strcmp(type, "host") == 0, host_model = strcmp(type, "host-model") == 0;
-    static const char *const parts[] = {"model", "vendor", "feature", "maxphysaddr", "cache"};
-    for (size_t i = 0; i < G_N_ELEMENTS(parts); i++)
-        kvm_edit_remove(cpu, parts[i], NULL, NULL);
-    kvm_edit_attribute(cpu, "mode",
-                       host         ? "host-passthrough"
-                       : host_model ? "host-model"
-                                    : "custom");
-    kvm_edit_attribute(cpu, "match", host || host_model ? NULL : "exact");
-    kvm_edit_attribute(cpu, "check", host || host_model ? NULL : "partial");
-    kvm_edit_attribute(cpu, "migratable", host ? "on" : NULL);
-    if (host || host_model)
-        return;
-    const char *const *features = NULL;
-    for (size_t i = 0; i < G_N_ELEMENTS(levels); i++)
-        if (strcmp(levels[i].name, type) == 0)
-            features = levels[i].features;
-    kvm_edit_text(cpu, "model", "%s", features ? "qemu64" : type);
-    kvm_edit_attribute(kvm_edit_element(cpu, "model"), "fallback", "forbid");
-    for (; features && *features; features++)
-        (void)kvm_edit_add(cpu, "feature", "policy", "require", "name", *features, NULL);
-}
-
 static void put_cpulimit(xmlNode *domain, const json_t *value)
 {
     xmlNode *tune = kvm_edit_element(domain, "cputune");
@@ -133,16 +93,30 @@ static void put_cpuunits(xmlNode *domain, const json_t *value)
 
 /* ---- the board ---- */
 
+/* What QEMU's docs/system/i386/hyperv.rst recommends, without those that need a certain
+ * processor or TSC and so would hinder a migration. Without the clock and the timers an idle
+ * Windows keeps a CPU of the node busy. */
+static void put_enlightenments(xmlNode *domain)
+{
+    static const char *const names[] = {"relaxed", "vapic",  "spinlocks", "vpindex", "runtime",
+                                        "synic",   "stimer", "tlbflush",  "ipi"};
+    xmlNode *hyperv = kvm_edit_element(domain, "features/hyperv");
+    xmlNode *clock = kvm_edit_element(domain, "clock");
+    for (size_t i = 0; i < G_N_ELEMENTS(names); i++)
+        kvm_edit_attribute(kvm_edit_element(hyperv, names[i]), "state", "on");
+    kvm_edit_attribute(kvm_edit_element(hyperv, "spinlocks"), "retries", "4095");
+    kvm_edit_remove(clock, "timer", "name", "hypervclock");
+    (void)kvm_edit_add(clock, "timer", "name", "hypervclock", "present", "yes", NULL);
+}
+
 /* Windows takes the board's clock for local time, and runs better when it finds Hyper-V. */
 static void put_ostype(xmlNode *domain, const json_t *value)
 {
     gboolean windows = g_str_has_prefix(json_string_value(value), "win");
     kvm_edit_attribute(kvm_edit_element(domain, "clock"), "offset",
                        windows ? "localtime" : "utc");
-    if (!windows || g_strcmp0(kvm_xml_attribute(domain, "type"), "kvm") != 0)
-        return;
-    kvm_edit_attribute(kvm_edit_element(domain, "features/hyperv/relaxed"), "state", "on");
-    kvm_edit_attribute(kvm_edit_element(domain, "features/hyperv/vapic"), "state", "on");
+    if (windows && g_strcmp0(kvm_xml_attribute(domain, "type"), "kvm") == 0)
+        put_enlightenments(domain);
 }
 
 /* Another chipset has other buses, on which libvirt places the devices anew. On q35 a device
@@ -356,33 +330,6 @@ static json_t *read_cores(const xmlNode *domain)
     return cores ? cores : json_integer(1);
 }
 
-static gboolean has_features(const xmlNode *cpu, const char *const *features)
-{
-    for (; *features; features++) {
-        const xmlNode *one = kvm_xml_child(cpu, "feature");
-        while (one && g_strcmp0(kvm_xml_attribute(one, "name"), *features) != 0)
-            one = kvm_xml_next(one);
-        if (!one || g_strcmp0(kvm_xml_attribute(one, "policy"), "require") != 0)
-            return FALSE;
-    }
-    return TRUE;
-}
-
-static json_t *read_cpu(const xmlNode *domain)
-{
-    const xmlNode *cpu = at(domain, "cpu");
-    const char *mode = kvm_xml_attribute(cpu, "mode");
-    const char *model = kvm_xml_text(kvm_xml_child(cpu, "model"));
-    if (g_strcmp0(mode, "host-passthrough") == 0)
-        return json_string("host");
-    if (g_strcmp0(mode, "host-model") == 0)
-        return json_string("host-model");
-    for (size_t i = G_N_ELEMENTS(levels); i > 0 && g_strcmp0(model, "qemu64") == 0; i--)
-        if (has_features(cpu, levels[i - 1].features))
-            return json_string(levels[i - 1].name);
-    return model ? wire_string(model) : NULL;
-}
-
 static json_t *read_cpulimit(const xmlNode *domain)
 {
     guint64 quota = 0, period = 0;
@@ -581,7 +528,7 @@ static const KvmField rows[] = {
     {"balloon", put_balloon, read_balloon},
     {"sockets", put_sockets, read_sockets},
     {"cores", put_cores, read_cores},
-    {"cpu", put_cpu, read_cpu},
+    {"cpu", kvm_cpu_put, kvm_cpu_read},
     {"cpulimit", put_cpulimit, read_cpulimit},
     {"cpuunits", put_cpuunits, read_cpuunits},
     {"ostype", put_ostype, read_ostype},

@@ -1,0 +1,18 @@
+/* guest/kvm/cpu - the field `cpu` of a VM as the <cpu> element of its definition. Pure.
+ *
+ * A value is "host", "host-model", a CPU model of libvirt, or a level of the x86-64 psABI
+ * (https://gitlab.com/x86-psABIs/x86-64-ABI) as Proxmox VE names them. A level runs on every
+ * Intel and AMD processor that has its instructions.
+ */
+#pragma once
+
+#include "backend/guest/kvm/edit.h"
+
+/* Keeps the topology. */
+void kvm_cpu_put(xmlNode *domain, const json_t *value);
+/* A new string; NULL when the definition names no model. */
+json_t *kvm_cpu_read(const xmlNode *domain);
+
+/* Changes a qemu64 CPU that libvirt would refuse on Intel, as Gantry 0.1.0 wrote them, into
+ * what kvm_cpu_put() writes. FALSE: there was nothing to change. */
+gboolean kvm_cpu_repair(xmlNode *domain);
