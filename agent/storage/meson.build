@@ -5,6 +5,7 @@ agent_sources += files(
   'fill.c',
   'images.c',
   'methods.c',
+  'secrets.c',
   'storages.c',
   'tasks.c',
   'upload.c',

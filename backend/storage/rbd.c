@@ -1,27 +1,37 @@
 /* Storages of the kind `rbd`: a pool of Ceph, whose volumes are images that all nodes reach.
  *
- * Ceph's own programs do the work: `rbd`, and `rados` for the room. They find the cluster and
- * the key as on every client of Ceph: in the file `config` (/etc/ceph/ceph.conf), and in the
- * keyring of `user` that it leads to. QEMU reaches the images by itself, without the kernel.
+ * Ceph's own programs do the work: `rbd`, and `rados` for the free space. They find the
+ * cluster in the file `config` (/etc/ceph/ceph.conf). The key of `user` is the storage's secret
+ * `key`, or else in the node's keyring. QEMU reaches the images by itself, without the kernel,
+ * and gets the key by credentials.h.
  *
  * A volume's name is its image's. What is not whole yet ends in PART; no listing shows it. The
  * snapshot `before` is vm-101-disk-0@before.
  */
+#include "backend/proc/program.h"
 #include "backend/storage/copy.h"
+#include "backend/storage/credentials.h"
+#include "backend/storage/secret.h"
 #include "backend/storage/tool.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
+#include <unistd.h>
 
 #define CONFIG "/etc/ceph/ceph.conf"
 #define PART   STORAGE_TOOL_PART
 
-enum { LOOK = STORAGE_TOOL_LOOK, CHANGE = STORAGE_TOOL_CHANGE };
+enum { LOOK = STORAGE_TOOL_LOOK, CHANGE = STORAGE_TOOL_CHANGE, BULK = STORAGE_TOOL_BULK };
 
 static const char *parameter(const StoragePlace *place, const char *name, const char *other)
 {
     return wire_get_string(place->parameters, name, other);
+}
+
+static const char *pool_of(const StoragePlace *place)
+{
+    return parameter(place, "pool", "rbd");
 }
 
 /* ---- Ceph's programs ---- */
@@ -30,7 +40,8 @@ enum { WORDS_MAX = 16 };
 
 /* Without a monitor they would wait for minutes. rados asks the monitors for settings first,
  * and would not say why they refuse it. rbd says it, and makes images by these settings. */
-static void put_words(const StoragePlace *place, const char *const *said, const char **words)
+static void put_words(const StoragePlace *place, const char *const *said, gboolean has_key,
+                      const char **words)
 {
     const char *const common[] = {"--conf",
                                   parameter(place, "config", CONFIG),
@@ -43,6 +54,8 @@ static void put_words(const StoragePlace *place, const char *const *said, const 
     words[count++] = said[0];
     for (size_t i = 0; i < G_N_ELEMENTS(common); i++)
         words[count++] = common[i];
+    if (has_key)
+        words[count++] = "--keyfile=/dev/stdin";
     if (strcmp(said[0], "rados") == 0)
         words[count++] = "--no-mon-config";
     for (size_t i = 1; said[i] && count < WORDS_MAX + G_N_ELEMENTS(common); i++)
@@ -59,19 +72,39 @@ static const StorageToolWord known[] = {
     {"(110) Connection timed out", WIRE_ERROR_UNAVAILABLE,
      "no monitor of the cluster answers: check its mon_host, and the network to it"},
     {"(13) Permission denied", WIRE_ERROR_UNAVAILABLE,
-     "the cluster refuses the key: check the keyring of the user"},
+     "the cluster refuses the key: check the storage's key, or the keyring of its user"},
     {"(1) Operation not permitted", WIRE_ERROR_UNAVAILABLE,
      "the user may not do that: check its caps"},
     {"(28) No space", WIRE_ERROR_STORAGE, "the pool is full"},
     {NULL},
 };
 
+/* Ceph would quote a malformed key in its error. */
+static gboolean stored_key(const StoragePlace *place, char **key, GError **error)
+{
+    g_autofree char *text = NULL;
+    if (!storage_secret(place, "key", &text, error))
+        return FALSE;
+    if (text && !g_regex_match_simple(
+                    "^A[A-Za-z0-9+/]{3}([A-Za-z0-9+/]{4})+[A-Za-z0-9+/]{2}[A-Za-z0-9+/=]{2}$",
+                    text, G_REGEX_DOLLAR_ENDONLY, 0))
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                         "storage %s: its key is no key of Ceph: give what 'ceph auth get-key "
+                         "client.%s' prints",
+                         place->name, parameter(place, "user", "admin"));
+    *key = g_steal_pointer(&text);
+    return TRUE;
+}
+
 static gboolean run(const StoragePlace *place, guint seconds, char **output, GError **error,
                     const char *const *said)
 {
     const char *words[2 * WORDS_MAX];
-    put_words(place, said, words);
-    return storage_tool_run(place, known, words, seconds, output, error);
+    g_autofree char *key = NULL;
+    if (!stored_key(place, &key, error))
+        return FALSE;
+    put_words(place, said, key != NULL, words);
+    return storage_tool_feed(place, known, words, key, seconds, output, error);
 }
 #define RUN(place, seconds, output, error, ...)                                                \
     run(place, seconds, output, error, (const char *const[]){__VA_ARGS__, NULL})
@@ -90,12 +123,63 @@ static json_t *ask(const StoragePlace *place, GError **error, const char *const 
 #define ASK(place, error, ...)                                                                 \
     ask(place, error, (const char *const[]){__VA_ARGS__, "--format", "json", NULL})
 
-/* ---- the pool ---- */
+/* ---- the key ---- */
 
-static const char *pool_of(const StoragePlace *place)
+/* Of the lines "name = value" of ceph-conf; "" when there is none. Caller frees. */
+static char *setting(const char *lines, const char *name)
 {
-    return parameter(place, "pool", "rbd");
+    g_autofree char *start = g_strdup_printf("\n%s = ", name);
+    const char *found = strstr(lines, start), *value = found ? found + strlen(start) : "";
+    return g_strndup(value, strcspn(value, "\n"));
 }
+
+/* The key that Ceph's programs find on this node; NULL: none, as in a cluster without cephx. */
+static char *keyring_key(const StoragePlace *place)
+{
+    g_autofree char *name = g_strconcat("client.", parameter(place, "user", "admin"), NULL);
+    g_autofree char *output = NULL;
+    const char *const show[] = {"ceph-conf", "--conf", parameter(place, "config", CONFIG),
+                                "--name",    name,     "--show-config",
+                                NULL};
+    if (!program_run(show, LOOK, &output, NULL))
+        return NULL;
+    g_autofree char *given = setting(output, "key"), *file = setting(output, "keyfile");
+    g_autofree char *paths = setting(output, "keyring");
+    char *key = NULL;
+    if (*given)
+        return g_steal_pointer(&given);
+    if (g_file_get_contents(file, &key, NULL, NULL))
+        return g_strstrip(key);
+    g_auto(GStrv) keyrings = g_strsplit_set(paths, ",; \t", -1);
+    for (char **keyring = keyrings; *keyring; keyring++) {
+        const char *const print[] = {"ceph-authtool", *keyring, "--name", name,
+                                     "--print-key",   NULL};
+        if (access(*keyring, R_OK) == 0)
+            return program_run(print, LOOK, &key, NULL) ? key : NULL;
+    }
+    return NULL;
+}
+
+/* Call it after the cluster has answered, so that a wrong key never replaces a good one. */
+static gboolean provide_key(const StoragePlace *place, GError **error)
+{
+    g_autofree char *key = NULL;
+    if (!stored_key(place, &key, error))
+        return FALSE;
+    if (!key)
+        key = keyring_key(place);
+    const StorageCredential credential = {parameter(place, "config", CONFIG), pool_of(place),
+                                          parameter(place, "user", "admin"), key};
+    return !key || storage_credential_put(place->name, &credential, error);
+}
+
+static gboolean rbd_deactivate(const StoragePlace *place, GError **error)
+{
+    storage_credential_remove(place->name);
+    return TRUE;
+}
+
+/* ---- the pool ---- */
 
 static const json_t *find_pool(const json_t *pools, const char *name)
 {
@@ -109,7 +193,7 @@ static const json_t *find_pool(const json_t *pools, const char *name)
     return NULL;
 }
 
-/* Each byte of a guest's takes the room of its copies. */
+/* rados counts the bytes of all replicas, used and free; a guest's byte takes one of each. */
 static gboolean rbd_measure(const StoragePlace *place, StorageRoom *room, GError **error)
 {
     g_autoptr(json_t) answer = ASK(place, error, "rados", "df");
@@ -129,7 +213,11 @@ static gboolean rbd_measure(const StoragePlace *place, StorageRoom *room, GError
     gint64 copies = objects > 0 ? wire_get_integer(pool, "num_object_copies", 0) / objects : 1;
     guint64 used = (guint64)wire_get_integer(pool, "size_bytes", 0);
     guint64 left = (guint64)wire_get_integer(answer, "total_avail", 0) * 1024;
-    *room = (StorageRoom){.total = used + left / (guint64)MAX(copies, 1), .used = used};
+    if (!provide_key(place, error))
+        return FALSE;
+    copies = MAX(copies, 1);
+    *room =
+        (StorageRoom){.total = (used + left) / (guint64)copies, .used = used / (guint64)copies};
     return TRUE;
 }
 
@@ -170,7 +258,8 @@ static void rbd_offer(const StoragePlace *place, json_t *offers)
 
 static gboolean rbd_activate(const StoragePlace *place, GError **error)
 {
-    return RUN(place, LOOK, NULL, error, "rbd", "ls", "--pool", pool_of(place));
+    return RUN(place, LOOK, NULL, error, "rbd", "ls", "--pool", pool_of(place)) &&
+           provide_key(place, error);
 }
 
 /* ---- volumes ---- */
@@ -223,6 +312,10 @@ static void put_address(const StoragePlace *place, const char *volume, StorageAd
                                                      parameter(place, "config", CONFIG), "user",
                                                      parameter(place, "user", "admin")),
                                 .format = STORAGE_RAW};
+    json_object_set_new(address->network, "credential", json_string(place->name));
+    g_autofree char *key = storage_credential_file(address->network);
+    if (!key)
+        (void)json_object_del(address->network, "credential");
 }
 
 static gboolean rbd_locate(const StoragePlace *place, const char *volume,
@@ -284,8 +377,8 @@ static gboolean remove_image(const StoragePlace *place, const char *name, GError
 {
     g_autofree char *image = image_of(place, name);
     g_autoptr(GError) failure = NULL;
-    if ((RUN(place, CHANGE, NULL, &failure, "rbd", "snap", "purge", "--no-progress", image) &&
-         RUN(place, CHANGE, NULL, &failure, "rbd", "rm", "--no-progress", image)) ||
+    if ((RUN(place, BULK, NULL, &failure, "rbd", "snap", "purge", "--no-progress", image) &&
+         RUN(place, BULK, NULL, &failure, "rbd", "rm", "--no-progress", image)) ||
         g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND))
         return TRUE;
     g_propagate_error(error, g_steal_pointer(&failure));
@@ -336,7 +429,8 @@ static gboolean change_snapshot(const StoragePlace *place, const char *act, cons
     g_autofree char *full = g_strdup_printf("%s@%s", image, snapshot);
     return storage_tool_check_name(place, volume, error) &&
            storage_tool_check_name(place, snapshot, error) &&
-           RUN(place, CHANGE, NULL, error, "rbd", "snap", act, "--no-progress", full);
+           RUN(place, strcmp(act, "create") == 0 ? CHANGE : BULK, NULL, error, "rbd", "snap",
+               act, "--no-progress", full);
 }
 
 static gboolean rbd_snapshot(const StoragePlace *place, const char *volume,
@@ -367,10 +461,10 @@ static gboolean copy_into(const StoragePlace *place, const StorageAddress *from,
     g_auto(StorageAddress) to = {0};
     guint64 size;
     g_autofree char *image = image_of(place, part), *whole = image_of(place, wish->name);
+    if (!storage_tool_size(from, wish, &size, error) || !create(place, part, size, error))
+        return FALSE;
     put_address(place, part, &to);
-    return storage_image_size(from, &size, error) &&
-           create(place, part, MAX(size, wish->size), error) &&
-           storage_copy_image(place, from, snapshot, &to, TRUE, job, error) &&
+    return storage_copy_image(place, from, snapshot, &to, STORAGE_COPY_SPARSE, job, error) &&
            RUN(place, CHANGE, NULL, error, "rbd", "rename", image, whole);
 }
 
@@ -401,7 +495,7 @@ static const StorageAbility abilities[] = {
 const StorageDriver storage_driver_rbd = {
     .kind = "rbd",
     .label = "Ceph RBD",
-    .parameters = "pool config user",
+    .parameters = "pool config user key",
     .needed = 1,
     .contents = STORAGE_IMAGES,
     .shared = TRUE,
@@ -409,6 +503,7 @@ const StorageDriver storage_driver_rbd = {
     .abilities = abilities,
     .ability_count = G_N_ELEMENTS(abilities),
     .activate = rbd_activate,
+    .deactivate = rbd_deactivate,
     .measure = rbd_measure,
     .marker = rbd_marker,
     .list = rbd_list,

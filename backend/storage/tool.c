@@ -26,8 +26,15 @@ static void explain(const StoragePlace *place, const StorageToolWord *known, GEr
 gboolean storage_tool_run(const StoragePlace *place, const StorageToolWord *known,
                           const char *const *words, guint seconds, char **said, GError **error)
 {
+    return storage_tool_feed(place, known, words, NULL, seconds, said, error);
+}
+
+gboolean storage_tool_feed(const StoragePlace *place, const StorageToolWord *known,
+                           const char *const *words, const char *input, guint seconds,
+                           char **said, GError **error)
+{
     GError *failure = NULL;
-    if (program_run(words, seconds, said, &failure))
+    if (program_feed(words, input, seconds, said, &failure))
         return TRUE;
     explain(place, known, failure, error);
     return FALSE;
@@ -62,12 +69,12 @@ gboolean storage_tool_await_device(const char *device, GError **error)
 }
 
 gboolean storage_tool_fill(const StoragePlace *place, const char *device,
-                           const StorageAddress *from, const char *snapshot, const Job *job,
-                           GError **error)
+                           StorageCopyTarget kind, const StorageAddress *from,
+                           const char *snapshot, const Job *job, GError **error)
 {
     const StorageAddress to = {STORAGE_AT_BLOCK, (char *)(gintptr)device, NULL, STORAGE_RAW};
     return storage_tool_await_device(device, error) &&
-           storage_copy_image(place, from, snapshot, &to, TRUE, job, error);
+           storage_copy_image(place, from, snapshot, &to, kind, job, error);
 }
 
 gboolean storage_tool_size(const StorageAddress *from, const StorageWish *wish, guint64 *size,

@@ -3,12 +3,14 @@
  */
 #pragma once
 
+#include "backend/storage/copy.h"
 #include "backend/storage/driver.h"
 #include "backend/wire/error.h"
 
 enum {
-    STORAGE_TOOL_LOOK = 15,   /* seconds for a question */
-    STORAGE_TOOL_CHANGE = 300 /* and for a change; a copy is a job */
+    STORAGE_TOOL_LOOK = 15,    /* seconds for a question */
+    STORAGE_TOOL_CHANGE = 300, /* for a change; a copy is a job */
+    STORAGE_TOOL_BULK = 86400  /* for one that touches every block, however large the volume */
 };
 
 /* A part of what such a program says when it fails, and what that is. Ended by NULL. */
@@ -21,6 +23,10 @@ typedef struct {
 /* As program_run(). */
 gboolean storage_tool_run(const StoragePlace *place, const StorageToolWord *known,
                           const char *const *words, guint seconds, char **said, GError **error);
+/* As program_feed(): the way to hand a secret to a program. */
+gboolean storage_tool_feed(const StoragePlace *place, const StorageToolWord *known,
+                           const char *const *words, const char *input, guint seconds,
+                           char **said, GError **error);
 
 /* For names that stand in the words of programs, in devices and in QEMU's options: letters,
  * digits, '-', '_' and '.'. */
@@ -38,8 +44,8 @@ gboolean storage_tool_await_device(const char *device, GError **error);
 
 /* Fills a block device that is there and large enough. */
 gboolean storage_tool_fill(const StoragePlace *place, const char *device,
-                           const StorageAddress *from, const char *snapshot, const Job *job,
-                           GError **error);
+                           StorageCopyTarget kind, const StorageAddress *from,
+                           const char *snapshot, const Job *job, GError **error);
 /* The size that the copy of from needs for that wish. */
 gboolean storage_tool_size(const StorageAddress *from, const StorageWish *wish, guint64 *size,
                            GError **error);

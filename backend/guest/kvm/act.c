@@ -35,18 +35,6 @@ static gboolean check(const KvmAct *act, int result, GError **error)
     return FALSE;
 }
 
-static gboolean act_start(const KvmAct *act, GError **error)
-{
-    gboolean paused = wire_get_boolean(act->params, "paused", FALSE);
-    if (virDomainHasManagedSaveImage(act->domain, 0) == 1)
-        job_log(act->job, "restoring the saved memory of %s", act->name);
-    else
-        job_log(act->job, "starting %s%s", act->name, paused ? ", paused" : "");
-    return check(act,
-                 virDomainCreateWithFlags(act->domain, paused ? VIR_DOMAIN_START_PAUSED : 0),
-                 error);
-}
-
 static gboolean act_reset(const KvmAct *act, GError **error)
 {
     return check(act, virDomainReset(act->domain, 0), error);
@@ -180,7 +168,7 @@ static gboolean act_rename(const KvmAct *act, GError **error)
 }
 
 static gboolean (*const handlers[GUEST_ACT_COUNT])(const KvmAct *, GError **) = {
-    [GUEST_ACT_START] = act_start,
+    [GUEST_ACT_START] = kvm_act_start,
     [GUEST_ACT_SHUTDOWN] = kvm_act_shutdown,
     [GUEST_ACT_STOP] = kvm_act_stop,
     [GUEST_ACT_REBOOT] = kvm_act_reboot,

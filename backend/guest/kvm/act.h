@@ -19,6 +19,7 @@ typedef struct {
     json_t **result; /* what it answers, when it is more than that it is done */
 } KvmAct;
 
+gboolean kvm_act_start(const KvmAct *act, GError **error);
 gboolean kvm_act_shutdown(const KvmAct *act, GError **error);
 gboolean kvm_act_reboot(const KvmAct *act, GError **error);
 gboolean kvm_act_stop(const KvmAct *act, GError **error);

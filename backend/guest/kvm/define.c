@@ -1,6 +1,7 @@
 /* Giving a VM a definition as a whole: one of Gantry's, or as somebody has written it. */
 #include "backend/guest/kvm/snapshots.h"
 
+#include "backend/storage/credentials.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -46,6 +47,8 @@ KvmDomain *kvm_define(KvmConnection *connection, const char *text, unsigned flag
 
 gboolean kvm_attach(KvmDomain *domain, const char *native, const char *text, unsigned flags)
 {
+    /* If this fails for the disk's storage, libvirt's error names the secret. */
+    (void)storage_credentials_publish(virDomainGetConnect(domain), NULL);
     char *mark = mark_make(native);
     gboolean attached = virDomainAttachDeviceFlags(domain, text, flags) == 0;
     mark_remove(mark);

@@ -1,6 +1,8 @@
 #include "backend/guest/kvm/disk.h"
 
 #include "backend/guest/kvm/needs.h"
+#include "backend/storage/copy.h"
+#include "backend/storage/credentials.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
@@ -16,6 +18,44 @@ static void put_hosts(xmlNode *source, const json_t *hosts)
         (void)kvm_edit_add(source, "host", "name", name, "port", colon ? colon + 1 : NULL,
                            NULL);
     }
+}
+
+static void put_auth(xmlNode *source, const char *user, const char *storage)
+{
+    g_autofree char *usage = g_strconcat(STORAGE_CREDENTIAL_USAGE, storage, NULL);
+    if (storage)
+        (void)kvm_edit_add(kvm_edit_add(source, "auth", "username", user, NULL), "secret",
+                           "type", "ceph", "usage", usage, NULL);
+}
+
+/* libvirt takes <auth> in either place. */
+static const xmlNode *auth_of(const xmlNode *disk)
+{
+    const xmlNode *auth = kvm_xml_child(kvm_xml_child(disk, "source"), "auth");
+    return auth ? auth : kvm_xml_child(disk, "auth");
+}
+
+const char *kvm_disk_secret(const xmlNode *disk)
+{
+    return kvm_xml_attribute(kvm_xml_child(auth_of(disk), "secret"), "usage");
+}
+
+gboolean kvm_disks_add_auth(xmlNode *domain)
+{
+    gboolean changed = FALSE;
+    for (xmlNode *disk = kvm_edit_find(domain, "devices/disk"); disk;
+         disk = kvm_edit_next(disk)) {
+        xmlNode *source = kvm_edit_find(disk, "source");
+        const char *image = kvm_xml_attribute(source, "name");
+        const char *config = kvm_xml_attribute(kvm_xml_child(source, "config"), "file");
+        g_autofree char *user = NULL;
+        if (!image || !config || auth_of(disk))
+            continue;
+        g_autofree char *storage = storage_credential_find(config, image, &user);
+        put_auth(source, user, storage);
+        changed |= storage != NULL;
+    }
+    return changed;
 }
 
 void kvm_disk_put_source(xmlNode *disk, const StorageAddress *address)
@@ -38,6 +78,8 @@ void kvm_disk_put_source(xmlNode *disk, const StorageAddress *address)
         put_hosts(source, json_object_get(address->network, "hosts"));
         (void)kvm_edit_add(source, "config", "file",
                            wire_get_string(address->network, "config", NULL), NULL);
+        put_auth(source, wire_get_string(address->network, "user", NULL),
+                 wire_get_string(address->network, "credential", NULL));
         break;
     }
 }
@@ -95,16 +137,22 @@ xmlNode *kvm_disk_put(xmlNode *node, const GuestVolume *volume, const char *bus,
     return element;
 }
 
-/* pool/image of RBD, as its driver tells it. */
-static json_t *network_of(const xmlNode *source)
+/* pool/image of RBD, as its driver tells it. A disk without <auth> is reached with the key of
+ * the storage that has its pool. */
+static json_t *network_of(const xmlNode *disk)
 {
-    json_t *network =
-        json_pack("{s:o,s:o}", "protocol", wire_string(kvm_xml_attribute(source, "protocol")),
-                  "name", wire_string(kvm_xml_attribute(source, "name")));
+    const xmlNode *source = kvm_xml_child(disk, "source"), *auth = auth_of(disk);
+    const char *image = kvm_xml_attribute(source, "name");
     const char *config = kvm_xml_attribute(kvm_xml_child(source, "config"), "file");
-    if (config)
-        json_object_set_new(network, "config", wire_string(config));
-    return network;
+    const char *usage = kvm_disk_secret(disk);
+    g_autofree char *user = g_strdup(kvm_xml_attribute(auth, "username")), *storage = NULL;
+    if (usage && g_str_has_prefix(usage, STORAGE_CREDENTIAL_USAGE))
+        storage = g_strdup(usage + strlen(STORAGE_CREDENTIAL_USAGE));
+    else if (!auth && config && image)
+        storage = storage_credential_find(config, image, &user);
+    return json_pack("{s:o,s:o,s:s*,s:s*,s:s*}", "protocol",
+                     wire_string(kvm_xml_attribute(source, "protocol")), "name",
+                     wire_string(image), "config", config, "user", user, "credential", storage);
 }
 
 void kvm_disk_locate(KvmConnection *connection, KvmXml *xml, const KvmXmlDisk *disk,
@@ -114,11 +162,31 @@ void kvm_disk_locate(KvmConnection *connection, KvmXml *xml, const KvmXmlDisk *d
     address->format = g_strcmp0(disk->format, "qcow2") == 0 ? STORAGE_QCOW2 : STORAGE_RAW;
     if (disk->network) {
         address->kind = STORAGE_AT_NETWORK;
-        address->network =
-            network_of(kvm_xml_child(kvm_disk_find(xml, disk->target), "source"));
+        address->network = network_of(kvm_disk_find(xml, disk->target));
         return;
     }
     address->path = kvm_disk_path(connection, disk, &file);
     address->kind =
         file && g_strcmp0(disk->type, "block") != 0 ? STORAGE_AT_FILE : STORAGE_AT_BLOCK;
+}
+
+gboolean kvm_disk_grow_to(KvmDomain *domain, const GuestDisk *disk, const StorageAddress *to,
+                          const Job *job, GError **error)
+{
+    guint64 size = 0;
+    if (to->kind == STORAGE_AT_BLOCK && !storage_image_size(to, &size, error))
+        return FALSE;
+    if (size <= disk->size)
+        return TRUE;
+    g_autofree char *text = g_format_size_full(size, G_FORMAT_SIZE_IEC_UNITS);
+    if (virDomainBlockResize(domain, disk->name, size, VIR_DOMAIN_BLOCK_RESIZE_BYTES) != 0) {
+        kvm_error_set(error,
+                      "the disk %s can't move while the VM runs: its new storage makes it %s. "
+                      "Resize it to that first, or shut the VM down",
+                      disk->name, text);
+        return FALSE;
+    }
+    job_warn(job, "the disk %s has grown to %s, as its new storage rounds it up", disk->name,
+             text);
+    return TRUE;
 }

@@ -4,6 +4,7 @@
  */
 #pragma once
 
+#include "backend/guest/disks.h"
 #include "backend/guest/driver.h"
 #include "backend/guest/kvm/edit.h"
 #include "backend/guest/kvm/kvm.h"
@@ -20,6 +21,16 @@ xmlNode *kvm_disk_put(xmlNode *node, const GuestVolume *volume, const char *bus,
 void kvm_disk_put_source(xmlNode *disk, const StorageAddress *address);
 /* The same in place of what it says, with the format. address NULL: the drive is empty. */
 void kvm_disk_replace_source(xmlNode *disk, const StorageAddress *address);
+/* The usage name of the libvirt secret of a <disk>, borrowed; or NULL. */
+const char *kvm_disk_secret(const xmlNode *disk);
+/* Gives each Ceph disk without <auth> the libvirt secret of the storage that has its pool.
+ * FALSE: there was no such disk. */
+gboolean kvm_disks_add_auth(xmlNode *domain);
 /* The way back. Of an empty drive the address has neither path nor network. */
 void kvm_disk_locate(KvmConnection *connection, KvmXml *xml, const KvmXmlDisk *disk,
                      StorageAddress *address);
+
+/* QEMU mirrors a running VM's disk only to one of the same size, and LVM and ZFS round a new
+ * volume up: so the disk grows to the size of such a device first, with a warning. */
+gboolean kvm_disk_grow_to(KvmDomain *domain, const GuestDisk *disk, const StorageAddress *to,
+                          const Job *job, GError **error);

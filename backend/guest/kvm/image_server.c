@@ -1,5 +1,7 @@
 #include "backend/guest/kvm/image_server.h"
 
+#include "backend/proc/program.h"
+#include "backend/storage/credentials.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -65,7 +67,8 @@ static void add_option(GString *options, const char *name, const char *value)
         g_string_append_printf(options, ",%s=%s", name, escaped->str);
 }
 
-static char *options_of(const StorageAddress *image, const char *format, gboolean read_only)
+static char *options_of(const StorageAddress *image, const char *format, gboolean read_only,
+                        gboolean has_key)
 {
     GString *options =
         g_string_new(read_only ? "force-share=on,read-only=on" : "discard=unmap");
@@ -78,6 +81,7 @@ static char *options_of(const StorageAddress *image, const char *format, gboolea
         add_option(options, "file.image", name[1]);
         add_option(options, "file.user", wire_get_string(image->network, "user", NULL));
         add_option(options, "file.conf", wire_get_string(image->network, "config", NULL));
+        add_option(options, "file.key-secret", has_key ? "key" : NULL);
     }
     return g_string_free(options, FALSE);
 }
@@ -101,11 +105,15 @@ gboolean image_server_start(ImageServer *server, const StorageAddress *image,
         return FALSE;
     }
     server->socket = g_build_filename(server->place, "nbd", NULL);
-    g_autofree char *options = options_of(image, format, read_only);
-    const char *words[] = {
-        "qemu-nbd",     "--persistent", "--shared=8",
-        "--socket",     server->socket, read_only ? "--read-only" : cache_of(image),
-        "--image-opts", options,        NULL};
+    g_autofree char *key = storage_credential_file(image->network);
+    g_autofree char *options = options_of(image, format, read_only, key != NULL);
+    g_autofree char *secret =
+        key ? g_strconcat("--object=secret,id=key,format=base64,file=", key, NULL) : NULL;
+    const char *words[] = {"qemu-nbd",     "--persistent",
+                           "--shared=8",   "--socket",
+                           server->socket, read_only ? "--read-only" : cache_of(image),
+                           "--image-opts", options,
+                           secret,         NULL};
     /* Else it takes fresh memory from the kernel for each large request. */
     g_auto(GStrv) environment = g_environ_setenv(
         g_get_environ(), "GLIBC_TUNABLES",
@@ -113,10 +121,8 @@ gboolean image_server_start(ImageServer *server, const StorageAddress *image,
     if (!g_spawn_async("/", (char **)(gintptr)words, environment,
                        G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD, follow_parent, NULL,
                        &server->process, &failure)) {
-        wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
-                       "qemu-nbd can't be started: %s; install qemu-utils", failure->message);
         remove_place(server);
-        return FALSE;
+        return program_start_failed(words[0], failure, error);
     }
     if (wait_for(server, wire_get_string(image->network, "name", image->path), error))
         return TRUE;

@@ -1,7 +1,9 @@
 /* Whether a domain of another node could live here. Everything that stands in the way is
  * said at once. */
+#include "backend/guest/kvm/disk.h"
 #include "backend/guest/kvm/image.h"
 #include "backend/guest/kvm/move.h"
+#include "backend/storage/credentials.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>
@@ -226,6 +228,27 @@ static void check_disk(const KvmMoveCheck *check, const MoveDisk *disk)
     move_verdict_place(check->verdict, disk->target, TRUE, path);
 }
 
+/* QEMU gets the key of a Ceph disk from the libvirt of its own node. */
+static void check_secrets(const KvmMoveCheck *check)
+{
+    const xmlNode *disk =
+        kvm_xml_child(kvm_xml_child(kvm_xml_root(check->xml), "devices"), "disk");
+    (void)storage_credentials_publish(check->connection, NULL);
+    for (; disk; disk = kvm_xml_next(disk)) {
+        const char *usage = kvm_disk_secret(disk);
+        if (!usage || !g_str_has_prefix(usage, STORAGE_CREDENTIAL_USAGE))
+            continue;
+        virSecretPtr secret =
+            virSecretLookupByUsage(check->connection, VIR_SECRET_USAGE_TYPE_CEPH, usage);
+        if (secret)
+            (void)virSecretFree(secret);
+        else
+            move_verdict_add(check->verdict, "see gantry storage ls for its state there",
+                             "libvirt there has no key for the storage %s",
+                             usage + strlen(STORAGE_CREDENTIAL_USAGE));
+    }
+}
+
 static void check_room(const KvmMoveCheck *check)
 {
     g_autoptr(GHashTable) wanted =
@@ -348,6 +371,7 @@ gboolean kvm_move_check(KvmConnection *connection, const MoveOffer *offer, const
                          "there is no storage %s there", offer->storage);
     for (guint i = 0; i < offer->disks->len; i++)
         check_disk(&check, offer->disks->pdata[i]);
+    check_secrets(&check);
     check_room(&check);
     kvm_check_machine(&check);
     check_memory(&check);

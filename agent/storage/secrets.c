@@ -1,0 +1,212 @@
+#include "agent/storage/secrets.h"
+
+#include "agent/agent.h"
+#include "agent/cluster/cluster.h"
+#include "agent/cluster/document.h"
+#include "agent/core/alarms.h"
+#include "agent/storage/catalog.h"
+#include "backend/storage/credentials.h"
+#include "backend/storage/secret.h"
+#include "backend/wire/error.h"
+
+enum { DEADLINE = 15000 /* ms */ };
+
+static gpointer run_load(gpointer data, GError **error)
+{
+    return secret_key_load(SECRET_KEY_PATH, error);
+}
+
+static void key_free(gpointer key)
+{
+    secret_key_free(key);
+}
+
+/* done gets this node's SecretKey. */
+static void load_key(Agent *agent, WorkerDone done, gpointer user)
+{
+    worker_submit(agent->workers, &(WorkerJob){.key = "the node's key",
+                                               .deadline = DEADLINE,
+                                               .run = run_load,
+                                               .free_result = key_free,
+                                               .done = done,
+                                               .user = user});
+}
+
+/* ---- storage.add ---- */
+
+typedef struct {
+    Request *request;
+    RequestHandler next;
+} Sealing;
+
+/* The next parameter from this row on that is a secret with a text; or NULL. */
+static const WireParameter *next_secret(const WireParameter *row, const json_t *params)
+{
+    while (row->name && !(row->secret && *wire_get_string(params, row->name, "")))
+        row++;
+    return row->name ? row : NULL;
+}
+
+/* A new object, empty for a new storage. */
+static json_t *read_stored(const Request *request)
+{
+    g_autofree char *path = g_strconcat(STORAGE_CATALOG_PATH "/",
+                                        wire_get_string(request->params, "storage", ""), NULL);
+    return document_read(request->agent->store, path, NULL);
+}
+
+static void on_key_to_seal(gpointer result, const GError *error, gpointer user)
+{
+    g_autofree Sealing *sealing = user;
+    g_autoptr(SecretKey) key = result;
+    Request *request = sealing->request;
+    if (!key) {
+        request_fail(request, g_error_copy(error));
+        return;
+    }
+    json_t *params = request->params;
+    g_autoptr(json_t) old = read_stored(request);
+    for (const WireParameter *row = request->method->parameters;
+         (row = next_secret(row, params)); row++)
+        json_object_set_new(
+            params, row->name,
+            secret_seal(key, request->agent->node, wire_get_string(params, row->name, ""),
+                        json_object_get(json_object_get(old, "parameters"), row->name)));
+    sealing->next(request);
+}
+
+void storage_secrets_seal(Request *request, RequestHandler next)
+{
+    if (next_secret(request->method->parameters, request->params))
+        load_key(request->agent, on_key_to_seal,
+                 g_memdup2(&(Sealing){request, next}, sizeof(Sealing)));
+    else
+        next(request);
+}
+
+void storage_secrets_keep(const Request *request, json_t *parameters)
+{
+    g_autoptr(json_t) old = read_stored(request);
+    gboolean same =
+        json_equal(json_object_get(old, "kind"), json_object_get(request->params, "kind"));
+    for (const WireParameter *row = request->method->parameters; row->name; row++) {
+        const json_t *given = json_object_get(parameters, row->name);
+        json_t *kept = json_object_get(json_object_get(old, "parameters"), row->name);
+        if (row->secret && given && !secret_is_sealed(given))
+            (void)json_object_del(parameters, row->name);
+        else if (!given && same && secret_is_sealed(kept))
+            json_object_set(parameters, row->name, kept);
+    }
+}
+
+/* ---- between the nodes ---- */
+
+gboolean storage_secrets_awaited(const Agent *agent, const json_t *document)
+{
+    const char *name;
+    json_t *value;
+    json_object_foreach(json_object_get(document, "parameters"), name, value)
+    {
+        if (secret_is_sealed(value) && !secret_has_box(value, agent->node))
+            return TRUE;
+    }
+    return FALSE;
+}
+
+static gboolean add_if_sealed(const StoreDocument *document, gpointer user)
+{
+    g_autoptr(json_t) storage = document_parse(document->content);
+    const char *name;
+    json_t *value;
+    json_object_foreach(json_object_get(storage, "parameters"), name, value)
+    {
+        if (secret_is_sealed(value))
+            json_object_set(user, document->path, storage);
+    }
+    return TRUE;
+}
+
+/* The documents that have a secret, by path; a new object. */
+static json_t *read_sealed(const Agent *agent)
+{
+    json_t *documents = json_object();
+    if (agent->store)
+        store_each(agent->store, STORAGE_CATALOG_PATH, add_if_sealed, documents);
+    return documents;
+}
+
+/* NULL: there is no cluster, or its file is not read yet. */
+static GStrv member_names(const Agent *agent)
+{
+    const CorosyncText *conf = agent->cluster ? cluster_part_conf(agent->cluster) : NULL;
+    if (!conf)
+        return NULL;
+    g_autoptr(GPtrArray) nodes = corosync_conf_nodes(conf);
+    GStrv names = g_new0(char *, nodes->len + 1);
+    for (guint i = 0; i < nodes->len; i++) {
+        const CorosyncNode *node = nodes->pdata[i];
+        names[i] = g_strdup(node->name ? node->name : "");
+    }
+    return names;
+}
+
+/* A commit that another node's was ahead of is not repeated: that change brings the next call.
+ */
+static void on_key_to_share(gpointer result, const GError *error, gpointer user)
+{
+    Agent *agent = user;
+    g_autoptr(SecretKey) key = result;
+    g_autoptr(json_t) documents = key ? read_sealed(agent) : NULL;
+    g_auto(GStrv) members = member_names(agent);
+    const char *path, *name;
+    json_t *document, *value;
+    json_object_foreach(documents, path, document)
+    {
+        g_autoptr(json_t) before = json_deep_copy(document);
+        json_object_foreach(json_object_get(document, "parameters"), name, value)
+        {
+            if (secret_is_sealed(value))
+                secret_share(key, agent->node, (const char *const *)members, value);
+        }
+        if (!json_equal(before, document))
+            store_commit(agent->store, document_replace(agent->store, path, document), NULL,
+                         NULL);
+    }
+}
+
+void storage_secrets_share(Agent *agent)
+{
+    g_autoptr(json_t) documents = read_sealed(agent);
+    if (json_object_size(documents) > 0)
+        load_key(agent, on_key_to_share, agent);
+}
+
+/* ---- libvirt ---- */
+
+static gpointer run_publish(gpointer uri, GError **error)
+{
+    return storage_credentials_publish_at(uri, error) ? json_true() : NULL;
+}
+
+static void on_published(gpointer result, const GError *error, gpointer user)
+{
+    const Agent *agent = user;
+    /* A libvirt that is down or hangs has an alarm already. */
+    if (g_error_matches(error, WIRE_ERROR, WIRE_ERROR_FAILED))
+        alarms_raise(agent->alarms, EVENT_ERROR, "libvirt-secrets", agent->node, "%s",
+                     error->message);
+    else if (!error)
+        alarms_clear(agent->alarms, "libvirt-secrets");
+}
+
+void storage_secrets_publish(Agent *agent)
+{
+    worker_submit(agent->workers, &(WorkerJob){.key = "libvirt's secrets",
+                                               .deadline = DEADLINE,
+                                               .run = run_publish,
+                                               .data = g_strdup(agent->config->libvirt_uri),
+                                               .free_data = g_free,
+                                               .free_result = wire_json_free,
+                                               .done = on_published,
+                                               .user = agent});
+}

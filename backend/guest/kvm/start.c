@@ -1,0 +1,56 @@
+/* Starting a VM, and repairing what Gantry 0.1.0 defined in a way that does not start. */
+#include "backend/guest/kvm/act.h"
+#include "backend/guest/kvm/cpu.h"
+#include "backend/guest/kvm/disk.h"
+
+#include "backend/storage/credentials.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+
+/* Whether the saved definition was changed. Whatever fails here, the start says why. */
+static gboolean repair(const KvmAct *act, gboolean (*change)(xmlNode *domain), const char *what)
+{
+    g_autoptr(KvmXml) xml =
+        kvm_domain_xml(act->domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, NULL);
+    if (!xml || !change(kvm_edit_root(xml)))
+        return FALSE;
+    g_autofree char *text = kvm_edit_print(xml);
+    g_autoptr(KvmDomain) defined = kvm_define(act->connection, text, 0);
+    if (defined)
+        job_log(act->job, "the definition of %s is updated: %s", act->name, what);
+    return defined != NULL;
+}
+
+static gboolean create(const KvmAct *act, gboolean paused, GError **error)
+{
+    if (virDomainCreateWithFlags(act->domain, paused ? VIR_DOMAIN_START_PAUSED : 0) == 0)
+        return TRUE;
+    kvm_error_set(error, "vm %s can't be %s", act->name, guest_act_participle(act->act));
+    return FALSE;
+}
+
+gboolean kvm_act_start(const KvmAct *act, GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    gboolean paused = wire_get_boolean(act->params, "paused", FALSE);
+    gboolean saved = virDomainHasManagedSaveImage(act->domain, 0) == 1;
+    if (saved) {
+        job_log(act->job, "restoring the saved memory of %s", act->name);
+    } else {
+        (void)repair(act, kvm_cpu_repair, "its CPU no longer asks for AMD's svm");
+        job_log(act->job, "starting %s%s", act->name, paused ? ", paused" : "");
+    }
+    if (!storage_credentials_publish(act->connection, &failure))
+        job_warn(act->job, "%s", failure->message);
+    g_clear_error(&failure);
+    if (create(act, paused, &failure))
+        return TRUE;
+    /* Only after QEMU has failed to connect: a VM whose QEMU may read the keyring stays as it
+     * is, and so can still move to a node with 0.1.0, which has no libvirt secret. */
+    if (!saved && strstr(failure->message, "error connecting") &&
+        repair(act, kvm_disks_add_auth, "its Ceph disks take their key from libvirt"))
+        return create(act, paused, error);
+    g_propagate_error(error, g_steal_pointer(&failure));
+    return FALSE;
+}

@@ -1,0 +1,204 @@
+/* DIRECTORY/STORAGE.key is the key, and STORAGE.json says what it is for:
+ * {"config", "pool", "user", "version"}. The version is random, and changes with the key. */
+#include "backend/storage/credentials.h"
+
+#include "backend/wire/error.h"
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <libvirt/libvirt.h>
+#include <libvirt/virterror.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define DIRECTORY "/run/gantry-credentials"
+#define KEY       ".key"
+#define ABOUT     ".json"
+
+static char *path_of(const char *storage, const char *ending)
+{
+    return g_strconcat(DIRECTORY "/", storage, ending, NULL);
+}
+
+static char *read_key(const char *storage)
+{
+    g_autofree char *path = path_of(storage, KEY);
+    char *key = NULL;
+    (void)g_file_get_contents(path, &key, NULL, NULL);
+    return key;
+}
+
+static json_t *read_about(const char *storage)
+{
+    g_autofree char *path = path_of(storage, ABOUT);
+    return json_load_file(path, 0, NULL);
+}
+
+/* By storage; a new object. */
+static json_t *read_all(void)
+{
+    json_t *all = json_object();
+    g_autoptr(GDir) directory = g_dir_open(DIRECTORY, 0, NULL);
+    for (const char *name; directory && (name = g_dir_read_name(directory));) {
+        if (!g_str_has_suffix(name, ABOUT))
+            continue;
+        g_autofree char *storage = g_strndup(name, strlen(name) - strlen(ABOUT));
+        (void)json_object_set_new(all, storage, read_about(storage));
+    }
+    return all;
+}
+
+static gboolean says(const json_t *about, const char *name, const char *value)
+{
+    return g_strcmp0(wire_get_string(about, name, NULL), value) == 0;
+}
+
+static gboolean write_file(const char *storage, const char *ending, const char *text,
+                           GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    g_autofree char *path = path_of(storage, ending);
+    (void)mkdir(DIRECTORY, 0700);
+    return g_file_set_contents_full(path, text, -1, G_FILE_SET_CONTENTS_CONSISTENT, 0600,
+                                    &failure) ||
+           wire_fail(error, WIRE_ERROR_UNAVAILABLE, "storage %s: its key can't be kept: %s",
+                     storage, failure->message);
+}
+
+gboolean storage_credential_put(const char *storage, const StorageCredential *credential,
+                                GError **error)
+{
+    g_autofree char *key = read_key(storage);
+    g_autoptr(json_t) old = read_about(storage);
+    if (g_strcmp0(key, credential->key) == 0 && says(old, "config", credential->config) &&
+        says(old, "pool", credential->pool) && says(old, "user", credential->user))
+        return TRUE;
+    g_autofree char *version = g_uuid_string_random(), *path = path_of(storage, ABOUT);
+    g_autoptr(json_t) about =
+        json_pack("{s:s,s:s,s:s,s:s}", "config", credential->config, "pool", credential->pool,
+                  "user", credential->user, "version", version);
+    g_autofree char *text = json_dumps(about, 0);
+    /* A new key never stands beside the old version, which libvirt would take for done. */
+    (void)unlink(path);
+    return write_file(storage, KEY, credential->key, error) &&
+           write_file(storage, ABOUT, text, error);
+}
+
+void storage_credential_remove(const char *storage)
+{
+    g_autofree char *about = path_of(storage, ABOUT), *key = path_of(storage, KEY);
+    (void)unlink(about);
+    (void)unlink(key);
+}
+
+char *storage_credential_file(const json_t *network)
+{
+    /* The name may come from a definition, and goes into QEMU's options. */
+    const char *storage = wire_get_string(network, "credential", "");
+    if (!*storage || storage[strspn(storage, G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "-_.")])
+        return NULL;
+    g_autofree char *path = path_of(storage, KEY);
+    return access(path, R_OK) == 0 ? g_steal_pointer(&path) : NULL;
+}
+
+char *storage_credential_find(const char *config, const char *image, char **user)
+{
+    g_autoptr(json_t) all = read_all();
+    g_autofree char *pool = g_path_get_dirname(image);
+    const char *storage;
+    json_t *about;
+    json_object_foreach(all, storage, about)
+    {
+        if (says(about, "config", config) && says(about, "pool", pool)) {
+            *user = g_strdup(wire_get_string(about, "user", NULL));
+            return g_strdup(storage);
+        }
+    }
+    return NULL;
+}
+
+/* ---- libvirt's secrets: https://libvirt.org/formatsecret.html ---- */
+
+typedef virSecret LibvirtSecret;
+G_DEFINE_AUTOPTR_CLEANUP_FUNC(LibvirtSecret, virSecretFree)
+
+static LibvirtSecret *define(virConnectPtr connection, const char *uuid, const char *usage,
+                             const char *version)
+{
+    g_autofree char *text = g_markup_printf_escaped(
+        "<secret ephemeral='no' private='yes'><uuid>%s</uuid>"
+        "<description>The key of a storage of Gantry, version %s</description>"
+        "<usage type='ceph'><name>%s</name></usage></secret>",
+        uuid, version, usage);
+    return virSecretDefineXML(connection, text, 0);
+}
+
+static gboolean set_refused(const char *storage, GError **error)
+{
+    return wire_fail(error, WIRE_ERROR_FAILED,
+                     "storage %s: libvirt does not take its key, which VMs on it need: %s",
+                     storage, virGetLastErrorMessage());
+}
+
+/* Nobody can read a private secret, so its description tells which key it has. That is written
+ * last. */
+static gboolean publish(virConnectPtr connection, const char *storage, const char *version,
+                        GError **error)
+{
+    g_autofree char *usage = g_strconcat(STORAGE_CREDENTIAL_USAGE, storage, NULL);
+    g_autoptr(LibvirtSecret) secret =
+        virSecretLookupByUsage(connection, VIR_SECRET_USAGE_TYPE_CEPH, usage);
+    g_autofree char *text = secret ? virSecretGetXMLDesc(secret, 0) : NULL;
+    g_autofree char *encoded = read_key(storage), *uuid = g_uuid_string_random();
+    if (!encoded || (text && strstr(text, version)))
+        return TRUE;
+    if (secret)
+        (void)virSecretGetUUIDString(secret, uuid);
+    else
+        secret = define(connection, uuid, usage, "none");
+    gsize size = 0;
+    g_autofree guchar *key = g_base64_decode(encoded, &size);
+    if (!secret || virSecretSetValue(secret, key, size, 0) != 0)
+        return set_refused(storage, error);
+    g_autoptr(LibvirtSecret) done = define(connection, uuid, usage, version);
+    return done || set_refused(storage, error);
+}
+
+gboolean storage_credentials_publish(virConnectPtr connection, GError **error)
+{
+    /* One process at a time: else the slower one could put an older key under a newer version,
+     * or define a second secret of the same usage. */
+    int lock = open(DIRECTORY, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (lock < 0)
+        return TRUE;
+    while (flock(lock, LOCK_EX) != 0 && errno == EINTR)
+        ;
+    g_autoptr(json_t) all = read_all();
+    gboolean good = TRUE;
+    const char *storage;
+    json_t *about;
+    json_object_foreach(all, storage, about)
+    {
+        good &= publish(connection, storage, wire_get_string(about, "version", "?"),
+                        good ? error : NULL);
+    }
+    (void)close(lock);
+    return good;
+}
+
+gboolean storage_credentials_publish_at(const char *uri, GError **error)
+{
+    g_autoptr(json_t) all = read_all();
+    if (json_object_size(all) == 0)
+        return TRUE;
+    virConnectPtr connection = virConnectOpen(uri);
+    if (!connection)
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "libvirt at %s can't be reached: %s",
+                         uri, virGetLastErrorMessage());
+    gboolean good = storage_credentials_publish(connection, error);
+    (void)virConnectClose(connection);
+    return good;
+}

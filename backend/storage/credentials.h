@@ -1,0 +1,44 @@
+/* storage/credentials - a storage's key on this node, for the programs that open its volumes.
+ *
+ * A driver puts the key here once the server has accepted it. It lies in /run, which is memory,
+ * where only root reads it. qemu-img and qemu-nbd are given the name of that file. The QEMU of
+ * a VM is not root and gets the key from libvirt, as a private secret with the usage name
+ * STORAGE_CREDENTIAL_USAGE + the storage's name. A definition names the secret by that alone,
+ * so it is valid on every node. libvirt keeps its secrets across a reboot, and after the
+ * storage is removed: VMs on it go on starting, also without the agent.
+ *
+ * An address (StorageAddress.network) whose volume needs a key has "credential": the storage's
+ * name. Everything here blocks.
+ */
+#pragma once
+
+#include <glib.h>
+#include <jansson.h>
+
+#define STORAGE_CREDENTIAL_USAGE "gantry-"
+
+struct _virConnect;
+
+/* A client of Ceph. Strings are borrowed. */
+typedef struct {
+    const char *config, *pool, *user;
+    const char *key; /* base64 */
+} StorageCredential;
+
+/* Writes nothing when it is as before. */
+gboolean storage_credential_put(const char *storage, const StorageCredential *credential,
+                                GError **error);
+void storage_credential_remove(const char *storage);
+
+/* The file with the key of that address, which may be NULL. NULL: it has none on this node.
+ * Caller frees. */
+char *storage_credential_file(const json_t *network);
+/* The storage whose key opens an image ("pool/image") of that Ceph cluster, and *user. Caller
+ * frees both. NULL: there is none. */
+char *storage_credential_find(const char *config, const char *image, char **user);
+
+/* Gives libvirt the keys that it lacks, or that have changed. WIRE_ERROR_FAILED names the first
+ * storage for which that failed; the others are done all the same. */
+gboolean storage_credentials_publish(struct _virConnect *connection, GError **error);
+/* The same with a connection of its own, which is opened only if there are keys. */
+gboolean storage_credentials_publish_at(const char *uri, GError **error);

@@ -1,0 +1,195 @@
+#include "backend/storage/secret.h"
+
+#include "backend/proc/directory.h"
+#include "backend/storage/copy.h"
+#include "backend/wire/error.h"
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <sodium.h>
+#include <string.h>
+#include <unistd.h>
+
+struct SecretKey {
+    guchar public[crypto_box_PUBLICKEYBYTES], private[crypto_box_SECRETKEYBYTES];
+    char *address; /* the public key in base64 */
+};
+
+/* ---- the key pair: its file holds the seed ---- */
+
+/* Of two processes that make one at once, both go on with the first one's. */
+static gboolean make_seed(const char *path, GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    g_autofree char *fresh = g_strdup_printf("%s.%08x", path, g_random_int());
+    g_autofree char *directory = g_path_get_dirname(path);
+    char seed[crypto_box_SEEDBYTES];
+    randombytes_buf(seed, sizeof seed);
+    if (!directory_make(directory, error))
+        return FALSE;
+    if (!g_file_set_contents_full(fresh, seed, sizeof seed,
+                                  G_FILE_SET_CONTENTS_CONSISTENT | G_FILE_SET_CONTENTS_DURABLE,
+                                  0400, &failure))
+        return wire_fail(error, WIRE_ERROR_STORAGE, "this node's key can't be made: %s",
+                         failure->message);
+    int problem = link(fresh, path) == 0 || errno == EEXIST ? 0 : errno;
+    (void)unlink(fresh);
+    if (!problem)
+        problem = storage_copy_settle(directory);
+    return !problem || wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be made: %s", path,
+                                 g_strerror(problem));
+}
+
+SecretKey *secret_key_load(const char *path, GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    g_autofree char *seed = NULL;
+    gsize size = 0;
+    if (sodium_init() < 0) {
+        wire_error_set(error, WIRE_ERROR_INTERNAL, "libsodium does not start");
+        return NULL;
+    }
+    if (access(path, F_OK) != 0 && !make_seed(path, error))
+        return NULL;
+    if (!g_file_get_contents(path, &seed, &size, &failure) || size != crypto_box_SEEDBYTES) {
+        wire_error_set(error, WIRE_ERROR_STORAGE,
+                       "this node's key, %s, can't be used: %s. Restore the file, or remove it "
+                       "to get the secrets from the other nodes again",
+                       path, failure ? failure->message : "it is damaged");
+        return NULL;
+    }
+    SecretKey *key = g_new(SecretKey, 1);
+    (void)crypto_box_seed_keypair(key->public, key->private, (const guchar *)seed);
+    sodium_memzero(seed, size);
+    key->address = g_base64_encode(key->public, sizeof key->public);
+    return key;
+}
+
+void secret_key_free(SecretKey *key)
+{
+    if (!key)
+        return;
+    sodium_memzero(key->private, sizeof key->private);
+    g_free(key->address);
+    g_free(key);
+}
+
+/* ---- boxes ---- */
+
+static json_t *entries_of(const json_t *sealed)
+{
+    return json_object_get(sealed, "sealed");
+}
+
+gboolean secret_is_sealed(const json_t *value)
+{
+    return json_is_object(entries_of(value));
+}
+
+gboolean secret_has_box(const json_t *sealed, const char *node)
+{
+    return json_object_get(json_object_get(entries_of(sealed), node), "box") != NULL;
+}
+
+/* An entry whose key is none stays without a box. */
+static void fill(json_t *entry, const char *text)
+{
+    gsize key_size = 0, length = strlen(text);
+    g_autofree guchar *public = g_base64_decode(wire_get_string(entry, "to", ""), &key_size);
+    g_autofree guchar *box = g_malloc(length + crypto_box_SEALBYTES);
+    if (key_size != crypto_box_PUBLICKEYBYTES ||
+        crypto_box_seal(box, (const guchar *)text, length, public) != 0)
+        return;
+    g_autofree char *encoded = g_base64_encode(box, length + crypto_box_SEALBYTES);
+    json_object_set_new(entry, "box", json_string(encoded));
+}
+
+static gboolean is_for(const SecretKey *key, const json_t *entry)
+{
+    return g_str_equal(wire_get_string(entry, "to", ""), key->address);
+}
+
+static char *open_entry(const SecretKey *key, const json_t *entry)
+{
+    gsize size = 0;
+    g_autofree guchar *box = g_base64_decode(wire_get_string(entry, "box", ""), &size);
+    if (!is_for(key, entry) || size < crypto_box_SEALBYTES)
+        return NULL;
+    g_autofree guchar *text = g_malloc0(size - crypto_box_SEALBYTES + 1);
+    return crypto_box_seal_open(text, box, size, key->public, key->private) == 0
+               ? (char *)g_steal_pointer(&text)
+               : NULL;
+}
+
+/* By the key and not by the name: a node may have been renamed. */
+char *secret_open(const SecretKey *key, const json_t *sealed)
+{
+    const char *node;
+    json_t *entry;
+    json_object_foreach(entries_of(sealed), node, entry)
+    {
+        char *text = open_entry(key, entry);
+        if (text)
+            return text;
+    }
+    return NULL;
+}
+
+json_t *secret_seal(const SecretKey *key, const char *node, const char *text,
+                    const json_t *before)
+{
+    json_t *entries = json_object(), *entry;
+    const char *name;
+    json_object_foreach(entries_of(before), name, entry) json_object_set_new(
+        entries, name, json_pack("{s:s}", "to", wire_get_string(entry, "to", "")));
+    json_object_set_new(entries, node, json_pack("{s:s}", "to", key->address));
+    json_object_foreach(entries, name, entry) fill(entry, text);
+    return json_pack("{s:o}", "sealed", entries);
+}
+
+void secret_share(const SecretKey *key, const char *node, const char *const *members,
+                  json_t *sealed)
+{
+    g_autofree char *text = secret_open(key, sealed);
+    json_t *entries = entries_of(sealed), *entry = json_object_get(entries, node);
+    const char *name;
+    void *next;
+    /* The only box may be for a key that this node has lost, and that can still be restored. */
+    if (!text && json_object_size(entries) == 1 && entry)
+        return;
+    if (!text || !is_for(key, entry))
+        json_object_set_new(entries, node, json_pack("{s:s}", "to", key->address));
+    if (!text)
+        return;
+    json_object_foreach_safe(entries, next, name, entry)
+    {
+        gboolean member = !members || g_str_equal(name, node) || g_strv_contains(members, name);
+        /* A stranger's request stays: removed, it would be made again at once, without end. */
+        if (!member && json_object_get(entry, "box"))
+            (void)json_object_del(entries, name);
+        else if (member && !json_object_get(entry, "box"))
+            fill(entry, text);
+    }
+}
+
+gboolean storage_secret(const StoragePlace *place, const char *name, char **text,
+                        GError **error)
+{
+    const json_t *value = json_object_get(place->parameters, name);
+    /* storage.scan has what somebody has just typed. */
+    if (!secret_is_sealed(value)) {
+        *text = json_string_length(value) ? g_strdup(json_string_value(value)) : NULL;
+        return TRUE;
+    }
+    g_autoptr(SecretKey) key = secret_key_load(SECRET_KEY_PATH, error);
+    if (!key)
+        return FALSE;
+    char *opened = secret_open(key, value);
+    if (!opened)
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                         "storage %s: its %s has not reached this node. Start a node that has "
+                         "it, or give it again with 'gantry storage add --%s -'",
+                         place->name, name, name);
+    *text = opened;
+    return TRUE;
+}

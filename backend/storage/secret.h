@@ -1,0 +1,49 @@
+/* storage/secret - keys and passwords of storages, encrypted for each node of a cluster.
+ *
+ * Each node has an X25519 key pair that never leaves it. A parameter of a storage that is
+ * marked secret in the row of storage.add is stored, and handed to tasks, in this form:
+ *
+ *   {"sealed": {"node1": {"to": PUBLIC KEY, "box": CIPHERTEXT},
+ *               "node2": {"to": PUBLIC KEY}}}
+ *
+ * Both are base64; a box is libsodium's sealed box (crypto_box_seal). An entry without a box is
+ * a node's request for one, which any node that can open its own fills in. So a secret reaches
+ * nodes that join, were off or were reinstalled, and a copy of the store alone reveals nothing.
+ * Members trust each other, as the cluster does.
+ *
+ * Only the functions that name a file block.
+ */
+#pragma once
+
+#include "backend/storage/driver.h"
+
+/* Not in the state directory, so that a copy of that has no key. */
+#define SECRET_KEY_PATH "/etc/gantry/secret.key"
+
+typedef struct SecretKey SecretKey;
+
+/* Reads the key pair in that file; makes it when there is none. */
+SecretKey *secret_key_load(const char *path, GError **error);
+void secret_key_free(SecretKey *key);
+G_DEFINE_AUTOPTR_CLEANUP_FUNC(SecretKey, secret_key_free)
+
+gboolean secret_is_sealed(const json_t *value);
+/* Whether there is a box under that node's name. */
+gboolean secret_has_box(const json_t *sealed, const char *node);
+
+/* A new value, for this node and for those of `before`, which may be NULL. */
+json_t *secret_seal(const SecretKey *key, const char *node, const char *text,
+                    const json_t *before);
+/* The text, which the caller frees; NULL: there is no box for this key. */
+char *secret_open(const SecretKey *key, const json_t *sealed);
+/* This node's part in passing it on. Without a box it asks for one. With one it answers the
+ * requests of the members (their names, ended by NULL), and removes the boxes of other nodes.
+ * members NULL: they are not known, and every node counts as one. */
+void secret_share(const SecretKey *key, const char *node, const char *const *members,
+                  json_t *sealed);
+
+/* For drivers: *text is that parameter in the clear, or NULL when the storage has none; the
+ * caller frees it. Reads SECRET_KEY_PATH. WIRE_ERROR_UNAVAILABLE when this node has no box. The
+ * text must not go into an error, a log or a program's arguments: see storage_tool_feed(). */
+gboolean storage_secret(const StoragePlace *place, const char *name, char **text,
+                        GError **error);
