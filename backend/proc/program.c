@@ -48,6 +48,32 @@ static int open_input(const Program *program)
     return file;
 }
 
+static const char *program_package(const char *name)
+{
+    static const struct {
+        const char *program, *package;
+    } packages[] = {
+#include "backend/proc/packages.inc"
+    };
+    for (size_t i = 0; i < G_N_ELEMENTS(packages); i++)
+        if (g_str_equal(packages[i].program, name))
+            return packages[i].package;
+    return NULL;
+}
+
+gboolean program_start_failed(const char *name, const GError *problem, GError **error)
+{
+    if (!g_error_matches(problem, G_SPAWN_ERROR, G_SPAWN_ERROR_NOENT))
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "can't run %s: %s", name,
+                         problem->message);
+    if (program_package(name))
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                         "the program %s is not installed on %s: run 'apt install %s' there",
+                         name, g_get_host_name(), program_package(name));
+    return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "the program %s is not installed on %s",
+                     name, g_get_host_name());
+}
+
 static gboolean start(Program *program, GError **error)
 {
     g_autoptr(GError) problem = NULL;
@@ -60,15 +86,7 @@ static gboolean start(Program *program, GError **error)
         &program->pipes[0], &program->pipes[1], &problem);
     if (input >= 0)
         (void)close(input);
-    if (started)
-        return TRUE;
-    if (g_error_matches(problem, G_SPAWN_ERROR, G_SPAWN_ERROR_NOENT))
-        wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
-                       "there is no program %s: is its package installed?", program->words[0]);
-    else
-        wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "can't run %s: %s", program->words[0],
-                       problem->message);
-    return FALSE;
+    return started || program_start_failed(program->words[0], problem, error);
 }
 
 /* As poll(), until the program's time is over or its job is cancelled: then 0. */

@@ -27,3 +27,7 @@ gboolean program_feed(const char *const *words, const char *input, guint seconds
  * its progress ("(12.50/100%)", " 12%") is the job's, with what it is doing in words. */
 gboolean program_work(const char *const *words, const Job *job, const char *doing,
                       GError **error);
+
+/* For a caller of g_spawn: FALSE, and its problem as WIRE_ERROR_UNAVAILABLE. If the program is
+ * missing, the message names the package to install (packages.inc). */
+gboolean program_start_failed(const char *name, const GError *problem, GError **error);
