@@ -49,6 +49,16 @@ static bool is_image_address(const char *text)
     return is_address(text) && kind_of(text) >= 0;
 }
 
+static bool is_cpu_level(const char *text)
+{
+    return g_regex_match_simple("^x86-64-v(2|2-AES|3|4)$", text, G_REGEX_DOLLAR_ENDONLY, 0);
+}
+
+static bool is_absolute(const char *text)
+{
+    return *text == '/';
+}
+
 /* ---- the lists ---- */
 
 #define ADDRESS .max = 2048, .expected = "an address that begins with https:// or http://"
@@ -61,6 +71,10 @@ static const ConfEntry image_entries[] = {
      .expected = "an address (https://...) that ends in .qcow2, .img, .raw, .iso or .tar.xz"},
     {"checksums", CONF_STRING, .check = is_address, ADDRESS},
     {"checksum", CONF_STRING, .min = 64, .max = 128},
+    {"cpu", CONF_STRING, .max = 16, .check = is_cpu_level,
+     .expected = "x86-64-v2, x86-64-v2-AES, x86-64-v3 or x86-64-v4"},
+    {"shell", CONF_STRING, .max = 64, .check = is_absolute,
+     .expected = "a path such as /bin/ash"},
     {NULL},
 };
 static const ConfEntry image_item = {"image", CONF_MAPPING, .members = image_entries};
@@ -74,10 +88,11 @@ static void add_image(json_t *images, const ConfNode *node)
     const char *url = conf_string(node, "url");
     json_object_set_new(
         images, conf_string(node, "name"),
-        json_pack("{s:s,s:s?,s:s,s:s?,s:s?,s:s}", "name", conf_string(node, "name"), "about",
-                  conf_string(node, "about"), "url", url, "checksums",
+        json_pack("{s:s,s:s?,s:s,s:s?,s:s?,s:s,s:s*,s:s*}", "name", conf_string(node, "name"),
+                  "about", conf_string(node, "about"), "url", url, "checksums",
                   conf_string(node, "checksums"), "checksum", conf_string(node, "checksum"),
-                  "content", storage_content_name(kinds[kind_of(url)].content)));
+                  "content", storage_content_name(kinds[kind_of(url)].content), "cpu",
+                  conf_string(node, "cpu"), "shell", conf_string(node, "shell")));
 }
 
 static gboolean read_list(const char *path, json_t *images, GError **error)
@@ -266,4 +281,37 @@ gboolean images_fetch(const TaskRequest *request, const char *name, const Job *j
     gboolean got = image_get_run(&get, job, &result, error);
     json_decref(result);
     return got;
+}
+
+/* ---- what an image needs of its VM ---- */
+
+/* "debian-13" of itself, and of "local:import/debian-13.qcow2". Caller frees. */
+static char *listed_name(const char *source)
+{
+    char *name = g_path_get_basename(source);
+    int kind = kind_of(name);
+    if (kind >= 0)
+        name[strlen(name) - strlen(kinds[kind].ending)] = '\0';
+    return name;
+}
+
+void images_fit_vm(json_t *params, const Job *job)
+{
+    if (!field(params, "image"))
+        return;
+    g_autoptr(GError) failure = NULL;
+    g_autofree char *name = listed_name(field(params, "image"));
+    g_autoptr(json_t) query = json_pack("{s:s}", "image", name);
+    g_autoptr(json_t) image = find_image(query, &failure);
+    if (failure && wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
+        job_warn(job, "what %s needs of a VM is not known: %s", name, failure->message);
+    const char *needed = field(image, "cpu"), *given = wire_get_string(params, "cpu", "");
+    /* The names of the levels sort as the levels do. */
+    if (needed && is_cpu_level(given) && strcmp(given, needed) < 0) {
+        job_warn(job, "%s does not boot on %s, so the VM's CPU type is %s", name, given,
+                 needed);
+        json_object_set_new(params, "cpu", json_string(needed));
+    }
+    if (field(image, "shell") && !field(params, "shell"))
+        json_object_set_new(params, "shell", json_string(field(image, "shell")));
 }

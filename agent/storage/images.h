@@ -14,8 +14,8 @@
 
 #define IMAGES_OWN "/etc/gantry/images.yaml"
 
-/* [{name, about, url, checksums or checksum, content}], by name. Reads two files. A list that
- * is not there is empty; one that is wrong is an error. */
+/* [{name, about, url, checksums or checksum, content, cpu?, shell?}], by name. Reads two files.
+ * A list that is not there is empty; one that is wrong is an error. */
 json_t *images_read(GError **error);
 
 /* In the process of a task that needs an image of that name which no storage here has: gets it
@@ -27,6 +27,10 @@ gboolean images_fetch(const TaskRequest *request, const char *name, const Job *j
  * hold it): the folders are made. place borrows from the catalog. */
 gboolean images_place(const json_t *catalog, const char *storage, const char *name,
                       StoragePlace *place, char **volume, char **path, GError **error);
+
+/* In the process of guest.create, whose parameters it changes: if a list has their image, the
+ * VM gets at least the CPU level that it needs, and its shell unless one is given. */
+void images_fit_vm(json_t *params, const Job *job);
 
 /* Serves image.list. */
 void images_serve(Request *request);

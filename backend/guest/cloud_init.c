@@ -13,6 +13,16 @@ static void put(json_t *files, const char *name, const char *first_line, const j
     free(text);
 }
 
+/* A system without bash, such as Alpine, may have doas in the place of sudo. cloud-init's own
+ * key for that is newer than many images. */
+static void permit_doas(json_t *data, const char *user)
+{
+    static const char script[] =
+        "[ ! -d /etc/doas.d ] || echo \"permit nopass $0\" >/etc/doas.d/gantry.conf";
+    json_object_set_new(data, "runcmd",
+                        json_pack("[[s,s,s,o]]", "sh", "-c", script, wire_string(user)));
+}
+
 /* The image's own user ("debian"), unless another is named. */
 static json_t *user_data(const char *name, const json_t *fields)
 {
@@ -30,9 +40,12 @@ static json_t *user_data(const char *name, const json_t *fields)
             json_object_set(data, "ssh_authorized_keys", keys);
         return data;
     }
-    json_t *who =
-        json_pack("{s:o,s:s,s:s,s:b}", "name", wire_string(user), "shell", "/bin/bash", "sudo",
-                  "ALL=(ALL) NOPASSWD:ALL", "lock_passwd", password == NULL);
+    const char *shell = wire_get_string(fields, "shell", NULL);
+    if (shell)
+        permit_doas(data, user);
+    json_t *who = json_pack("{s:o,s:s,s:s,s:b}", "name", wire_string(user), "shell",
+                            shell ? shell : "/bin/bash", "sudo", "ALL=(ALL) NOPASSWD:ALL",
+                            "lock_passwd", password == NULL);
     if (password)
         json_object_set_new(who, "hashed_passwd", wire_string(password));
     if (keys)

@@ -62,5 +62,7 @@
      .help = "the password of the login user, or of a container's root; stored as a hash"},
     {"sshkeys", WIRE_TYPE_STRINGS, false, 0, 64, .label = "SSH keys",
      .names = WIRE_NAMES_FILE, .help = "public keys that may log in, or files with them; existing keys are kept"},
+    {"shell", WIRE_TYPE_STRING, false, 2, 64, .label = "Shell", .when = "type=vm",
+     .help = "cloud-init: the named user's login shell; default: /bin/bash, or the listed image's"},
     {"upgrade", WIRE_TYPE_BOOLEAN, false, .label = "Upgrade packages", .when = "type=vm",
      .help = "cloud-init: upgrade all packages at the first boot"},
