@@ -267,8 +267,15 @@ static gboolean lvmthin_resize(const StoragePlace *place, const char *volume, gu
 {
     g_autofree char *full = full_name(place, volume);
     g_autofree char *text = g_strdup_printf("%" G_GUINT64_FORMAT "b", size);
-    return storage_tool_check_name(place, volume, error) &&
-           RUN(place, CHANGE, NULL, error, "lvextend", "--size", text, full);
+    g_autoptr(json_t) rows =
+        storage_tool_check_name(place, volume, error) ? read_rows(place, full, error) : NULL;
+    double now = number(json_array_get(rows, 0), "lv_size");
+    if (!rows)
+        return FALSE;
+    /* It has grown before a crash, and the QEMU that has it open is still to be told. */
+    if (now == (double)size)
+        return TRUE;
+    return RUN(place, CHANGE, NULL, error, "lvextend", "--size", text, full);
 }
 
 /* ---- snapshots ---- */
@@ -328,6 +335,18 @@ static gboolean lvmthin_snapshot_release(const StoragePlace *place, const char *
 
 /* ---- copies ---- */
 
+/* In a pool that does not zero new chunks (lvchange -Zn), the part of a chunk that a copy skips
+ * would show what another volume had there. */
+static StorageCopyTarget copy_target(const StoragePlace *place)
+{
+    enum { ZERO = 7 }; /* in lv_attr, see lvs(8) */
+    g_autofree char *pool = full_name(place, parameter(place, "pool"));
+    g_autoptr(json_t) rows = read_rows(place, pool, NULL);
+    const char *attributes = wire_get_string(json_array_get(rows, 0), "lv_attr", "");
+    return strlen(attributes) > ZERO && attributes[ZERO] == 'z' ? STORAGE_COPY_SPARSE
+                                                                : STORAGE_COPY_OVERWRITE;
+}
+
 static gboolean copy_into(const StoragePlace *place, const StorageAddress *from,
                           const char *snapshot, const StorageWish *wish, const char *part,
                           const Job *job, GError **error)
@@ -335,7 +354,7 @@ static gboolean copy_into(const StoragePlace *place, const StorageAddress *from,
     g_autofree char *device = device_of(place, part);
     guint64 size;
     return storage_tool_size(from, wish, &size, error) && create(place, part, size, error) &&
-           storage_tool_fill(place, device, from, snapshot, job, error) &&
+           storage_tool_fill(place, device, copy_target(place), from, snapshot, job, error) &&
            rename_volume(place, part, wish->name, error);
 }
 

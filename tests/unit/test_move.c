@@ -283,6 +283,11 @@ static void test_words(void)
                                     "socket-in-a-directory-of-a-move-and-so-"
                                     "it-is-left-out");
     g_assert_cmpstr(name, ==, "memory");
+    for (gsize length = KVM_MOVE_NAME_MAX; length <= KVM_MOVE_NAME_MAX + 1; length++) {
+        g_autofree char *guest = g_strnfill(length, 'a');
+        g_autofree char *socket = move_place_socket("memory", guest);
+        g_assert_cmpint(g_str_has_suffix(socket, guest), ==, length == KVM_MOVE_NAME_MAX);
+    }
 }
 
 typedef struct {

@@ -20,6 +20,9 @@
 #include "backend/guest/kvm/xml.h"
 #include "backend/guest/mover.h"
 
+/* Bytes of a VM's name that fit into the path of a migration's socket. */
+#define KVM_MOVE_NAME_MAX 43
+
 /* Reads the domain. What stands in the way here is put into verdict. NULL: it can't be read. */
 MoveOffer *kvm_move_offer(KvmConnection *connection, KvmDomain *domain, const MoveWish *wish,
                           MoveVerdict *verdict, GError **error);

@@ -124,6 +124,24 @@ static void look_beside(const Offering *work)
         offer_file(work, "tpm", tpm, "raw", FALSE);
 }
 
+/* libvirt's AppArmor profile lets QEMU use the sockets of a migration only if their names end
+ * in the VM's. */
+static void look_at_profile(const Offering *work)
+{
+    const char *name = work->offer->name;
+    const xmlNode *label = kvm_xml_child(kvm_xml_root(work->xml), "seclabel");
+    while (label && !(g_strcmp0(kvm_xml_attribute(label, "model"), "apparmor") == 0 &&
+                      g_strcmp0(kvm_xml_attribute(label, "type"), "dynamic") == 0))
+        label = kvm_xml_next(label);
+    if (label && work->offer->mode == MOVE_LIVE &&
+        (strlen(name) > KVM_MOVE_NAME_MAX ||
+         name[strspn(name, G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "._-")]))
+        move_verdict_add(work->verdict, "move it by restart, or rename it",
+                         "under AppArmor a live migration needs a name of at most %d letters, "
+                         "digits, '.', '-' and '_'",
+                         KVM_MOVE_NAME_MAX);
+}
+
 static void look_at_past(const Offering *work)
 {
     int snapshots = virDomainSnapshotNum(work->domain, 0);
@@ -230,6 +248,7 @@ MoveOffer *kvm_move_offer(KvmConnection *connection, KvmDomain *domain, const Mo
     read_versions(&work);
     look_beside(&work);
     look_at_devices(&work);
+    look_at_profile(&work);
     look_at_past(&work);
     return g_steal_pointer(&offer);
 }
