@@ -222,6 +222,7 @@ gboolean guest_create_run(const TaskRequest *request, const Job *job, json_t **r
     g_auto(GuestCreation) creation = {0};
     if (!guest_creation_begin(&creation, request, job, error))
         return FALSE;
+    images_fit_vm((json_t *)(gintptr)request->params, job);
     gboolean tree = creation.driver->volume_format == STORAGE_TREE;
     if (!(tree ? make_tree(&creation, error) : make_images(&creation, error)) ||
         !job_continue(job, error))

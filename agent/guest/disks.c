@@ -202,11 +202,15 @@ static gboolean resize(const Work *work, const GuestDisk *disk, guint64 size, GE
     if (driver && !storage_driver_permits(driver, disk->address.format, STORAGE_CAN_RESIZE,
                                           disk->runs, error))
         return FALSE;
-    if (!driver || !disk->address.path || (disk->runs && disk->address.format != STORAGE_TREE))
+    /* QEMU grows a file that it has open. A block device grows first, and then QEMU is told. */
+    gboolean open = disk->runs && disk->address.format != STORAGE_TREE;
+    if (!driver || !disk->address.path || (open && disk->address.kind != STORAGE_AT_BLOCK))
         return work->driver->disks->resize(&work->settings, work->request->native, disk, size,
                                            error);
     g_autofree char *volume = driver->volume_at(&place, disk->address.path);
-    return driver->resize(&place, volume, size, error);
+    return driver->resize(&place, volume, size, error) &&
+           (!open || work->driver->disks->resize(&work->settings, work->request->native, disk,
+                                                 size, error));
 }
 
 static gboolean run_resize(Work *work, json_t **result, GError **error)

@@ -8,6 +8,7 @@
 #include "agent/storage/catalog.h"
 #include "agent/storage/change.h"
 #include "agent/storage/images.h"
+#include "agent/storage/secrets.h"
 #include "agent/storage/storages.h"
 #include "agent/storage/upload.h"
 #include "agent/storage/volumes.h"
@@ -131,6 +132,8 @@ static json_t *read_document(const Request *request, GError **error)
         !check_nodes(request, error) || !check_path(request, error))
         return NULL;
     json_t *parameters = storage_driver_parameters(driver, request->params, error);
+    if (parameters)
+        storage_secrets_keep(request, parameters);
     return parameters ? json_pack("{s:s,s:o,s:O*,s:O*}", "kind", driver->kind, "parameters",
                                   parameters, "content", content, "nodes",
                                   json_object_get(request->params, "nodes"))
@@ -216,10 +219,9 @@ static void on_prepared(gpointer result, const GError *error, gpointer user)
     request_fail(request, refusal);
 }
 
-static void serve_add(Request *request)
+static void add_sealed(Request *request)
 {
     GError *error = NULL;
-    request->object = g_strdup(asked(request));
     /* What would be refused anyway gets no directory. */
     StoreTransaction *trial = build_add(request->agent->store, request, &error);
     if (!trial) {
@@ -243,6 +245,12 @@ static void serve_add(Request *request)
                                .free_result = wire_json_free,
                                .done = on_prepared,
                                .user = request});
+}
+
+static void serve_add(Request *request)
+{
+    request->object = g_strdup(asked(request));
+    storage_secrets_seal(request, add_sealed);
 }
 
 static void serve_remove(Request *request)

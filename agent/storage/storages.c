@@ -7,6 +7,7 @@
 #include "agent/storage/ask.h"
 #include "agent/storage/catalog.h"
 #include "agent/storage/fill.h"
+#include "agent/storage/secrets.h"
 #include "agent/storage/volumes.h"
 #include "agent/task/board.h"
 #include "backend/storage/driver.h"
@@ -251,6 +252,8 @@ static void on_measured(gpointer result, const GError *error, gpointer user)
     if (!entry)
         return;
     entry->waiting = FALSE;
+    if (answer && is_shared(entry->document))
+        storage_secrets_publish(work->table->agent);
     if (answer || wire_error_code(error) != WIRE_ERROR_TIMEOUT) {
         publish_answer(work->table, entry, answer, error ? error->message : NULL);
     } else {
@@ -280,7 +283,9 @@ static void submit(StorageTable *table, const char *key, guint deadline, Work *w
 static void measure(StorageTable *table, Entry *entry)
 {
     entry->round = table->round;
-    if (entry->waiting)
+    /* A new secret takes a moment to get here, which is no reason for an alarm. */
+    if (entry->waiting || (storage_secrets_awaited(table->agent, entry->document) &&
+                           now() - entry->answered < MEASURE_SECONDS))
         return;
     entry->waiting = TRUE;
     g_autofree char *key = g_strdup_printf("storage %s", entry->name);
@@ -501,6 +506,7 @@ void storage_table_reload(StorageTable *table)
     if (table->round % POOLS_EVERY_ROUNDS == 0)
         read_pools(table);
     table->round++;
+    storage_secrets_share(table->agent);
     json_object_foreach(catalog, name, document)
     {
         measure(table, entry_of(table, name, document));

@@ -36,9 +36,9 @@ const char *guest_field_of_card(int card, const char *base)
 
 gboolean guest_field_is_inside(const char *name)
 {
-    static const char *const inside[] = {"address",      "gateway", "nameserver",
-                                         "searchdomain", "user",    "password",
-                                         "sshkeys",      "upgrade", NULL};
+    static const char *const inside[] = {"address", "gateway",  "nameserver", "searchdomain",
+                                         "user",    "password", "sshkeys",    "upgrade",
+                                         "shell",   NULL};
     return g_strv_contains(inside, guest_field_base(name));
 }
 

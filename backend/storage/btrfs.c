@@ -265,7 +265,7 @@ static gboolean fill(const StoragePlace *place, const Spot *spot, const StorageA
     if (wish->format == STORAGE_TREE)
         return storage_copy_tree(from->path, path, job, error);
     guint64 size = wish->size;
-    return storage_copy_image(place, from, snapshot, &to, FALSE, job, error) &&
+    return storage_copy_image(place, from, snapshot, &to, STORAGE_COPY_CREATE, job, error) &&
            (size || storage_image_size(&to, &size, error)) &&
            storage_image_resize(&to, in_blocks(size), error);
 }

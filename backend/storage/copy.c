@@ -1,6 +1,7 @@
 #include "backend/storage/copy.h"
 
 #include "backend/proc/program.h"
+#include "backend/storage/credentials.h"
 #include "backend/storage/subvolume.h"
 #include "backend/storage/tree_extras.h"
 #include "backend/wire/error.h"
@@ -28,6 +29,9 @@ char *storage_address_name(const StorageAddress *address)
         g_string_append_printf(name, ":id=%s", user);
     if (config)
         g_string_append_printf(name, ":conf=%s", config);
+    g_autofree char *key = storage_credential_file(address->network);
+    if (key)
+        g_string_append_printf(name, ":keyfile=%s", key);
     return g_string_free(name, FALSE);
 }
 
@@ -76,8 +80,8 @@ static const char *cache_mode(const StorageAddress *to)
 }
 
 gboolean storage_copy_image(const StoragePlace *place, const StorageAddress *from,
-                            const char *snapshot, const StorageAddress *to, gboolean exists,
-                            const Job *job, GError **error)
+                            const char *snapshot, const StorageAddress *to,
+                            StorageCopyTarget kind, const Job *job, GError **error)
 {
     if (!snapshot && share_blocks(from, to))
         return TRUE;
@@ -103,7 +107,9 @@ gboolean storage_copy_image(const StoragePlace *place, const StorageAddress *fro
         words[count++] = "-r";
         words[count++] = limit;
     }
-    if (exists)
+    if (kind == STORAGE_COPY_SPARSE)
+        words[count++] = "--target-is-zero";
+    if (kind != STORAGE_COPY_CREATE)
         words[count++] = "-n";
     else if (to->format == STORAGE_QCOW2) {
         words[count++] = "-o";

@@ -13,12 +13,17 @@
 /* What qemu-img calls an address: a path, or rbd:pool/image:id=admin:conf=... Caller frees. */
 char *storage_address_name(const StorageAddress *address);
 
-/* The whole disk at from (at a snapshot inside of a qcow2 image, or NULL) into to, which is a
- * new file, or a volume that is there and large enough. Between raw files of one file system
- * nothing is copied where that can share blocks. */
+typedef enum {
+    STORAGE_COPY_CREATE,    /* a file that is not there yet */
+    STORAGE_COPY_OVERWRITE, /* a volume that is large enough; holes are written, too */
+    STORAGE_COPY_SPARSE,    /* the same, but it reads as zeros: holes stay unallocated */
+} StorageCopyTarget;
+
+/* The whole disk at from (at a snapshot inside of a qcow2 image, or NULL) into to. Between raw
+ * files of one file system nothing is copied where that can share blocks. */
 gboolean storage_copy_image(const StoragePlace *place, const StorageAddress *from,
-                            const char *snapshot, const StorageAddress *to, gboolean exists,
-                            const Job *job, GError **error);
+                            const char *snapshot, const StorageAddress *to,
+                            StorageCopyTarget kind, const Job *job, GError **error);
 /* What was written at that path is on the disk; of a directory, all of its file system. 0, or
  * an errno. */
 int storage_copy_settle(const char *path);

@@ -250,7 +250,7 @@ static gboolean make_copy(const StoragePlace *place, const StorageAddress *from,
     const StorageAddress to = {STORAGE_AT_FILE, path, NULL, wish->format};
     if (wish->format == STORAGE_TREE)
         return make_tree(wish, path, error) && storage_copy_tree(from->path, path, job, error);
-    return storage_copy_image(place, from, snapshot, &to, FALSE, job, error) &&
+    return storage_copy_image(place, from, snapshot, &to, STORAGE_COPY_CREATE, job, error) &&
            (!wish->size || storage_image_resize(&to, wish->size, error));
 }
 

@@ -1,5 +1,6 @@
-storage_deps = [proc, job, dependency('gio-2.0'), dependency('libvirt'), dependency('libxml-2.0')]
+storage_deps = [proc, job, dependency('gio-2.0'), dependency('libsodium'), dependency('libvirt'), dependency('libxml-2.0')]
 storage_lib = static_library('storage', 
+  'credentials.c', 'secret.c',
   'btrfs.c', 'copy.c', 'dir.c', 'download.c', 'drivers.c', 'files.c', 'image.c', 'lvmthin.c', 'nfs.c', 'pools.c', 'rbd.c', 'storage.c', 'subvolume.c',
   'tool.c', 'tree.c', 'tree_extras.c', 'volumes.c', 'zfs.c',
   include_directories: root_inc, dependencies: storage_deps)

@@ -226,7 +226,8 @@ static gboolean fill(const StoragePlace *place, const char *name, const StorageA
     if (wish->format == STORAGE_TREE)
         return give_to(to.path, wish, error) &&
                (!from || storage_copy_tree(from->path, to.path, job, error));
-    return !from || storage_tool_fill(place, to.path, from, snapshot, job, error);
+    return !from ||
+           storage_tool_fill(place, to.path, STORAGE_COPY_SPARSE, from, snapshot, job, error);
 }
 
 /* What is whole under its first name gets its own, and a file system its place. */

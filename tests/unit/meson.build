@@ -17,6 +17,7 @@ if build_agent
     ['interfaces', [net]],
     ['inventory', [agent]],
     ['kvm', [guest]], ['kvm_files', [guest]],
+    ['kvm_cpu', [guest]], ['secret', [storage]],
     ['local', [local]],
     ['lxc', [guest]],
     ['methods', [agent]],

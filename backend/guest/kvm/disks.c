@@ -10,6 +10,7 @@
 #include "backend/guest/kvm/snapshots.h"
 
 #include "backend/storage/copy.h"
+#include "backend/storage/credentials.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -422,6 +423,7 @@ static gboolean move_live(Subject *subject, const GuestDisk *disk, const Storage
     virTypedParameter limit = {.field = VIR_DOMAIN_BLOCK_COPY_BANDWIDTH,
                                .type = VIR_TYPED_PARAM_ULLONG,
                                .value.ul = disk->limit};
+    (void)storage_credentials_publish(subject->connection, NULL);
     if (virDomainBlockCopy(subject->domain, disk->name, text, &limit, disk->limit ? 1 : 0,
                            VIR_DOMAIN_BLOCK_COPY_REUSE_EXT |
                                VIR_DOMAIN_BLOCK_COPY_TRANSIENT_JOB) != 0) {
@@ -449,7 +451,8 @@ static gboolean disks_move(const GuestSettings *settings, const char *native,
                        subject.name, disk->name);
         return FALSE;
     }
-    if (disk->runs && !move_live(&subject, disk, to, job, error))
+    if (disk->runs && (!kvm_disk_grow_to(subject.domain, disk, to, job, error) ||
+                       !move_live(&subject, disk, to, job, error)))
         return FALSE;
     kvm_checkpoints_forget(subject.domain);
     return redefine(&subject, disk, to, error);

@@ -50,7 +50,10 @@ static const WireParameter storage_add_parameters[] = {
      .offers = "storage.scan",
      .help = "Ceph's configuration on the nodes; default: /etc/ceph/ceph.conf"},
     {"user", WIRE_TYPE_STRING, false, 1, 64, .when = "kind=rbd", .label = "User",
-     .help = "the Ceph user, whose keyring QEMU must be able to read; default: admin"},
+     .help = "the Ceph user; default: admin"},
+    {"key", WIRE_TYPE_STRING, false, 0, 256, .when = "kind=rbd", .label = "Key", .secret = true,
+     .help = "the user's key, kept encrypted for all nodes; default: the one given before, or "
+             "each node's keyring"},
     {"content", WIRE_TYPE_STRINGS, false, 1, 6, "images|rootdir|iso|template|import|backup",
      .label = "Content",
      .help = "what the storage may hold; default: all that the kind supports"},
