@@ -248,7 +248,7 @@ static gboolean recover(const TaskRequest *request, const json_t *note, const Jo
     /* A confirmation may have come just before the undoing. */
     *outcome = g_strdup(net_trial_is_confirmed(state_of(request), request->id)
                             ? "the new network was confirmed, and stays"
-                        : undone ? "the earlier network was put back"
+                        : undone ? "the earlier network is back"
                                  : "the network is as it was");
     return TRUE;
 }

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#define BLANKS " \t\r\f\v"
+#define BLANKS " \t\r\f"
 
 /* The difference of longer texts is shown as one block. */
 enum { DIFFERENCE_CELLS_MAX = 1 << 20 };

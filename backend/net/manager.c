@@ -70,11 +70,20 @@ static gboolean netplan_names(const char *name)
     return named;
 }
 
+/* It also lists links that others have configured, with a profile that it marks as external. */
+static gboolean is_network_managers(const char *name, int index)
+{
+    g_autofree char *device = g_strdup_printf("/run/NetworkManager/devices/%d", index);
+    g_autofree char *profile =
+        g_strdup_printf("/run/NetworkManager/system-connections/%s.nmconnection", name);
+    return file_matches(device, "^managed=true") && file_matches(device, "^connection-uuid=") &&
+           !file_matches(profile, "^external=true") && runs_here("NetworkManager");
+}
+
 gboolean net_manager_check_link(const json_t *kernel, const char *name, GError **error)
 {
     int index = (int)wire_get_integer(net_kernel_link(kernel, name), "ifindex", 0);
     g_autofree char *networkd = g_strdup_printf("/run/systemd/netif/links/%d", index);
-    g_autofree char *nm = g_strdup_printf("/run/NetworkManager/devices/%d", index);
     gboolean by_networkd = file_matches(networkd, "^NETWORK_FILE=") &&
                            !file_matches(networkd, "^ADMIN_STATE=unmanaged") &&
                            runs_here("systemd-network");
@@ -86,8 +95,7 @@ gboolean net_manager_check_link(const json_t *kernel, const char *name, GError *
     } else if (by_networkd) {
         manager = "systemd-networkd";
         how = "edit /etc/systemd/network (see systemd.netdev(5)) and run 'networkctl reload'";
-    } else if (file_matches(nm, "^managed=true") && file_matches(nm, "^connection-uuid=") &&
-               runs_here("NetworkManager")) {
+    } else if (is_network_managers(name, index)) {
         manager = "NetworkManager";
         how = "use nmtui or nmcli";
     } else {

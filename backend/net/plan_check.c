@@ -203,8 +203,9 @@ static gboolean check_link(const NetPlan *plan, GError **error)
     const char *old_kind = net_config_kind(plan->before, name);
     const json_t *link = net_kernel_link(plan->kernel, name);
     const char *master = net_config_master(plan->after, name);
-    if (!kind && !link && !value_after(plan, "pre-up") && !value_after(plan, "link-type") &&
-        !value_after(plan, "ovs-type") && !value_after(plan, "vrf-table"))
+    if (!kind && !old_kind && !link && !value_after(plan, "pre-up") &&
+        !value_after(plan, "link-type") && !value_after(plan, "ovs-type") &&
+        !value_after(plan, "vrf-table"))
         return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "network",
                                "this node has no link %s, and no option creates one: for a "
                                "bridge add bridge-ports=NIC or bridge-ports=none",

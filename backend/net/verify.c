@@ -176,7 +176,8 @@ static void compare_family(const Subject *subject, const char *family)
             net_mismatch_pending(subject->list, "the address %s is still tentative", *text);
     }
     for (char **text = present; *text; text++) {
-        leased |= !is_among(configured, *text);
+        /* dhcpcd takes a link-local address when no server answers. */
+        leased |= !is_among(configured, *text) && !net_address_in(*text, "169.254.0.0/16");
         if (!dhcp && !is_among(configured, *text) && is_among(old, *text))
             net_mismatch(subject->list, NULL, "%s still has the address %s", name, *text);
     }
