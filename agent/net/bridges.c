@@ -19,6 +19,11 @@ static gboolean has_address(const NetLink *link)
     return FALSE;
 }
 
+static gboolean is_nat(const char *name)
+{
+    return g_str_has_prefix(name, "lxcbr") || g_str_has_prefix(name, "virbr");
+}
+
 /* How good a default it is; 0: none. libvirt's and LXC's NAT bridges come last, and Docker's
  * are not for guests. */
 static int rank_of(const NetLink *link)
@@ -29,7 +34,7 @@ static int rank_of(const NetLink *link)
         return 0;
     if (strcmp(link->name, "vmbr0") == 0)
         return 5;
-    if (g_str_has_prefix(link->name, "lxcbr") || g_str_has_prefix(link->name, "virbr"))
+    if (is_nat(link->name))
         return link->name[0] == 'v' ? 2 : 1;
     return 3 + has_address(link);
 }
@@ -73,6 +78,19 @@ gboolean net_bridge_resolve(json_t *params, gboolean with_default, GError **erro
         return refuse(links, name, error);
     json_object_set_new(params, "bridge", wire_string(best->name));
     return TRUE;
+}
+
+void net_bridge_warn_of_nat(const json_t *params, const Job *job)
+{
+    const char *name = wire_get_string(params, "bridge", "");
+    g_autoptr(json_t) unnamed = json_object();
+    if (is_nat(name) && net_bridge_resolve(unnamed, TRUE, NULL) &&
+        is_nat(wire_get_string(unnamed, "bridge", "")))
+        job_warn(
+            job,
+            "the guest is on %s, behind NAT, so only this node reaches it: 'gantry network "
+            "bridge NIC' creates a bridge to your network",
+            name);
 }
 
 /* ---- the guests of a bridge ---- */

@@ -70,6 +70,25 @@ static char *say_networks(const SetupView *view)
     return g_strdup(text->len ? text->str : "no address yet");
 }
 
+/* libvirt, LXC and Docker make these for themselves; other machines do not reach them. */
+static gboolean is_private(const ModelLink *link)
+{
+    return g_regex_match_simple("^(virbr|lxcbr|docker)", link->base.id, G_REGEX_RAW, 0);
+}
+
+static char *say_bridges(const SetupView *view)
+{
+    const GPtrArray *links = model_objects(console_model(view->console), OBJECT_LINK);
+    g_autoptr(GString) text = g_string_new(NULL);
+    for (guint i = 0; i < links->len; i++) {
+        const ModelLink *link = links->pdata[i];
+        if (link->base.node == view->node && g_strcmp0(link->type, "bridge") == 0 &&
+            !is_private(link))
+            g_string_append_printf(text, "%s%s", text->len ? ", " : "", link->base.id);
+    }
+    return g_strdup(text->len ? text->str : "none yet: guests need one to join your network");
+}
+
 static char *say_storages(const SetupView *view)
 {
     const GPtrArray *storages = model_objects(console_model(view->console), OBJECT_STORAGE);
@@ -98,6 +117,7 @@ static const struct {
     {"Time zone", "node.time", say_zone},
     {"SSH keys", "node.key.add", say_keys},
     {"", "node.key.remove", NULL},
+    {"Bridge", "network.bridge", say_bridges},
     {"Storage", "storage.add", say_storages},
     {"Cluster", "cluster.create", say_cluster},
     {"", "cluster.enter", NULL},
@@ -139,14 +159,17 @@ static ModelObject *setup_object(gpointer data)
 }
 
 /* How good a guess it is that this link is the network that a person means: a bridge with an
- * address before a port with one, and that before a port without. */
-static int worth_of(const ModelLink *link)
+ * address before a port with one, and that before a port without. A new bridge is not made of a
+ * bridge. */
+static int worth_of(const ModelLink *link, const Action *action)
 {
     gboolean bridge = g_strcmp0(link->type, "bridge") == 0;
     gboolean port =
         g_strcmp0(link->type, "physical") == 0 || g_strcmp0(link->type, "bond") == 0;
     gboolean reached = link->addresses && is_for_others(link->addresses);
-    return link->master ? 0 : (bridge || port) + 2 * reached + (bridge && reached);
+    if (link->master || is_private(link) || (bridge && action == action_find("network.bridge")))
+        return 0;
+    return (bridge || port) + 2 * reached + (bridge && reached);
 }
 
 /* What a step is about: the node, or its network. */
@@ -158,7 +181,8 @@ static ModelObject *object_of(SetupView *view, const Action *action)
         return setup_object(view);
     for (guint i = 0; i < links->len; i++) {
         ModelLink *link = links->pdata[i];
-        if (link->base.node == view->node && worth_of(link) > (best ? worth_of(best) : 0))
+        if (link->base.node == view->node &&
+            worth_of(link, action) > (best ? worth_of(best, action) : 0))
             best = link;
     }
     return best ? &best->base : NULL;
