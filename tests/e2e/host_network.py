@@ -3,6 +3,7 @@ the first day of a server whose only NIC is as Debian's installer leaves it."""
 import fcntl
 import json
 import os
+import re
 import shutil
 import subprocess
 import tempfile
@@ -12,13 +13,14 @@ from lib import check, eventually, holds, refused, same, succeeds
 
 FILE = "/etc/network/interfaces"
 CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "gantry-lab")
-PACKAGES = ("ifupdown", "ifenslave", "isc-dhcp-client")
+LEASES = f"{lib.LAB_DIRECTORY}/ws/leases"
+PACKAGES = ("ifupdown", "ifenslave", "isc-dhcp-client", "dhcpcd-base")
 HEAD = "source /etc/network/interfaces.d/*\n\nauto lo\niface lo inet loopback\n\n# The primary network interface\n"
 
 
 def unpack():
     """ifupdown conflicts with the machine's ifupdown2, so these are only unpacked. Returns their name in the cache."""
-    name = "network-packages"
+    name = "+".join(PACKAGES)
     os.makedirs(CACHE, exist_ok=True)
     with open(f"{CACHE}/{name}.lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
@@ -38,7 +40,7 @@ def install(lab, directory, *packages):
     lab.sh("""cd "$1"; shift; mkdir -p /var/lib/dhcp /run/network /etc/network/if-up.d
               for package; do
                   [ $package != ifupdown ] || rm -f /sbin/ifup /sbin/ifdown /sbin/ifquery /sbin/ifreload
-                  for part in sbin usr/sbin lib/ifupdown usr/libexec etc/dhcp etc/network; do
+                  for part in sbin usr/sbin lib/ifupdown usr/lib usr/libexec etc; do
                       [ ! -d $package/$part ] || { mkdir -p /$part/; cp -a $package/$part/. /$part/; } || exit
                   done
               done
@@ -173,19 +175,25 @@ def static(server):
     check("and the node is reached", server.reached())
 
 
+def serve_dhcp(server):
+    """From the workstation, with node1's address as the only one."""
+    server.lab.popen("ws", "dnsmasq", "--no-daemon", "--conf-file=/dev/null", "--port=0", "--no-ping",
+                     "--dhcp-authoritative", f"--dhcp-range={server.net}.1,{server.net}.1,1h",
+                     f"--dhcp-leasefile={LEASES}", stderr=subprocess.DEVNULL)
+    eventually(lambda: os.path.exists(LEASES))
+
+
 def dhcp(server):
-    lab, net, leases = server.lab, server.net, f"{lib.LAB_DIRECTORY}/ws/leases"
-    lab.popen("ws", "dnsmasq", "--no-daemon", "--conf-file=/dev/null", "--port=0", "--no-ping", "--dhcp-authoritative",
-              f"--dhcp-range={net}.1,{net}.1,1h", f"--dhcp-leasefile={leases}", stderr=subprocess.DEVNULL)
+    lab, net = server.lab, server.net
 
     def identity():
-        with open(leases) as file:
+        with open(LEASES) as file:
             return [line.split()[1:] for line in file]
 
     def clients():
-        return lab.sh("ps -o stat=,args= -C dhclient | awk '$1 !~ /Z/ {print $NF}'").split()
+        """The links of dhclient and dhcpcd."""
+        return sorted(set(re.findall("eth0|vmbr0", lab.try_run("ps", "-o", "args=", "-C", "dhclient,dhcpcd").stdout)))
 
-    eventually(lambda: os.path.exists(leases))
     server.boot(f"{HEAD}allow-hotplug eth0\niface eth0 inet dhcp\n")
     before, known_as = server.snapshot(), eventually(identity)
     same("a NIC has its address by DHCP", [f"{net}.1/24"], before[1]["eth0"]["addresses"])
@@ -204,5 +212,6 @@ def first_day(lab, manager):
     server = Server(lab)
     same("the node's manager", manager, server.rpc.call("network.list")["manager"])
     static(server)
+    serve_dhcp(server)
     dhcp(server)
     return server

@@ -5,7 +5,12 @@ import lib
 
 
 def test(lab):
-    rpc = host_network.first_day(lab, "ifupdown").rpc
+    server = host_network.first_day(lab, "ifupdown")
+    rpc = server.rpc
+    lib.note("with dhcpcd, the DHCP client of Debian 13")
+    host_network.install(lab, f"/srv/lab/{host_network.unpack()}", "dhcpcd-base")
+    lab.sh("rm /sbin/dhclient && useradd --system --home-dir /usr/lib/dhcpcd dhcpcd")
+    host_network.dhcp(server)
     lab.run("rm", "/sbin/brctl")
     for package, name, option in (("bridge-utils", "vmbr5", "bridge-ports=none"),
                                   ("ifenslave", "bond0", "bond-slaves=eth9"), ("ifupdown2", "vx5", "vxlan-id=5")):
