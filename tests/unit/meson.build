@@ -23,7 +23,7 @@ if build_agent
     ['methods', [agent]],
     ['move', [move]],
     ['needs', [guest]],
-    ['net', [net]],
+    ['net', [net]], ['net_plan', [net]],
     ['node', [node]],
     ['node_facts', [node]],
     ['peer', [peer]],

@@ -74,6 +74,10 @@ static char *initial_of(const MethodForm *form, const WireParameter *row)
     const json_t *of_device =
         json_object_get(form->now, wire_get_string(form->chosen, CHOSEN_DEVICE, ""));
     const char *usual = wire_parameter_initial(row, form->chosen);
+    /* Where the usual bridge does not exist, the node chooses one. */
+    if (usual && row->names == WIRE_NAMES_BRIDGE &&
+        !json_object_get(json_object_get(form->setup.known, row->name), usual))
+        usual = NULL;
     char *text =
         form->now
             ? wire_parameter_to_text(
