@@ -89,7 +89,7 @@ typedef struct GuestSaver {
     /* Finishes or removes what it had made besides volumes. May be NULL. */
     gboolean (*restore_recover)(const GuestSettings *settings, const json_t *note,
                                 const Job *job, GError **error);
-    /* Waits until the guest's agent answers or the guest is off, and thaws its file systems.
+    /* Waits until the guest's agent answers or has gone, and thaws its file systems.
      * NULL: guests of this kind have no agent. */
     gboolean (*thaw)(const GuestSettings *settings, const char *native, const Job *job,
                      GError **error);

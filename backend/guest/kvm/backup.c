@@ -420,7 +420,7 @@ static gboolean kvm_thaw(const GuestSettings *settings, const char *native, cons
             kvm_connect_patiently(settings->libvirt_uri, error);
         g_autoptr(KvmDomain) domain =
             connection ? kvm_domain_find(connection, native, error) : NULL;
-        if (!domain || virDomainIsActive(domain) == 0 || kvm_agent_thaw(domain))
+        if (!domain || kvm_agent_ensure_thawed(domain))
             return domain != NULL;
     }
     return FALSE;

@@ -310,6 +310,21 @@ gboolean kvm_agent_thaw(KvmDomain *domain)
     return done;
 }
 
+gboolean kvm_agent_ensure_thawed(KvmDomain *domain)
+{
+    if (kvm_agent_thaw(domain))
+        return TRUE;
+    g_autoptr(KvmXml) xml = kvm_domain_xml(domain, 0, NULL);
+    const xmlNode *devices = xml ? kvm_xml_child(kvm_xml_root(xml), "devices") : NULL;
+    for (const xmlNode *at = kvm_xml_child(devices, "channel"); at; at = kvm_xml_next(at)) {
+        const xmlNode *target = kvm_xml_child(at, "target");
+        if (g_strcmp0(kvm_xml_attribute(target, "name"), "org.qemu.guest_agent.0") == 0 &&
+            g_strcmp0(kvm_xml_attribute(target, "state"), "connected") == 0)
+            return FALSE;
+    }
+    return xml != NULL;
+}
+
 /* Whether the VM goes on, as far as libvirt can tell: it may have been killed just now. */
 static gboolean let_go(KvmDomain *domain, gboolean quiet)
 {
@@ -544,13 +559,17 @@ static void end_disk(KvmDomain *domain, const json_t *disk, const char *before,
                              NULL);
 }
 
-static void resume(KvmDomain *domain)
+static void resume(KvmDomain *domain, const Job *job)
 {
     int state = 0, reason = 0;
     if (virDomainGetState(domain, &state, &reason, 0) == 0 && state == VIR_DOMAIN_PAUSED &&
         reason == VIR_DOMAIN_PAUSED_USER)
         (void)virDomainResume(domain);
-    (void)kvm_agent_thaw(domain);
+    if (!kvm_agent_ensure_thawed(domain))
+        job_warn(job,
+                 "the guest's agent does not answer, and the guest may stay frozen: run "
+                 "'gantry backup thaw %s'",
+                 virDomainGetName(domain));
 }
 
 static void end_from(KvmDomain *domain, const json_t *frozen, gboolean good, const Job *job)
@@ -567,7 +586,7 @@ static void end_from(KvmDomain *domain, const json_t *frozen, gboolean good, con
         }
         remove_descriptors(domain);
         if (wire_get_boolean(frozen, "paused", FALSE))
-            resume(domain);
+            resume(domain, job);
     }
     if (g_str_has_prefix(place, "/run/gantry-backup-")) {
         g_autofree char *socket = g_build_filename(place, "nbd", NULL);

@@ -49,6 +49,9 @@ typedef enum {
  */
 KvmFreeze kvm_agent_freeze(KvmDomain *domain, guint seconds, const Job *job);
 gboolean kvm_agent_thaw(KvmDomain *domain);
+/* Thaws them if an agent runs in the guest. FALSE when one does, or may, and has not answered.
+ */
+gboolean kvm_agent_ensure_thawed(KvmDomain *domain);
 
 /* What can be frozen: writable disks. Fills disks; changes nothing. WIRE_ERROR_UNAVAILABLE
  * where this QEMU would not survive it. */
