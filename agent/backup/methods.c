@@ -154,7 +154,11 @@ static gpointer run_list(gpointer data, GError **error)
                                    "no backup was found, but not all storages could be read: ");
         return NULL;
     }
-    return json_pack("{s:O}", "backups", backups);
+    gboolean none = json_array_size(backups) == 0 && !json_object_get(work->params, "of");
+    return json_pack("{s:O,s:s*}", "backups", backups, "hint",
+                     none ? "to see those on a disk or share, add the directory that contains "
+                            "backup/: gantry storage add NAME dir --path PATH --content backup"
+                          : NULL);
 }
 
 static void serve_list(Request *request)

@@ -26,8 +26,8 @@ static gboolean is_for_backups(const json_t *storage)
 }
 
 /* The oldest of those that are made for backups, else of the directories: a job that names no
- * storage must not fail or move when one is added. Storages of gantryd.yaml and of 0.1.0 have
- * no age. */
+ * storage must not fail or move when a second is added. Storages of gantryd.yaml and of 0.1.0
+ * have no age. */
 static const char *choose(const json_t *storages, GError **error)
 {
     const char *name, *found[2] = {NULL, NULL};
@@ -37,7 +37,7 @@ static const char *choose(const json_t *storages, GError **error)
     json_object_foreach((json_t *)(gintptr)storages, name, storage)
     {
         gboolean made = is_for_backups(storage);
-        gint64 added = wire_get_integer(storage, "added", 0);
+        gint64 added = wire_get_integer(storage, STORAGE_CATALOG_ADDED, 0);
         if (!is_directory(storages, name) || added > oldest[made])
             continue;
         counts[made] = added < oldest[made] ? 1 : counts[made] + 1;

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """test_backup_recovery.py - everything is lost but the backups: a fresh node gets the settings and the guests back as
-docs/backup.md says. Then disks that are hard to place: a huge thin one, and one of an odd size."""
+docs/backup.md says. Then disks that are hard to place: a huge thin one, one of an odd size, a damaged one."""
+import hashlib
 import re
 
 import lib
@@ -43,6 +44,8 @@ def recovery(lab, old, rpc):
     def gantry(*words):
         return lab.run("gantry", *words, node="node2")
     lab.sh("rm $1/backup/.lock; : >/etc/subuid; : >/etc/subgid", SAFE, node="node2")
+    holds("a fresh node says how to find backups", "gantry storage add",
+          lab.try_run("gantry", "backup", "ls", node="node2").stderr)
     gantry("storage", "add", "safe", "dir", "--path", SAFE, "--content", "backup")
     holds("a copy without its lock file is listed", "vm/150", gantry("backup", "ls"))
     holds("a preview names the settings", "would add pool/shop", gantry("backup", "restore-settings", "--preview"))
@@ -101,6 +104,15 @@ def hard_disks(lab, rpc):
          name="odd", to="tree")
     lib.succeeds("with its data", lab.try_run("qemu-img", "compare", disk("thin"), disk("odd")))
     done("and its VM starts", rpc, "guest.start", guest="odd", paused=True)
+    lab.run("qemu-io", "-c", "write -P 9 0 4M", disk("thin"))
+    damaged = backup("thin")["result"]["backup"]
+    lab.sh("rm $1/backup/.chunks/*/$2", SAFE, hashlib.sha256(b"\x09" * 4 * MIB).hexdigest())
+    refused("a disk that lacks a chunk is not restored", "not-found", "--salvage", rpc, "backup.restore",
+            backup=damaged)
+    rest = done("unless it is salvaged", rpc, "backup.restore", backup=damaged, name="rest", salvage=True)
+    holds("with a warning", "zeros in the place of 1 damaged", rest["result"].get("warnings"))
+    lib.succeeds("it has zeros there, and its other data",
+                 lab.try_run("qemu-io", "-c", "read -P 0 0 4M", "-c", "read -P 7 21504K 1K", disk("rest")))
     lab.run("qemu-io", "-c", "write -P 7 1G 300M", disk("web"))
     refused("data that does not fit is refused", "storage", "free", rpc, "backup.restore",
             backup=backup("web")["result"]["backup"], to="tree")
