@@ -219,13 +219,14 @@ static gboolean is_answered_for(const Act *act, guint index)
 /* Adds the rows of one more node. One that was there already, but for its node, gets that
  * node's name, too: several nodes see a storage that they share. seen: text of a row -> the
  * row. */
-static void join_rows(const Act *act, json_t *all, json_t *rows, const char *node,
+static void join_rows(const Act *act, json_t *all, const json_t *result, const char *node,
                       GHashTable *seen)
 {
     size_t index;
-    json_t *row;
+    json_t *row, *rows = json_object_get(result, act->command->key);
+    g_autofree char *hint = wire_text_clean(wire_get_string(result, "hint", ""), -1, FALSE);
     if (!json_array_size(rows) && act->options->format == OUTPUT_TABLE)
-        fprintf(stderr, "%s has no %s\n", node, act->command->key);
+        fprintf(stderr, "%s has no %s%s%s\n", node, act->command->key, *hint ? "; " : "", hint);
     json_array_foreach(rows, index, row)
     {
         g_autoptr(json_t) bare = json_copy(row);
@@ -261,8 +262,7 @@ static json_t *ask_all(const Act *act)
         if (error)
             *act->status = act_complain(error);
         else if (act->command->kind == COMMAND_SHARED)
-            join_rows(act, all, json_object_get(result, act->command->key),
-                      connection_name(node->connection), seen);
+            join_rows(act, all, result, connection_name(node->connection), seen);
         else if (act->command->key)
             json_array_extend(all, json_object_get(result, act->command->key));
         else
