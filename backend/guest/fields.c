@@ -1,6 +1,7 @@
 #include "backend/guest/fields.h"
 
 #include "backend/wire/error.h"
+#include "backend/wire/message.h"
 
 #include <arpa/inet.h>
 #include <string.h>
@@ -34,12 +35,17 @@ const char *guest_field_of_card(int card, const char *base)
     return g_intern_string(name);
 }
 
+gboolean guest_field_is_address(const char *name)
+{
+    static const char *const bases[] = {"address", "gateway", "address6", "gateway6", NULL};
+    return g_strv_contains(bases, guest_field_base(name));
+}
+
 gboolean guest_field_is_inside(const char *name)
 {
-    static const char *const inside[] = {"address", "gateway",  "nameserver", "searchdomain",
-                                         "user",    "password", "sshkeys",    "upgrade",
-                                         "shell",   NULL};
-    return g_strv_contains(inside, guest_field_base(name));
+    static const char *const inside[] = {"nameserver", "searchdomain", "user",  "password",
+                                         "sshkeys",    "upgrade",      "shell", NULL};
+    return guest_field_is_address(name) || g_strv_contains(inside, guest_field_base(name));
 }
 
 gboolean guest_fields_tell_inside(const json_t *fields)
@@ -75,18 +81,80 @@ void guest_fields_merge(json_t *fields, const json_t *changes)
 
 /* ---- addresses ---- */
 
+typedef struct {
+    guint8 bytes[16];
+    guint64 prefix; /* bits */
+} Address;
+
+static gboolean parse_host(const char *text, GuestIpFamily family, Address *address)
+{
+    return inet_pton(family == GUEST_IPV6 ? AF_INET6 : AF_INET, text, address->bytes) == 1;
+}
+
+static gboolean parse_cidr(const char *text, GuestIpFamily family, Address *address)
+{
+    g_auto(GStrv) halves = g_strsplit(text, "/", 2);
+    return g_strv_length(halves) == 2 && parse_host(halves[0], family, address) &&
+           g_ascii_string_to_unsigned(halves[1], 10, 1, family == GUEST_IPV6 ? 128 : 32,
+                                      &address->prefix, NULL);
+}
+
+static gboolean is_in_subnet(const Address *host, const Address *subnet)
+{
+    for (guint bit = 0; bit < subnet->prefix; bit++)
+        if ((host->bytes[bit / 8] ^ subnet->bytes[bit / 8]) & (0x80 >> bit % 8))
+            return FALSE;
+    return TRUE;
+}
+
+GuestIp guest_fields_ip(const json_t *fields, int card, GuestIpFamily family)
+{
+    static const Address link_local = {{0xfe, 0x80}, 10};
+    gboolean v6 = family == GUEST_IPV6;
+    const char *address =
+        wire_get_string(fields, guest_field_of_card(card, v6 ? "address6" : "address"), "");
+    const char *gateway =
+        wire_get_string(fields, guest_field_of_card(card, v6 ? "gateway6" : "gateway"), "");
+    Address subnet = {0}, router = {0};
+    GuestIp ip = {.gateway = parse_host(gateway, family, &router) ? gateway : NULL};
+    if (parse_cidr(address, family, &subnet)) {
+        ip.mode = GUEST_IP_STATIC;
+        ip.address = address;
+        ip.on_link = ip.gateway && !is_in_subnet(&router, &subnet) &&
+                     !(v6 && is_in_subnet(&router, &link_local));
+    } else if (strcmp(address, "dhcp") == 0) {
+        ip.mode = GUEST_IP_DHCP;
+    } else if (v6 && strcmp(address, "auto") == 0) {
+        ip.mode = GUEST_IP_AUTO;
+    }
+    return ip;
+}
+
+gboolean guest_fields_default_to_dhcp(const json_t *fields)
+{
+    return !json_object_get(fields, "address") &&
+           !guest_fields_ip(fields, 0, GUEST_IPV6).address;
+}
+
 static gboolean is_host(const char *text)
 {
-    struct in_addr address;
-    return inet_pton(AF_INET, text, &address) == 1;
+    return parse_host(text, GUEST_IPV4, &(Address){0});
+}
+
+static gboolean is_host6(const char *text)
+{
+    return parse_host(text, GUEST_IPV6, &(Address){0});
 }
 
 static gboolean is_address(const char *text)
 {
-    g_auto(GStrv) halves = g_strsplit(text, "/", 2);
-    return strcmp(text, "dhcp") == 0 ||
-           (g_strv_length(halves) == 2 && is_host(halves[0]) &&
-            g_ascii_string_to_unsigned(halves[1], 10, 1, 32, NULL, NULL));
+    return strcmp(text, "dhcp") == 0 || parse_cidr(text, GUEST_IPV4, &(Address){0});
+}
+
+static gboolean is_address6(const char *text)
+{
+    return strcmp(text, "dhcp") == 0 || strcmp(text, "auto") == 0 ||
+           parse_cidr(text, GUEST_IPV6, &(Address){0});
 }
 
 static gboolean are_servers(const char *text)
@@ -112,6 +180,8 @@ gboolean guest_fields_check_addresses(const json_t *fields, GError **error)
         gboolean (*fits)(const char *text);
     } forms[] = {{"address", "192.0.2.5/24, or dhcp", is_address},
                  {"gateway", "192.0.2.1", is_host},
+                 {"address6", "2001:db8::5/64, auto or dhcp", is_address6},
+                 {"gateway6", "2001:db8::1", is_host6},
                  {"nameserver", "192.0.2.1", are_servers},
                  {"mac", "52:54:00:12:34:56", is_mac}};
     const char *name;
@@ -122,8 +192,12 @@ gboolean guest_fields_check_addresses(const json_t *fields, GError **error)
         for (size_t i = 0; text && i < G_N_ELEMENTS(forms); i++) {
             if (strcmp(forms[i].base, base) != 0 || forms[i].fits(text))
                 continue;
-            wire_error_set_field(error, WIRE_ERROR_PARAMS, base, "%s must be as %s, not '%s'",
-                                 base, forms[i].example, text);
+            wire_error_set_field(error, WIRE_ERROR_PARAMS, base, "%s must be as %s, not '%s'%s",
+                                 base, forms[i].example, text,
+                                 guest_field_is_address(base) && !strchr(base, '6') &&
+                                         strchr(text, ':')
+                                     ? "; for IPv6 use address6 and gateway6"
+                                     : "");
             return FALSE;
         }
     }

@@ -24,6 +24,8 @@ int guest_field_card(const char *name);
 /* The way back. The name is interned. */
 const char *guest_field_of_card(int card, const char *base);
 gboolean guest_field_is_inside(const char *name);
+/* An address or a gateway of a network card, of either family. */
+gboolean guest_field_is_address(const char *name);
 
 /* Whether any of them is for the system inside. */
 gboolean guest_fields_tell_inside(const json_t *fields);
@@ -33,6 +35,21 @@ gboolean guest_fields_remove_card(const json_t *changes, int card);
 void guest_fields_merge(json_t *fields, const json_t *changes);
 /* WIRE_ERROR_PARAMS names the field whose address makes no sense. */
 gboolean guest_fields_check_addresses(const json_t *fields, GError **error);
+
+typedef enum { GUEST_IPV4, GUEST_IPV6, GUEST_IP_FAMILIES } GuestIpFamily;
+
+/* How a network card gets its address of one family. The texts are borrowed from the fields. */
+typedef struct {
+    enum { GUEST_IP_NONE, GUEST_IP_STATIC, GUEST_IP_DHCP, GUEST_IP_AUTO /* SLAAC */ } mode;
+    const char *address; /* with its prefix length; NULL unless static */
+    const char *gateway; /* may be NULL */
+    gboolean on_link;    /* the gateway is outside the subnet, and needs a route of its own */
+} GuestIp;
+
+/* A value that is no address counts as not given. fields may be NULL. */
+GuestIp guest_fields_ip(const json_t *fields, int card, GuestIpFamily family);
+/* Whether the first card uses DHCP by default: it has no IPv4 setting and no static IPv6. */
+gboolean guest_fields_default_to_dhcp(const json_t *fields);
 
 /* A random address with QEMU's prefix. The caller frees it. */
 char *guest_mac_new(void);

@@ -45,7 +45,7 @@ def template():
     made = io.BytesIO()
     with tarfile.open(fileobj=made, mode="w") as archive:
         for name, kind, mode in (("etc", tarfile.DIRTYPE, 0o755), ("sbin", tarfile.DIRTYPE, 0o755),
-                                 ("etc/hostname", tarfile.BLKTYPE, 0o600), ("sbin/suid", tarfile.REGTYPE, 0o4755)):
+                                 ("etc/hostname", tarfile.BLKTYPE, 0o600), ("sbin/init", tarfile.REGTYPE, 0o4755)):
             entry = tarfile.TarInfo(name)
             entry.type, entry.mode, entry.devmajor, entry.devminor = kind, mode, 7, 250
             archive.addfile(entry)

@@ -1,6 +1,7 @@
 #include "backend/guest/lxc/act.h"
 
 #include "backend/guest/lxc/config.h"
+#include "backend/guest/lxc/cpuset.h"
 #include "backend/guest/lxc/inspect.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
@@ -227,6 +228,8 @@ static gboolean start(const char *path, const char *name, const json_t *params, 
                              "container '%s' can't be started paused; only VMs can", name);
         return FALSE;
     }
+    if (!lxc_monitor_listens(path, name))
+        lxc_cpuset_prepare_start(path, name, job);
     g_autoptr(LxcHandle) handle = lxc_act_open(path, name, GUEST_ACT_START, error);
     if (!handle)
         return FALSE;
@@ -445,13 +448,12 @@ gboolean lxc_recover(const GuestSettings *settings, const char *native, GuestAct
 {
     const char *path;
     g_autofree char *name = NULL;
-    (void)job;
     if (!lxc_native_split(settings, native, &path, &name, error))
         return FALSE;
     if (act == GUEST_ACT_DELETE)
         return lxc_delete_recover(settings, native, note, job, outcome, error);
     if (act == GUEST_ACT_RENAME)
-        return lxc_rename_recover(path, name, note, outcome, error);
+        return lxc_rename_recover(path, name, note, job, outcome, error);
     if (act == GUEST_ACT_SNAPSHOT || act == GUEST_ACT_ROLLBACK ||
         act == GUEST_ACT_SNAPSHOT_DELETE)
         return lxc_snapshot_recover(settings, native, act, note, job, outcome, error);

@@ -17,8 +17,9 @@
  *              naming it config again brings the container back, with its snapshots. The
  *              result says {"kept": directory, "config": file}.
  *   rename     the directory, the paths to it in the configuration and the host name
- *              where it was the old name. The result says {"native": the new one}.
- *   autostart  changes lxc.start.auto in the configuration and no other line.
+ *              where it was the old name, also in /etc/hostname and /etc/hosts. The result says
+ * {"native": the new one}. autostart  changes lxc.start.auto in the configuration and no other
+ * line.
  *
  * A program that starts or enters a container lends it its own /proc/self/exe: a script in
  * the container whose interpreter is that path gets hold of the file, and root in there may
@@ -100,7 +101,7 @@ gboolean lxc_tree_remove(const char *path, const char *name, GError **error);
 gboolean lxc_rename(const char *path, const char *name, const json_t *params, const Job *job,
                     json_t **result, GError **error);
 gboolean lxc_rename_recover(const char *path, const char *name, const json_t *note,
-                            char **outcome, GError **error);
+                            const Job *job, char **outcome, GError **error);
 
 /* Lets a frozen container go on, also when a kill has cut its freezing off. */
 gboolean lxc_act_thaw(LxcHandle *handle);
@@ -110,4 +111,5 @@ gboolean lxc_act_thaw(LxcHandle *handle);
 void lxc_act_fail(LxcHandle *handle, const char *what, GError **error);
 /* Puts changed fields into the text of a configuration, and into the files of the root that it
  * names. */
-gboolean lxc_change(const char *name, GString *config, const json_t *changes, GError **error);
+gboolean lxc_change(const char *name, GString *config, const json_t *changes, const Job *job,
+                    GError **error);

@@ -2,7 +2,7 @@
  */
 #include "backend/guest/lxc/act.h"
 #include "backend/guest/lxc/config.h"
-#include "backend/guest/lxc/root.h"
+#include "backend/guest/lxc/identity.h"
 
 #include "backend/guest/lxc/mounts.h"
 #include "backend/wire/error.h"
@@ -69,7 +69,8 @@ gboolean lxc_clone(const GuestSettings *settings, const char *source, const Gues
             job_log(job, "%s is the node's directory %s: both containers use it", mount->inside,
                     mount->source);
     }
-    return lxc_root_renew(wish->volumes[0].address->path, wish->name, job, error) &&
-           lxc_change(wish->name, config, wish->fields, error) &&
+    g_autoptr(LxcRootfs) root = lxc_rootfs_open(wish->volumes[0].address->path, error);
+    return root && lxc_identity_renew(root, wish->name, job, error) &&
+           lxc_change(wish->name, config, wish->fields, job, error) &&
            lxc_config_create(wish->native, config->str, error);
 }

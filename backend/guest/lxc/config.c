@@ -306,3 +306,21 @@ char *lxc_config_set_uuid(const char *text, const char *uuid)
     (void)g_string_replace(changed, old, uuid, 1);
     return g_string_free(changed, FALSE);
 }
+
+char *lxc_comment_find(const char *text, const char *name)
+{
+    g_autofree char *prefix = g_strdup_printf("\n# %s: ", name);
+    const char *line = strstr(text, prefix);
+    const char *value = line ? line + strlen(prefix) : NULL;
+    return value ? g_strndup(value, strcspn(value, "\n")) : NULL;
+}
+
+void lxc_comment_set(GString *text, const char *name, const char *value)
+{
+    g_autofree char *prefix = g_strdup_printf("\n# %s: ", name);
+    for (const char *line; (line = strstr(text->str, prefix));)
+        g_string_erase(text, line - text->str, (gssize)strcspn(line + 1, "\n") + 1);
+    if (value)
+        g_string_append_printf(text, "%s%s\n", prefix + g_str_has_suffix(text->str, "\n"),
+                               value);
+}

@@ -45,6 +45,11 @@ char *lxc_config_drop(const char *text, const char *key, const char *value);
 char *lxc_config_set_uuid(const char *text, const char *uuid);
 char *lxc_config_uuid(const char *text);
 
+/* LXC refuses keys that it does not know, so Gantry's own settings are comments
+ * "# NAME: VALUE". The value is one line; NULL: there is none, or it is removed. */
+char *lxc_comment_find(const char *text, const char *name);
+void lxc_comment_set(GString *text, const char *name, const char *value);
+
 /* The text for a container whose directory moved: in values (not in comments) the
  * path is replaced where it stands as a whole path or the beginning of one, and
  * lxc.uts.name where it was the old name. */

@@ -5,13 +5,73 @@
 #include "backend/guest/lxc/fields.h"
 
 #include "backend/guest/fields.h"
+#include "backend/guest/lxc/identity.h"
 #include "backend/guest/lxc/mounts.h"
-#include "backend/guest/lxc/root.h"
+#include "backend/guest/lxc/network.h"
+#include "backend/guest/lxc/process.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
 #include <unistd.h>
+
+/* ---- network settings that wait for the next start ---- */
+
+/* A comment in JSON: {"pid", "start", "fields"}. The fields (null: not set) are those that the
+ * container was started with. They hold as long as the process with that start time lives. */
+#define RUNNING "gantry.running"
+
+/* A new object. */
+static json_t *read_running(const char *config)
+{
+    LxcProcess process;
+    g_autofree char *text = lxc_comment_find(config, RUNNING);
+    g_autoptr(json_t) record = text ? json_loads(text, 0, NULL) : NULL;
+    json_t *fields = json_object_get(record, "fields");
+    return json_is_object(fields) &&
+                   lxc_process_read((pid_t)wire_get_integer(record, "pid", 0), &process) &&
+                   (gint64)process.start_ticks == wire_get_integer(record, "start", -1)
+               ? json_incref(fields)
+               : json_object();
+}
+
+static void keep_old_values(json_t *running, const json_t *old, const json_t *new, gboolean dns)
+{
+    g_autoptr(json_t) both = json_deep_copy(old);
+    const char *name;
+    json_t *unused;
+    (void)json_object_update(both, (json_t *)(gintptr) new);
+    json_object_foreach(both, name, unused)
+    {
+        json_t *value = json_object_get(old, name);
+        if ((dns ? lxc_field_is_of_network(name) : guest_field_is_address(name)) &&
+            !json_equal(value, json_object_get(new, name)) && !json_object_get(running, name))
+            json_object_set(running, name, value ? value : json_null());
+    }
+}
+
+/* handle: of the running container, or NULL. */
+static void record_running(LxcHandle *handle, const char *before, GString *config)
+{
+    LxcProcess process;
+    g_autofree char *path = handle ? lxc_mounts_root(before) : NULL;
+    g_autoptr(LxcRootfs) root = path ? lxc_rootfs_open(path, NULL) : NULL;
+    lxc_comment_set(config, RUNNING, NULL);
+    /* LXC's monitor outlives a reboot, and assigns the addresses that it was started with. */
+    if (!root || !lxc_process_read(handle->init_pid(handle), &process) ||
+        (lxc_network_is_set_by_lxc(root) && !lxc_process_read(process.parent, &process)))
+        return;
+    g_autoptr(json_t) old = lxc_fields_read(before), new = lxc_fields_read(config->str);
+    g_autoptr(json_t) running = read_running(before);
+    keep_old_values(running, old, new, lxc_network_manages_resolver(root));
+    g_autoptr(json_t) record = json_pack("{s:i,s:I,s:O}", "pid", (int)process.pid, "start",
+                                         (json_int_t)process.start_ticks, "fields", running);
+    g_autofree char *text = json_dumps(record, JSON_SORT_KEYS);
+    if (json_object_size(running) > 0)
+        lxc_comment_set(config, RUNNING, text);
+}
+
+/* ---- reading and changing ---- */
 
 static char *find_running(const char *key, gpointer user)
 {
@@ -35,8 +95,11 @@ json_t *lxc_fields(const GuestSettings *settings, const char *native, gboolean s
     g_autoptr(LxcHandle) handle = fields && !saved && lxc_monitor_listens(path, name)
                                       ? lxc_handle_open(path, name, NULL)
                                       : NULL;
-    if (handle)
+    if (handle) {
+        g_autoptr(json_t) running = read_running(text);
         lxc_fields_read_cards(find_running, handle, fields);
+        guest_fields_merge(fields, running);
+    }
     return fields;
 }
 
@@ -70,7 +133,8 @@ static gboolean check_fields(const char *name, const json_t *before, const json_
     return TRUE;
 }
 
-gboolean lxc_change(const char *name, GString *config, const json_t *changes, GError **error)
+gboolean lxc_change(const char *name, GString *config, const json_t *changes, const Job *job,
+                    GError **error)
 {
     g_autoptr(json_t) before = lxc_fields_read(config->str), all = json_copy(before);
     g_autofree char *root = lxc_mounts_root(config->str);
@@ -84,14 +148,14 @@ gboolean lxc_change(const char *name, GString *config, const json_t *changes, GE
         return FALSE;
     }
     guest_fields_merge(all, changes);
-    lxc_fields_put(config, changes, all);
+    lxc_fields_put(config, name, changes, all);
     g_autoptr(LxcHandle) tried = lxc_handle_try(config->str, error);
+    if (!tried || !root)
+        return tried != NULL;
     g_autoptr(json_t) after = lxc_fields_read(config->str);
-    const LxcInside inside = {.before = before,
-                              .after = after,
-                              .password = wire_get_string(changes, "password", NULL),
-                              .keys = json_object_get(changes, "sshkeys")};
-    return tried && (!root || lxc_root_write(root, &inside, config, error));
+    g_autoptr(LxcRootfs) rootfs = lxc_rootfs_open(root, error);
+    return rootfs && lxc_network_write(rootfs, before, after, config, job, error) &&
+           lxc_identity_set_login(rootfs, changes, job, error);
 }
 
 /* "lxc.cgroup.memory.limit_in_bytes" -> "memory.limit_in_bytes"; NULL: no control group's. */
@@ -142,12 +206,13 @@ gboolean lxc_configure(const char *path, const char *name, const json_t *params,
         return FALSE;
     }
     g_autoptr(GString) after = g_string_new(before);
-    gboolean done = lxc_change(name, after, changes, error) &&
-                    lxc_config_write(directory, before, after->str, error);
-    (void)close(directory);
+    gboolean done = lxc_change(name, after, changes, job, error);
     g_autoptr(LxcHandle) handle =
         done && lxc_monitor_listens(path, name) ? lxc_handle_open(path, name, NULL) : NULL;
-    if (handle)
+    record_running(handle, before, after);
+    done = done && lxc_config_write(directory, before, after->str, error);
+    (void)close(directory);
+    if (done && handle)
         apply_limits(handle, before, after->str, job);
     return done;
 }

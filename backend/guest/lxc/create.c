@@ -1,8 +1,11 @@
 /* Making a container: its root file system from a template, then its configuration. */
 #include "backend/guest/lxc/act.h"
 #include "backend/guest/lxc/fields.h"
+#include "backend/guest/lxc/identity.h"
+#include "backend/guest/lxc/network.h"
 #include "backend/guest/lxc/root.h"
 
+#include "backend/guest/fields.h"
 #include "backend/guest/lxc/config.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
@@ -29,7 +32,7 @@ static void line(GString *config, const char *key, const char *format, ...)
 
 /* ---- the configuration ---- */
 
-static GString *configuration(const GuestWish *wish, const char *root,
+static GString *configuration(const char *name, const char *root, const char *init,
                               const LxcMapping *mapping)
 {
     GString *config = g_string_new(NULL);
@@ -38,14 +41,15 @@ static GString *configuration(const GuestWish *wish, const char *root,
         line(config, "lxc.include", "/usr/share/lxc/config/userns.conf");
         line(config, "lxc.idmap", "u 0 %u %u", mapping->first, mapping->count);
         line(config, "lxc.idmap", "g 0 %u %u", mapping->first, mapping->count);
+        /* With a writable /sys, network managers wait for udev, which hears of no device. */
+        line(config, "lxc.mount.auto", "sys:mixed");
     }
-    line(config, "lxc.uts.name", "%s", wish->name);
+    line(config, "lxc.uts.name", "%s", name);
     line(config, "lxc.rootfs.path", "dir:%s", root);
-    if (lxc_root_has_busybox(root)) {
+    if (strcmp(init, "busybox") == 0) {
         line(config, "lxc.signal.halt", "SIGUSR2");
         line(config, "lxc.signal.reboot", "SIGTERM");
     }
-    lxc_fields_put(config, wish->fields, wish->fields);
     return config;
 }
 
@@ -99,6 +103,26 @@ static const char *path_of(const GuestWish *wish, int role)
     return NULL;
 }
 
+/* Without DHCP, nobody else would tell the container of a DNS server. A new object. */
+static json_t *inherit_nameservers(const json_t *given, const Job *job)
+{
+    json_t *fields = json_deep_copy(given);
+    GuestIp v4 = guest_fields_ip(given, 0, GUEST_IPV4),
+            v6 = guest_fields_ip(given, 0, GUEST_IPV6);
+    if (json_object_get(given, "nameserver") || v4.mode == GUEST_IP_DHCP ||
+        !((v4.address && v4.gateway) || (v6.address && v6.gateway)))
+        return fields;
+    g_autofree char *servers = lxc_network_node_nameservers();
+    if (servers) {
+        json_object_set_new(fields, "nameserver", wire_string(servers));
+        job_log(job, "it uses the node's DNS servers: %s", servers);
+    } else {
+        job_warn(job,
+                 "the node has no DNS server that the container could use: set nameserver");
+    }
+    return fields;
+}
+
 gboolean lxc_create(const GuestSettings *settings, const GuestWish *wish, const Job *job,
                     GError **error)
 {
@@ -116,16 +140,30 @@ gboolean lxc_create(const GuestSettings *settings, const GuestWish *wish, const 
         return FALSE;
     if (chown(root, mapping.first, mapping.first) < 0)
         return storage_failure(root, error);
-    if (!lxc_root_unpack(root, template, &mapping, job, error))
+    g_autoptr(LxcRootfs) rootfs = lxc_root_unpack(root, template, &mapping, job, error)
+                                      ? lxc_rootfs_open(root, error)
+                                      : NULL;
+    if (!rootfs)
         return FALSE;
-    g_autoptr(GString) config = configuration(wish, root, &mapping);
-    g_autoptr(json_t) after = lxc_fields_read(config->str);
-    const LxcInside inside = {.name = wish->name,
-                              .after = after,
-                              .password = wire_get_string(fields, "password", NULL),
-                              .keys = json_object_get(fields, "sshkeys")};
-    if (!lxc_root_write(root, &inside, config, error))
+    g_autofree char *init = lxc_rootfs_target_name(rootfs, "sbin/init");
+    if (!init) {
+        wire_error_set_field(error, WIRE_ERROR_PARAMS, "template",
+                             "%s has no /sbin/init, so the container could not start: use the "
+                             "template of a whole system, see 'gantry image ls'",
+                             template);
         return FALSE;
+    }
+    g_autoptr(GString) config = configuration(wish->name, root, init, &mapping);
+    g_autoptr(json_t) all = inherit_nameservers(fields, job);
+    lxc_fields_put(config, wish->name, all, all);
+    g_autoptr(json_t) written = lxc_fields_read(config->str);
+    if (!lxc_identity_renew(rootfs, wish->name, job, error) ||
+        !lxc_identity_set_login(rootfs, fields, job, error) ||
+        !lxc_network_write(rootfs, NULL, written, config, job, error))
+        return FALSE;
+    if (access("/var/lib/lxcfs/proc", F_OK) < 0)
+        job_log(job, "lxcfs does not run on this node, so the container will see the node's "
+                     "memory and uptime: apt install lxcfs");
     g_autoptr(LxcHandle) tried = lxc_handle_try(config->str, error);
     return tried && lxc_config_create(wish->native, config->str, error);
 }

@@ -3,9 +3,9 @@
 #include "backend/guest/fields.h"
 #include "backend/guest/lxc/cgroup.h"
 #include "backend/guest/lxc/config.h"
+#include "backend/guest/lxc/cpuset.h"
 #include "backend/wire/message.h"
 
-#include <sched.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -64,28 +64,6 @@ static void put_swap(GString *config, const json_t *fields, const json_t *value)
     else if (access("/sys/fs/cgroup/memory/memory.memsw.limit_in_bytes", F_OK) == 0)
         line(config, "lxc.cgroup.memory.memsw.limit_in_bytes", "%" G_GINT64_FORMAT,
              memory + number_of(value));
-}
-
-/* So many of the node's processors, from a random one on, so that containers spread. */
-static void put_cores(GString *config, const json_t *fields, const json_t *value)
-{
-    cpu_set_t all;
-    int wanted = (int)number_of(value);
-    const char *key =
-        lxc_cgroup_is_v1("cpuset") ? "lxc.cgroup.cpuset.cpus" : "lxc.cgroup2.cpuset.cpus";
-    g_autofree char *now = lxc_config_find(config->str, key);
-    if (sched_getaffinity(0, sizeof all, &all) < 0 || (wanted >= CPU_COUNT(&all) && !now))
-        return;
-    g_autoptr(GString) list = g_string_new(NULL);
-    int at = g_random_int_range(0, CPU_SETSIZE);
-    wanted = MIN(wanted, CPU_COUNT(&all));
-    for (; wanted > 0; at = (at + 1) % CPU_SETSIZE) {
-        if (!CPU_ISSET(at, &all))
-            continue;
-        g_string_append_printf(list, "%s%d", list->len ? "," : "", at);
-        wanted--;
-    }
-    line(config, key, "%s", list->str);
 }
 
 static void put_cpulimit(GString *config, const json_t *fields, const json_t *value)
@@ -166,26 +144,12 @@ static json_t *read_shares(const char *value)
     return json_integer((g_ascii_strtoll(value, NULL, 10) * 100 + 512) / 1024);
 }
 
-/* 0,2-3 -> 3 */
-static json_t *read_set(const char *value)
-{
-    gint64 count = 0;
-    g_auto(GStrv) parts = g_strsplit(value, ",", -1);
-    for (char **part = parts; *part; part++) {
-        const char *dash = strchr(*part, '-');
-        gint64 first = g_ascii_strtoll(*part, NULL, 10);
-        count += dash ? g_ascii_strtoll(dash + 1, NULL, 10) - first + 1 : 1;
-    }
-    return json_integer(count);
-}
-
 /* In the order in which they are put. Of two keys the one of this node's control groups counts.
  */
 static const LxcField rows[] = {
     {"memory", put_memory, read_bytes, "lxc.cgroup.memory.limit_in_bytes",
      "lxc.cgroup2.memory.max"},
     {"swap", put_swap, read_bytes, NULL, "lxc.cgroup2.memory.swap.max"},
-    {"cores", put_cores, read_set, "lxc.cgroup.cpuset.cpus", "lxc.cgroup2.cpuset.cpus"},
     {"cpulimit", put_cpulimit, read_quota, "lxc.cgroup.cpu.cfs_quota_us",
      "lxc.cgroup2.cpu.max"},
     {"cpuunits", put_cpuunits, read_shares, "lxc.cgroup.cpu.shares", NULL},
@@ -278,21 +242,19 @@ void lxc_fields_read_cards(LxcFieldsFind find, gpointer user, json_t *fields)
 
 /* ---- what the system inside was told ---- */
 
-/* LXC refuses keys that it does not know, so these stand in a comment, as JSON. */
-#define INSIDE "# gantry.inside: "
+/* A comment, in JSON. */
+#define INSIDE "gantry.inside"
 
-static gboolean is_noted(const char *name)
+gboolean lxc_field_is_of_network(const char *name)
 {
-    static const char *const bases[] = {"address", "gateway", "nameserver", "searchdomain",
-                                        NULL};
-    return g_strv_contains(bases, guest_field_base(name));
+    return guest_field_is_address(name) || strcmp(guest_field_base(name), "nameserver") == 0 ||
+           strcmp(guest_field_base(name), "searchdomain") == 0;
 }
 
 static json_t *read_inside(const char *config)
 {
-    const char *at = strstr(config, "\n" INSIDE);
-    g_autoptr(json_t) inside =
-        at ? json_loads(at + strlen("\n" INSIDE), JSON_DISABLE_EOF_CHECK, NULL) : NULL;
+    g_autofree char *text = lxc_comment_find(config, INSIDE);
+    g_autoptr(json_t) inside = text ? json_loads(text, JSON_DISABLE_EOF_CHECK, NULL) : NULL;
     return json_is_object(inside) ? json_incref(inside) : json_object();
 }
 
@@ -305,25 +267,25 @@ static void put_inside(GString *config, const json_t *changes)
     guest_fields_merge(inside, changes);
     json_object_foreach_safe(inside, next, name, value)
     {
-        if (!is_noted(name))
+        if (!lxc_field_is_of_network(name) ||
+            (guest_field_is_address(name) &&
+             guest_fields_remove_card(changes, guest_field_card(name))))
             (void)json_object_del(inside, name);
     }
-    for (int card = 0; card < GUEST_CARDS_MAX; card++)
-        if (guest_fields_remove_card(changes, card)) {
-            (void)json_object_del(inside, guest_field_of_card(card, "address"));
-            (void)json_object_del(inside, guest_field_of_card(card, "gateway"));
-        }
     g_autofree char *text = json_dumps(inside, JSON_SORT_KEYS);
-    drop_lines(config, INSIDE);
-    if (json_object_size(inside) > 0)
-        g_string_append_printf(config, "%s" INSIDE "%s\n",
-                               g_str_has_suffix(config->str, "\n") ? "" : "\n", text);
+    lxc_comment_set(config, INSIDE, json_object_size(inside) > 0 ? text : NULL);
 }
 
 /* ---- all of them ---- */
 
-void lxc_fields_put(GString *config, const json_t *changes, const json_t *all)
+void lxc_fields_put(GString *config, const char *name, const json_t *changes, const json_t *all)
 {
+    int cores = (int)wire_get_integer(changes, "cores", 0);
+    if (cores > 0) {
+        LxcCpus cpus;
+        lxc_cpus_read(&cpus, name);
+        lxc_cpuset_assign(config, cores, &cpus);
+    }
     for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
         const json_t *value = json_object_get(changes, rows[i].name);
         if (value && rows[i].put)
@@ -349,6 +311,9 @@ json_t *lxc_fields_read(const char *config)
         if (read)
             json_object_set_new(fields, rows[i].name, read);
     }
+    int cores = lxc_cpuset_cores(config);
+    if (cores > 0)
+        json_object_set_new(fields, "cores", json_integer(cores));
     lxc_fields_read_cards(find_in_text, (gpointer)(gintptr)config, fields);
     (void)json_object_update_missing_new(fields, read_inside(config));
     return fields;
@@ -359,7 +324,7 @@ gboolean lxc_field_is_of_card(const char *name)
     for (size_t i = 0; i < G_N_ELEMENTS(card_rows); i++)
         if (strcmp(card_rows[i].name, guest_field_base(name)) == 0)
             return TRUE;
-    return g_str_has_suffix(name, "address") || g_str_has_suffix(name, "gateway");
+    return guest_field_is_address(name);
 }
 
 gboolean lxc_field_known(const char *name)
@@ -367,6 +332,7 @@ gboolean lxc_field_known(const char *name)
     for (size_t i = 0; i < G_N_ELEMENTS(rows); i++)
         if (strcmp(rows[i].name, name) == 0)
             return TRUE;
-    return lxc_field_is_of_card(name) || is_noted(name) || strcmp(name, "password") == 0 ||
+    return lxc_field_is_of_card(name) || lxc_field_is_of_network(name) ||
+           strcmp(name, "cores") == 0 || strcmp(name, "password") == 0 ||
            strcmp(name, "sshkeys") == 0;
 }

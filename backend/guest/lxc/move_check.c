@@ -3,6 +3,7 @@
 #include "backend/guest/lxc/move_check.h"
 
 #include "backend/guest/lxc/cgroup.h"
+#include "backend/guest/lxc/cpuset.h"
 #include "backend/guest/lxc/inspect.h"
 #include "backend/guest/lxc/mounts.h"
 #include "backend/guest/lxc/move.h"
@@ -150,6 +151,18 @@ static void check_links(LxcHandle *handle, MoveVerdict *verdict)
     }
 }
 
+static void check_cpus(const char *config, MoveVerdict *verdict)
+{
+    LxcCpus cpus;
+    lxc_cpus_read(&cpus, "");
+    int missing = lxc_cpuset_find_missing(config, &cpus);
+    if (missing >= 0)
+        move_verdict_add(
+            verdict,
+            "change its cpuset.cpus, or let Gantry choose: 'gantry guest set GUEST cores=N'",
+            "it is pinned to CPU %d, which is not there", missing);
+}
+
 /* As liblxc here reads it, with the files here that it includes. */
 static void check_config(const MoveOffer *offer, MoveVerdict *verdict)
 {
@@ -243,5 +256,6 @@ gboolean lxc_move_check(const GuestSettings *settings, const MoveOffer *offer,
     for (guint i = 0; i < offer->disks->len; i++)
         check_tree(offer, offer->disks->pdata[i], path, verdict);
     check_config(offer, verdict);
+    check_cpus(offer->definition, verdict);
     return TRUE;
 }

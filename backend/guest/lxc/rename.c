@@ -12,6 +12,8 @@
 #include "backend/guest/lxc/act.h"
 
 #include "backend/guest/lxc/config.h"
+#include "backend/guest/lxc/identity.h"
+#include "backend/guest/lxc/mounts.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -97,7 +99,20 @@ static gboolean prepare_named(int directory, const char *config, const char *old
     return good;
 }
 
-static gboolean finish(const char *path, const char *name, const json_t *files, GError **error)
+/* The container has its new name by now, so a failure is only a warning. */
+static void rename_inside(int directory, const char *old, const char *new, const Job *job)
+{
+    g_autoptr(GError) error = NULL;
+    g_autofree char *config = lxc_config_read(directory, &error);
+    g_autofree char *path = config ? lxc_mounts_root(config) : NULL;
+    g_autoptr(LxcRootfs) root = path ? lxc_rootfs_open(path, &error) : NULL;
+    if (!root || !lxc_identity_rename(root, old, new, job, &error))
+        job_warn(job, "change the host name in the container's /etc/hostname yourself: %s",
+                 error ? error->message : "its root file system is not a directory");
+}
+
+static gboolean finish(const char *path, const char *old, const char *name, const json_t *files,
+                       const Job *job, GError **error)
 {
     int directory = lxc_directory_open(path, name, error);
     if (directory < 0)
@@ -110,6 +125,8 @@ static gboolean finish(const char *path, const char *name, const json_t *files, 
                        "paths: %s/%s/" RENAMED " has to become config there: %s",
                        name, path, name, g_strerror(errno));
     (void)fsync(directory);
+    if (done)
+        rename_inside(directory, old, name, job);
     close(directory);
     return done;
 }
@@ -157,7 +174,7 @@ static gboolean rename_in(int directory, const char *path, const char *old, cons
         settle_named(directory, files, FALSE);
         return FALSE;
     }
-    return finish(path, new, files, error);
+    return finish(path, old, new, files, job, error);
 }
 
 gboolean lxc_rename(const char *path, const char *name, const json_t *params, const Job *job,
@@ -186,7 +203,7 @@ gboolean lxc_rename(const char *path, const char *name, const json_t *params, co
 }
 
 gboolean lxc_rename_recover(const char *path, const char *name, const json_t *note,
-                            char **outcome, GError **error)
+                            const Job *job, char **outcome, GError **error)
 {
     const char *new = wire_get_string(note, "name", "");
     if (!lxc_name_valid(new)) {
@@ -201,7 +218,7 @@ gboolean lxc_rename_recover(const char *path, const char *name, const json_t *no
         *outcome = g_strdup_printf("container '%s' keeps its name", name);
         return TRUE;
     }
-    if (!finish(path, new, json_object_get(note, "files"), error))
+    if (!finish(path, name, new, json_object_get(note, "files"), job, error))
         return FALSE;
     *outcome = g_strdup_printf("container '%s' was renamed to '%s'", name, new);
     return TRUE;

@@ -1,9 +1,8 @@
-/* guest/lxc/root - a new container's root file system: unpacking a template into it, and what
- * is written in it so that the system inside knows its name, network and who may log in.
+/* guest/lxc/root - a new container's root file system: the users that it belongs to, and
+ * unpacking a template into it.
  *
  * A template is somebody else's work. It is unpacked by tar inside of the container's own
- * mapping of users, so nothing in it can be more than the container may be; and files are
- * opened as if the directory were /, so a symbolic link in it leads nowhere else.
+ * mapping of users, so nothing in it can be more than the container may be.
  */
 #pragma once
 
@@ -25,23 +24,8 @@ gboolean lxc_mapping_foresee(LxcMapping *mapping);
 /* The first of them: the container's root. */
 gboolean lxc_root_user(const Job *job, uid_t *user, GError **error);
 
+/* With file capabilities, ACLs and user attributes; what the storage can't hold of these is a
+ * warning. The system may be up to two directories deep in the archive, whose other members are
+ * then left out. WIRE_ERROR_PARAMS for an archive with no root file system in it. */
 gboolean lxc_root_unpack(const char *root, const char *archive, const LxcMapping *mapping,
                          const Job *job, GError **error);
-
-typedef struct {
-    const char *name;     /* its host name; NULL: as it is */
-    const json_t *before; /* its fields until now; NULL: the container is new */
-    const json_t *after;
-    const char *password; /* root's, a hash; NULL: as it is */
-    const json_t *keys;   /* of SSH, that root gets; may be NULL */
-} LxcInside;
-
-/* Writes what changes, also while the container runs. Where the system inside can't set its
- * network up, the addresses go into config. WIRE_ERROR_CONFLICT when somebody has written the
- * network's file by hand. */
-gboolean lxc_root_write(const char *root, const LxcInside *inside, GString *config,
-                        GError **error);
-/* After a copy: its host name, no machine's identity, and SSH host keys of its own. */
-gboolean lxc_root_renew(const char *root, const char *name, const Job *job, GError **error);
-/* Whether init is busybox's, which has signals of its own. */
-gboolean lxc_root_has_busybox(const char *root);

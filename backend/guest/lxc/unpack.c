@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
@@ -116,60 +117,174 @@ static gboolean follow(GPid process, int archive, const Job *job, int *status, G
     return TRUE;
 }
 
-static gboolean run_tar(const char *const *words, int archive, const char *name, const Job *job,
-                        GError **error)
-{
+/* The archive, and a tar that reads it as the container's root. */
+typedef struct {
+    const char *path;
+    const LxcMapping *mapping;
+    int archive, messages; /* descriptors */
     GPid process;
-    int status = 0, said = memfd_create("tar", MFD_CLOEXEC);
+} Tar;
+
+static void tar_clear(Tar *tar)
+{
+    if (tar->archive >= 0)
+        (void)close(tar->archive);
+    if (tar->messages >= 0)
+        (void)close(tar->messages);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Tar, tar_clear)
+
+/* *output, if asked for, is a pipe from its standard output. */
+static gboolean tar_start(Tar *tar, const char *const *options, int *output, GError **error)
+{
+    tar->archive = open(tar->path, O_RDONLY | O_CLOEXEC);
+    if (tar->archive < 0)
+        return wire_fail(error, WIRE_ERROR_NOT_FOUND, "%s can't be opened: %s", tar->path,
+                         g_strerror(errno));
+    tar->messages = memfd_create("tar", MFD_CLOEXEC);
+    const LxcMapping *mapping = tar->mapping;
+    g_autofree char *users = g_strdup_printf("u:0:%u:%u", mapping->first, mapping->count);
+    g_autofree char *groups = g_strdup_printf("g:0:%u:%u", mapping->first, mapping->count);
+    g_autofree char *packed = g_strconcat("--", compression(tar->archive), NULL);
+    g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
+    if (mapping->first)
+        g_strv_builder_add_many(builder, "lxc-usernsexec", "-m", users, "-m", groups, "--",
+                                NULL);
+    g_strv_builder_add_many(builder, "tar", "--file=-", packed[2] ? packed : NULL, NULL);
+    for (; *options; options++)
+        g_strv_builder_add(builder, *options);
+    g_auto(GStrv) argv = g_strv_builder_end(builder);
     g_autoptr(GError) failure = NULL;
-    gboolean good = g_spawn_async_with_fds("/", (char **)(gintptr)words, NULL,
-                                           G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD,
-                                           NULL, NULL, &process, archive, said, said, &failure);
-    if (!good)
-        wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "%s can't be run: %s", words[0],
-                       failure->message);
-    else
-        good = follow(process, archive, job, &status, error);
-    if (good && status) {
-        char text[SAID_MAX + 1] = "";
-        if (pread(said, text, SAID_MAX, 0) <= 0)
-            g_strlcpy(text, "tar does not say why", sizeof text);
-        g_autofree char *valid = g_utf8_make_valid(g_strchomp(text), -1);
-        wire_error_set(error, WIRE_ERROR_FAILED, "%s can't be unpacked: %s", name, valid);
-        good = FALSE;
+    return g_spawn_async_with_pipes_and_fds(
+               "/", (const char *const *)argv, NULL,
+               G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD, NULL, NULL, tar->archive, -1,
+               tar->messages, NULL, NULL, 0, &tar->process, NULL, output, NULL, &failure) ||
+           wire_fail(error, WIRE_ERROR_UNAVAILABLE, "%s can't be run: %s", argv[0],
+                     failure->message);
+}
+
+/* tar only warns of an attribute or an ACL that it could not set. */
+static gboolean tar_check(const Tar *tar, int status, const Job *job, GError **error)
+{
+    char text[SAID_MAX + 1] = "";
+    if (pread(tar->messages, text, SAID_MAX, 0) <= 0 && status)
+        g_strlcpy(text, "tar does not say why", sizeof text);
+    g_autofree char *valid = g_utf8_make_valid(g_strchomp(text), -1);
+    if (status)
+        return wire_fail(error, WIRE_ERROR_FAILED, "%s can't be unpacked: %s", tar->path,
+                         valid);
+    if (*valid)
+        job_warn(job, "unpacking the template: %.*s%s", (int)strcspn(valid, "\n"), valid,
+                 strchr(valid, '\n') ? " (and more)" : "");
+    return TRUE;
+}
+
+/* ---- where the system is in the archive ---- */
+
+/* "./" counts as a directory for tar, but is no level. */
+static int count_directories(const char *prefix, gboolean with_dots)
+{
+    int count = 0;
+    g_auto(GStrv) parts = g_strsplit(prefix, "/", -1);
+    for (char **part = parts; *part; part++)
+        count += **part && (with_dots || strcmp(*part, ".") != 0);
+    return count;
+}
+
+/* The shallowest directory that holds one of a system's own: "", "./" or "debian/rootfs/". The
+ * usual template shows it in its first members, and is not read to its end. */
+static char *read_prefix(FILE *members, const Job *job)
+{
+    g_autoptr(GRegex) system = g_regex_new(
+        "^(?:\\./|/)?(?:[^/]+/){0,2}?(?=(?:bin|etc|sbin|usr)(?:/|$))", G_REGEX_RAW, 0, NULL);
+    char *best = NULL, *member = NULL;
+    size_t size = 0;
+    while ((!best || count_directories(best, FALSE) > 0) && job_continue(job, NULL) &&
+           getline(&member, &size, members) > 0) {
+        g_autoptr(GMatchInfo) match = NULL;
+        g_autofree char *prefix =
+            g_regex_match(system, member, 0, &match) ? g_match_info_fetch(match, 0) : NULL;
+        if (prefix &&
+            (!best || count_directories(prefix, FALSE) < count_directories(best, FALSE))) {
+            g_free(best);
+            best = g_steal_pointer(&prefix);
+        }
     }
-    (void)close(said);
-    return good;
+    free(member);
+    return best;
+}
+
+static char *find_prefix(const char *archive, const LxcMapping *mapping, const Job *job,
+                         GError **error)
+{
+    static const char *const options[] = {"--list", "--quoting-style=literal", NULL};
+    g_auto(Tar) tar = {archive, mapping, -1, -1, 0};
+    int output, status = 0;
+    job_progress(job, -1, "reading the template");
+    if (!tar_start(&tar, options, &output, error))
+        return NULL;
+    FILE *members = fdopen(output, "r");
+    g_autofree char *prefix = members ? read_prefix(members, job) : NULL;
+    (void)(members ? fclose(members)
+                   : close(output)); /* which ends a tar that has more to say */
+    (void)waitpid(tar.process, &status, 0);
+    if (!job_continue(job, error) || (!prefix && !tar_check(&tar, status, NULL, error)))
+        return NULL;
+    if (!prefix)
+        wire_error_set_field(error, WIRE_ERROR_PARAMS, "template",
+                             "%s is not a root file system: it has no /etc, /sbin or /usr; see "
+                             "'gantry image ls' for templates",
+                             archive);
+    return g_steal_pointer(&prefix);
+}
+
+/* LXC fills /dev itself, and the container's root may not make devices. */
+static char *exclude_devices(const char *prefix)
+{
+    GString *option = g_string_new("--exclude=");
+    for (; *prefix; prefix++)
+        g_string_append_printf(option, "%s%c", strchr("*?[\\", *prefix) ? "\\" : "", *prefix);
+    return g_string_free(g_string_append(option, "dev/*"), FALSE);
 }
 
 gboolean lxc_root_unpack(const char *root, const char *archive, const LxcMapping *mapping,
                          const Job *job, GError **error)
 {
-    int file = open(archive, O_RDONLY | O_CLOEXEC);
-    if (file < 0) {
-        wire_error_set(error, WIRE_ERROR_NOT_FOUND, "%s can't be opened: %s", archive,
-                       g_strerror(errno));
+    g_autofree char *prefix = find_prefix(archive, mapping, job, error);
+    if (!prefix)
         return FALSE;
-    }
-    g_autofree char *users = g_strdup_printf("u:0:%u:%u", mapping->first, mapping->count);
-    g_autofree char *groups = g_strdup_printf("g:0:%u:%u", mapping->first, mapping->count);
-    g_autofree char *packed = g_strconcat("--", compression(file), NULL);
-    const char *words[24] = {"lxc-usernsexec", "-m", users, "-m", groups, "--"};
-    size_t count = mapping->first ? 6 : 0;
-    const char *const tar[] = {"tar",
-                               "--extract",
-                               "--file=-",
-                               "--numeric-owner",
-                               "--preserve-permissions",
-                               "--exclude=./dev/*",
-                               "--exclude=dev/*",
-                               "--directory",
-                               root};
-    for (size_t i = 0; i < G_N_ELEMENTS(tar); i++)
-        words[count++] = tar[i];
-    if (packed[2])
-        words[count++] = packed;
-    gboolean good = run_tar(words, file, archive, job, error);
-    (void)close(file);
-    return good;
+    gboolean nested = count_directories(prefix, FALSE) > 0;
+    g_autofree char *devices = exclude_devices(prefix);
+    g_autofree char *strip =
+        g_strdup_printf("--strip-components=%d", nested ? count_directories(prefix, TRUE) : 0);
+    /* Not every attribute: trusted.* and SELinux's labels are for the node to set. */
+    const char *const options[] = {"--extract",
+                                   "--numeric-owner",
+                                   "--preserve-permissions",
+                                   "--acls",
+                                   "--xattrs",
+                                   "--xattrs-include=user.*",
+                                   "--xattrs-include=security.capability",
+                                   "--xattrs-include=system.posix_acl_*",
+                                   "--warning=no-timestamp",
+                                   "--warning=no-unknown-keyword",
+                                   "--anchored",
+                                   "--exclude=./dev/*",
+                                   "--exclude=dev/*",
+                                   devices,
+                                   strip,
+                                   "--directory",
+                                   root,
+                                   "--no-unquote",
+                                   "--no-wildcards",
+                                   "--",
+                                   nested ? prefix : NULL,
+                                   NULL};
+    g_auto(Tar) tar = {archive, mapping, -1, -1, 0};
+    int status = 0;
+    if (nested)
+        job_log(job, "the root file system is the template's directory %s", prefix);
+    return tar_start(&tar, options, NULL, error) &&
+           follow(tar.process, tar.archive, job, &status, error) &&
+           tar_check(&tar, status, job, error);
 }

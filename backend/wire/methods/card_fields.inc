@@ -20,3 +20,7 @@
      .help = "e.g. 192.0.2.5/24, or dhcp (the default for the first card)"},
     {"gateway", WIRE_TYPE_STRING, false, 1, 45, .label = "Gateway",
      .help = "the default gateway, for use with a static address"},
+    {"address6", WIRE_TYPE_STRING, false, 1, 49, .label = "IPv6 address",
+     .help = "e.g. 2001:db8::5/64, auto (SLAAC) or dhcp; a static one alone means IPv6 only"},
+    {"gateway6", WIRE_TYPE_STRING, false, 1, 45, .label = "IPv6 gateway",
+     .help = "the default gateway, for use with a static IPv6 address"},

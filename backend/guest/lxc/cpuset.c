@@ -1,0 +1,198 @@
+#include "backend/guest/lxc/cpuset.h"
+
+#include "backend/guest/lxc/cgroup.h"
+#include "backend/guest/lxc/config.h"
+#include "backend/guest/lxc/container.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#define COMMENT "gantry.cores"
+#define PAYLOAD "lxc.payload."
+#define ALL     "all"
+
+static const char *config_key(void)
+{
+    return lxc_cgroup_is_v1("cpuset") ? "lxc.cgroup.cpuset.cpus" : "lxc.cgroup2.cpuset.cpus";
+}
+
+static void parse_list(const char *list, cpu_set_t *set)
+{
+    g_auto(GStrv) ranges = g_strsplit(list ? list : "", ",", -1);
+    CPU_ZERO(set);
+    for (char **range = ranges; *range; range++) {
+        char *end;
+        guint64 first = g_ascii_strtoull(*range, &end, 10);
+        guint64 last = *end == '-' ? g_ascii_strtoull(end + 1, NULL, 10) : first;
+        for (guint64 cpu = first; end != *range && cpu <= last && cpu < CPU_SETSIZE; cpu++)
+            CPU_SET(cpu, set);
+    }
+}
+
+/* ---- the node ---- */
+
+void lxc_cpus_add(LxcCpus *cpus, const char *list)
+{
+    cpu_set_t set;
+    parse_list(list, &set);
+    for (int cpu = 0; cpu < CPU_SETSIZE; cpu++)
+        cpus->users[cpu] += CPU_ISSET(cpu, &set) ? 1 : 0;
+}
+
+void lxc_cpus_read(LxcCpus *cpus, const char *except)
+{
+    g_autofree char *mountinfo = NULL;
+    *cpus = (LxcCpus){0};
+    if (sched_getaffinity(0, sizeof cpus->available, &cpus->available) < 0 ||
+        !g_file_get_contents("/proc/self/mountinfo", &mountinfo, NULL, NULL))
+        return;
+    g_autofree char *mount =
+        lxc_cgroup_find_mount(mountinfo, lxc_cgroup_is_v1("cpuset") ? "cpuset" : NULL);
+    g_autoptr(GDir) groups = mount ? g_dir_open(mount, 0, NULL) : NULL;
+    for (const char *group; groups && (group = g_dir_read_name(groups));) {
+        g_autofree char *path = g_build_filename(mount, group, "cpuset.cpus", NULL);
+        g_autofree char *list = NULL;
+        if (g_str_has_prefix(group, PAYLOAD) && strcmp(group + strlen(PAYLOAD), except) != 0 &&
+            g_file_get_contents(path, &list, NULL, NULL))
+            lxc_cpus_add(cpus, list);
+    }
+}
+
+static int find_missing(const cpu_set_t *set, const LxcCpus *cpus)
+{
+    for (int cpu = 0; cpu < CPU_SETSIZE; cpu++)
+        if (CPU_ISSET(cpu, set) && !CPU_ISSET(cpu, &cpus->available))
+            return cpu;
+    return -1;
+}
+
+static guint count_users(const cpu_set_t *set, const LxcCpus *cpus)
+{
+    guint users = 0;
+    for (int cpu = 0; cpu < CPU_SETSIZE; cpu++)
+        users += CPU_ISSET(cpu, set) ? cpus->users[cpu] : 0;
+    return users;
+}
+
+/* Among equally busy CPUs the search begins at a random one, so that containers which do not
+ * see each other (stopped ones, and those that start at the same moment) spread too. */
+static void choose(int cores, const LxcCpus *cpus, cpu_set_t *chosen)
+{
+    int numbers[CPU_SETSIZE], count = 0;
+    for (int cpu = 0; cpu < CPU_SETSIZE; cpu++)
+        if (CPU_ISSET(cpu, &cpus->available))
+            numbers[count++] = cpu;
+    int start = g_random_int_range(0, MAX(count, 1));
+    CPU_ZERO(chosen);
+    for (int left = MIN(cores, count); left > 0; left--) {
+        int best = -1;
+        for (int i = 0; i < count; i++) {
+            int cpu = numbers[(start + i) % count];
+            if (!CPU_ISSET(cpu, chosen) && (best < 0 || cpus->users[cpu] < cpus->users[best]))
+                best = cpu;
+        }
+        CPU_SET(best, chosen);
+    }
+}
+
+/* ---- the configuration ---- */
+
+/* The number in the comment, if the list is still the one that it names; else 0. */
+static int recorded_cores(const char *config, const char *list)
+{
+    g_autofree char *comment = lxc_comment_find(config, COMMENT);
+    g_auto(GStrv) halves = g_strsplit(comment ? comment : "", " on ", 2);
+    guint64 cores = 0;
+    if (g_strv_length(halves) == 2 && strcmp(halves[1], list ? list : ALL) == 0)
+        (void)g_ascii_string_to_unsigned(halves[0], 10, 1, CPU_SETSIZE, &cores, NULL);
+    return (int)cores;
+}
+
+/* 0.1.0 wrote single numbers with commas, nearly always 0,1,2... Other such lists may be the
+ * administrator's, and are only given up where they can't work. */
+static gboolean is_legacy(const char *config, const char *list, const LxcCpus *cpus)
+{
+    cpu_set_t set;
+    g_autofree char *uuid = lxc_config_uuid(config);
+    g_autofree char *comment = lxc_comment_find(config, COMMENT);
+    if (!list || !uuid || comment || list[strspn(list, "0123456789,")])
+        return FALSE;
+    parse_list(list, &set);
+    int leading = 0;
+    while (leading < CPU_SETSIZE && CPU_ISSET(leading, &set))
+        leading++;
+    return leading == CPU_COUNT(&set) || find_missing(&set, cpus) >= 0;
+}
+
+int lxc_cpuset_cores(const char *config)
+{
+    g_autofree char *list = lxc_config_find(config, config_key());
+    int cores = recorded_cores(config, list);
+    return cores ? cores : lxc_cgroup_count_cpus(list);
+}
+
+int lxc_cpuset_find_missing(const char *config, const LxcCpus *cpus)
+{
+    cpu_set_t set;
+    g_autofree char *list = lxc_config_find(config, config_key());
+    parse_list(list, &set);
+    return recorded_cores(config, list) || is_legacy(config, list, cpus)
+               ? -1
+               : find_missing(&set, cpus);
+}
+
+void lxc_cpuset_assign(GString *config, int cores, const LxcCpus *cpus)
+{
+    cpu_set_t chosen;
+    g_autofree char *before = lxc_config_find(config->str, config_key());
+    g_autoptr(GString) list = g_string_new(NULL);
+    choose(cores, cpus, &chosen);
+    if (before || cores < CPU_COUNT(&cpus->available))
+        for (int cpu = 0; cpu < CPU_SETSIZE; cpu++)
+            if (CPU_ISSET(cpu, &chosen))
+                g_string_append_printf(list, "%s%d", list->len ? "," : "", cpu);
+    if (list->len > 0) {
+        g_autofree char *text = lxc_config_set(config->str, config_key(), list->str);
+        g_string_assign(config, text);
+    }
+    g_autofree char *comment = g_strdup_printf("%d on %s", cores, list->len ? list->str : ALL);
+    lxc_comment_set(config, COMMENT, comment);
+}
+
+gboolean lxc_cpuset_rebalance(GString *config, const LxcCpus *cpus)
+{
+    cpu_set_t now = cpus->available, best;
+    g_autofree char *list = lxc_config_find(config->str, config_key());
+    gboolean legacy = is_legacy(config->str, list, cpus);
+    int cores = legacy ? lxc_cgroup_count_cpus(list) : recorded_cores(config->str, list);
+    if (!cores || !CPU_COUNT(&cpus->available))
+        return FALSE;
+    if (list)
+        parse_list(list, &now);
+    choose(cores, cpus, &best);
+    if (!legacy && CPU_COUNT(&now) == CPU_COUNT(&best) && find_missing(&now, cpus) < 0 &&
+        count_users(&now, cpus) <= count_users(&best, cpus))
+        return FALSE;
+    lxc_cpuset_assign(config, cores, cpus);
+    return TRUE;
+}
+
+void lxc_cpuset_prepare_start(const char *path, const char *name, const Job *job)
+{
+    int directory = lxc_directory_open(path, name, NULL);
+    if (directory < 0)
+        return; /* the start itself says why */
+    LxcCpus cpus;
+    g_autoptr(GError) error = NULL;
+    g_autofree char *before = lxc_config_read(directory, NULL);
+    g_autoptr(GString) config = g_string_new(before);
+    lxc_cpus_read(&cpus, name);
+    if (lxc_cpuset_rebalance(config, &cpus) &&
+        !lxc_config_write(directory, before, config->str, &error))
+        job_warn(job, "container '%s' keeps its CPUs: %s", name, error->message);
+    (void)close(directory);
+    int cores = lxc_cpuset_cores(config->str);
+    if (cores > CPU_COUNT(&cpus.available))
+        job_log(job, "it may use %d cores, and this node has %d", cores,
+                CPU_COUNT(&cpus.available));
+}

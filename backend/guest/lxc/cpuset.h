@@ -1,0 +1,37 @@
+/* guest/lxc/cpuset - which of the node's CPUs a container with "cores=N" runs on.
+ *
+ * LXC only knows a list of CPUs (cpuset.cpus). Gantry chooses those that the fewest running
+ * containers use, and records its choice in a comment of the configuration:
+ *
+ *   # gantry.cores: 2 on 6,7        "on all": no list, since the node had no more than that
+ *
+ * A list that differs from the comment was written by the administrator, and is never changed
+ * unasked. Version 0.1.0 wrote no comment; its lists are recognised by their form.
+ */
+#pragma once
+
+#include "backend/job/job.h"
+
+#include <sched.h>
+
+typedef struct {
+    cpu_set_t available;
+    guint users[CPU_SETSIZE]; /* running containers on each CPU */
+} LxcCpus;
+
+/* This node's, without the container of that name. Reads only control groups: never hangs. */
+void lxc_cpus_read(LxcCpus *cpus, const char *except);
+/* Counts one more container on each CPU of a list such as "0-3,7". */
+void lxc_cpus_add(LxcCpus *cpus, const char *list);
+
+/* Gives the configuration that many CPUs, or all of a node that has fewer. */
+void lxc_cpuset_assign(GString *config, int cores, const LxcCpus *cpus);
+/* Chooses anew where the node lacks one of the CPUs or has less busy ones. Whether it did. */
+gboolean lxc_cpuset_rebalance(GString *config, const LxcCpus *cpus);
+/* The same on the file of a container that is about to start. A failure is a warning. */
+void lxc_cpuset_prepare_start(const char *path, const char *name, const Job *job);
+
+/* The number that was asked for, or that the list has; 0: no limit. */
+int lxc_cpuset_cores(const char *config);
+/* A CPU that the administrator's own list names and the node lacks, or -1. */
+int lxc_cpuset_find_missing(const char *config, const LxcCpus *cpus);

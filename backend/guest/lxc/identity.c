@@ -1,0 +1,228 @@
+#include "backend/guest/lxc/identity.h"
+
+#include "backend/proc/program.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#define PLACEHOLDER     "LXC_NAME" /* where LXC's templates want the host name */
+#define OWN_ADDRESS     "127.0.1.1"
+#define AUTHORIZED_KEYS "root/.ssh/authorized_keys"
+
+enum { KEYGEN_SECONDS = 60 };
+
+static gboolean matches(const char *pattern, const char *text)
+{
+    return g_regex_match_simple(pattern, text, G_REGEX_MULTILINE | G_REGEX_RAW, 0);
+}
+
+static void end_line(GString *text)
+{
+    if (text->len > 0 && text->str[text->len - 1] != '\n')
+        g_string_append_c(text, '\n');
+}
+
+/* ---- the host name ---- */
+
+/* Whether both have the same first label: web and web.example.org. */
+static gboolean is_same_host(const char *a, const char *b)
+{
+    size_t length = strcspn(a, ".");
+    return length > 0 && length == strcspn(b, ".") && strncmp(a, b, length) == 0;
+}
+
+/* Appends the line's other names to aliases. Whether it is the line of the host itself. */
+static gboolean take_own_line(const char *line, const char *old, const char *new,
+                              GString *aliases)
+{
+    if (!g_str_has_prefix(line, OWN_ADDRESS) || !g_ascii_isspace(line[strlen(OWN_ADDRESS)]))
+        return FALSE;
+    gboolean comment = FALSE;
+    g_auto(GStrv) names = g_strsplit_set(line + strlen(OWN_ADDRESS), " \t", -1);
+    for (char **name = names; *name; name++) {
+        comment = comment || **name == '#';
+        if (**name && (comment || (!is_same_host(*name, old) && !is_same_host(*name, new))))
+            g_string_append_printf(aliases, " %s", *name);
+    }
+    return TRUE;
+}
+
+/* The name gets a loopback address, as on Debian: that holds whatever the network does. */
+static gboolean write_hosts(const LxcRootfs *root, const char *old, const char *new,
+                            GError **error)
+{
+    g_autofree char *before = lxc_rootfs_read(root, "etc/hosts", error);
+    if (!before)
+        return FALSE;
+    g_autoptr(GString) text = g_string_new(before), aliases = g_string_new(NULL);
+    (void)g_string_replace(text, PLACEHOLDER, new, 0);
+    end_line(text);
+    g_auto(GStrv) lines = g_strsplit(text->str, "\n", -1);
+    g_string_truncate(text, 0);
+    if (!matches("^127\\.0\\.0\\.1\\s", before))
+        g_string_append(text, "127.0.0.1\tlocalhost\n");
+    if (!matches("^::1\\s", before))
+        g_string_append(text, "::1\tlocalhost ip6-localhost ip6-loopback\n");
+    for (char **line = lines; *line && line[1]; line++)
+        if (aliases->len > 0 || !take_own_line(*line, old, new, aliases))
+            g_string_append_printf(text, "%s\n", *line);
+    g_string_append_printf(text, OWN_ADDRESS "\t%s", new);
+    if (strchr(new, '.'))
+        g_string_append_printf(text, " %.*s", (int)strcspn(new, "."), new);
+    g_string_append_printf(text, "%s\n", aliases->str);
+    return lxc_rootfs_write(root, "etc/hosts", 0644, text->str, error);
+}
+
+/* The Red Hat family has it here too. On openSUSE the path is a directory. */
+static gboolean write_sysconfig(const LxcRootfs *root, const char *name, GError **error)
+{
+    static const char path[] = "etc/sysconfig/network";
+    g_autofree char *before = lxc_rootfs_read(root, path, NULL);
+    g_autoptr(GRegex) line =
+        g_regex_new("^HOSTNAME=\\K.*", G_REGEX_MULTILINE | G_REGEX_RAW, 0, NULL);
+    g_autofree char *after =
+        before ? g_regex_replace_literal(line, before, -1, 0, name, 0, NULL) : NULL;
+    return !after || strcmp(before, after) == 0 ||
+           lxc_rootfs_write(root, path, 0644, after, error);
+}
+
+static char *read_hostname(const LxcRootfs *root, GError **error)
+{
+    char *text = lxc_rootfs_read(root, "etc/hostname", error);
+    return text ? g_strstrip(text) : NULL;
+}
+
+/* /etc/hostname comes last: until then it tells the old name to a second attempt. */
+static gboolean write_hostname(const LxcRootfs *root, const char *old, const char *new,
+                               const Job *job, GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    g_autofree char *text = g_strconcat(new, "\n", NULL);
+    if (!write_hosts(root, old, new, &failure))
+        job_warn(job, "%s; add the name %s there yourself", failure->message, new);
+    return write_sysconfig(root, new, error) &&
+           lxc_rootfs_write(root, "etc/hostname", 0644, text, error);
+}
+
+gboolean lxc_identity_rename(const LxcRootfs *root, const char *old, const char *new,
+                             const Job *job, GError **error)
+{
+    g_autofree char *now = read_hostname(root, error);
+    if (!now)
+        return FALSE;
+    if (strcmp(now, old) == 0)
+        return write_hostname(root, old, new, job, error);
+    if (*now && strcmp(now, new) != 0)
+        job_warn(job, "the container keeps its host name, which was set inside it: see its "
+                      "/etc/hostname");
+    return TRUE;
+}
+
+/* ---- machine ID and host keys ---- */
+
+/* Not left empty or "uninitialized": systemd would take the start for a first boot, ask
+ * questions on the console and enable every service that is installed. */
+static gboolean renew_machine_id(const LxcRootfs *root, GError **error)
+{
+    g_autofree char *uuid = g_uuid_string_random();
+    g_autoptr(GString) id = g_string_new(uuid);
+    (void)g_string_replace(id, "-", "", 0);
+    g_string_append_c(id, '\n');
+    gboolean used =
+        lxc_rootfs_has(root, "etc/machine-id") || lxc_rootfs_has(root, "lib/systemd/systemd");
+    return (!used || lxc_rootfs_write(root, "etc/machine-id", 0444, id->str, error)) &&
+           (!lxc_rootfs_has(root, "var/lib/dbus/machine-id") ||
+            lxc_rootfs_write(root, "var/lib/dbus/machine-id", 0444, id->str, error)) &&
+           lxc_rootfs_remove(root, "var/lib/systemd/random-seed", error);
+}
+
+static gboolean has_sshd(const LxcRootfs *root)
+{
+    return lxc_rootfs_has(root, "usr/sbin/sshd");
+}
+
+static gboolean renew_host_key(const LxcRootfs *root, const char *type, const char *name,
+                               GError **error)
+{
+    g_autofree char *path = g_strdup_printf("etc/ssh/ssh_host_%s_key", type);
+    if (!lxc_rootfs_has(root, path) && !has_sshd(root))
+        return TRUE;
+    g_autofree char *directory = g_dir_make_tmp("gantry-keys-XXXXXX", error);
+    if (!directory)
+        return FALSE;
+    g_autofree char *public_path = g_strconcat(path, ".pub", NULL);
+    g_autofree char *file = g_build_filename(directory, type, NULL);
+    g_autofree char *public_file = g_strconcat(file, ".pub", NULL);
+    g_autofree char *comment = g_strconcat("root@", name, NULL), *key = NULL, *public = NULL;
+    const char *argv[] = {"ssh-keygen", "-q",    "-N", "",   "-t", type,
+                          "-C",         comment, "-f", file, NULL};
+    gboolean done = program_run(argv, KEYGEN_SECONDS, NULL, error) &&
+                    g_file_get_contents(file, &key, NULL, error) &&
+                    g_file_get_contents(public_file, &public, NULL, error) &&
+                    lxc_rootfs_write(root, path, 0600, key, error) &&
+                    lxc_rootfs_write(root, public_path, 0644, public, error);
+    (void)unlink(file);
+    (void)unlink(public_file);
+    (void)rmdir(directory);
+    return done;
+}
+
+gboolean lxc_identity_renew(const LxcRootfs *root, const char *name, const Job *job,
+                            GError **error)
+{
+    if (!lxc_rootfs_has(root, "etc"))
+        return TRUE;
+    g_autofree char *old = read_hostname(root, error);
+    job_progress(job, -1, "generating its machine ID and SSH host keys");
+    return old && write_hostname(root, old, name, job, error) &&
+           renew_machine_id(root, error) && renew_host_key(root, "rsa", name, error) &&
+           renew_host_key(root, "ecdsa", name, error) &&
+           renew_host_key(root, "ed25519", name, error) &&
+           /* today's ssh-keygen makes no DSA keys */
+           lxc_rootfs_remove(root, "etc/ssh/ssh_host_dsa_key", error) &&
+           lxc_rootfs_remove(root, "etc/ssh/ssh_host_dsa_key.pub", error);
+}
+
+/* ---- who may log in ---- */
+
+static gboolean write_password(const LxcRootfs *root, const char *hash, GError **error)
+{
+    g_autofree char *before = lxc_rootfs_read(root, "etc/shadow", error);
+    if (!before)
+        return FALSE;
+    g_autofree char *whole = g_strconcat(
+        matches("^root:", before) ? "" : "root:*:19000:0:99999:7:::\n", before, NULL);
+    g_autoptr(GRegex) field =
+        g_regex_new("^root:\\K[^:\\n]*", G_REGEX_MULTILINE | G_REGEX_RAW, 0, NULL);
+    g_autofree char *after = g_regex_replace_literal(field, whole, -1, 0, hash, 0, error);
+    return after && lxc_rootfs_write(root, "etc/shadow", 0600, after, error);
+}
+
+static gboolean write_keys(const LxcRootfs *root, const json_t *keys, const Job *job,
+                           GError **error)
+{
+    g_autofree char *before = lxc_rootfs_read(root, AUTHORIZED_KEYS, error);
+    if (!before)
+        return FALSE;
+    g_autoptr(GString) text = g_string_new(before);
+    end_line(text);
+    for (size_t i = 0; i < json_array_size(keys); i++) {
+        const char *key = json_string_value(json_array_get(keys, i));
+        if (!strstr(text->str, key))
+            g_string_append_printf(text, "%s\n", key);
+    }
+    if (!has_sshd(root) && !lxc_rootfs_has(root, "usr/sbin/dropbear"))
+        job_warn(job, "the container has no SSH server: install one inside it to log in with "
+                      "the keys");
+    return lxc_rootfs_write(root, AUTHORIZED_KEYS, 0600, text->str, error);
+}
+
+gboolean lxc_identity_set_login(const LxcRootfs *root, const json_t *fields, const Job *job,
+                                GError **error)
+{
+    const char *password = wire_get_string(fields, "password", NULL);
+    const json_t *keys = json_object_get(fields, "sshkeys");
+    return (!password || write_password(root, password, error)) &&
+           (!json_array_size(keys) || write_keys(root, keys, job, error));
+}

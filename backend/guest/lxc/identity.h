@@ -1,0 +1,17 @@
+/* guest/lxc/identity - what makes the system in a container one of its own: host name, machine
+ * ID, SSH host keys, and who may log in as root. Errors are those of rootfs.h. */
+#pragma once
+
+#include "backend/guest/lxc/rootfs.h"
+#include "backend/job/job.h"
+
+/* For a root file system that is a copy of a template or of another container: the host name, a
+ * new machine ID, and new host keys where it has an SSH server. */
+gboolean lxc_identity_renew(const LxcRootfs *root, const char *name, const Job *job,
+                            GError **error);
+/* A host name other than the old name was chosen inside, and stays. Can be done again. */
+gboolean lxc_identity_rename(const LxcRootfs *root, const char *old, const char *new,
+                             const Job *job, GError **error);
+/* Applies the fields password (a hash) and sshkeys, where given. Keys that root has stay. */
+gboolean lxc_identity_set_login(const LxcRootfs *root, const json_t *fields, const Job *job,
+                                GError **error);

@@ -1,0 +1,248 @@
+#include "backend/guest/lxc/network.h"
+
+#include "backend/guest/lxc/config.h"
+#include "backend/guest/lxc/fields.h"
+#include "backend/guest/lxc/network_files.h"
+#include "backend/wire/error.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+
+#define RESOLVER "etc/resolv.conf"
+#define WANTS    "etc/systemd/system/multi-user.target.wants/"
+#define UNITS    "/lib/systemd/system/"
+
+/* ---- which network manager ---- */
+
+typedef struct {
+    const char *signs[2]; /* files that are all there when this is the one */
+    const LxcNetworkFormat *format;
+    const char *link, *service; /* the link that enables it; NULL: it needs none */
+} Manager;
+
+/* The first that matches: one that is enabled, then one that is only installed. */
+static const Manager managers[] = {
+    {{"sbin/ifup", "etc/alpine-release"},
+     &lxc_format_alpine,
+     "etc/runlevels/boot/networking",
+     "/etc/init.d/networking"},
+    {{"sbin/ifup", "etc/network"}, .format = &lxc_format_ifupdown},
+    {{WANTS "systemd-networkd.service"}, .format = &lxc_format_networkd},
+    {{WANTS "NetworkManager.service"}, .format = &lxc_format_network_manager},
+    {{"etc/sysconfig/network-scripts/ifup-eth"}, .format = &lxc_format_network_scripts},
+    {{"usr/sbin/wicked"}, .format = &lxc_format_wicked},
+    {{"usr/sbin/NetworkManager"},
+     &lxc_format_network_manager,
+     WANTS "NetworkManager.service",
+     "/usr" UNITS "NetworkManager.service"},
+    {{"lib/systemd/systemd-networkd"},
+     &lxc_format_networkd,
+     WANTS "systemd-networkd.service",
+     UNITS "systemd-networkd.service"},
+};
+
+static const Manager *find_manager(const LxcRootfs *root)
+{
+    for (const Manager *manager = managers; manager < managers + G_N_ELEMENTS(managers);
+         manager++)
+        if (lxc_rootfs_has(root, manager->signs[0]) &&
+            (!manager->signs[1] || lxc_rootfs_has(root, manager->signs[1])))
+            return manager;
+    return NULL;
+}
+
+gboolean lxc_network_is_set_by_lxc(const LxcRootfs *root)
+{
+    return !find_manager(root);
+}
+
+gboolean lxc_network_manages_resolver(const LxcRootfs *root)
+{
+    const Manager *manager = find_manager(root);
+    return manager && manager->format->sets_resolver && lxc_rootfs_is_dangling(root, RESOLVER);
+}
+
+/* ---- addresses that LXC assigns ---- */
+
+static const char *const address_keys[] = {"ipv4.address", "ipv6.address"};
+static const char *const gateway_keys[] = {"ipv4.gateway", "ipv6.gateway"};
+
+/* liblxc adds the route to a gateway outside the subnet by itself. */
+static void put_lxc_addresses(const json_t *before, const json_t *after, GString *config,
+                              const Job *job)
+{
+    for (int card = 0; card < GUEST_CARDS_MAX; card++)
+        for (GuestIpFamily family = 0; family < GUEST_IP_FAMILIES; family++) {
+            GuestIp old = guest_fields_ip(before, card, family);
+            GuestIp new = guest_fields_ip(after, card, family);
+            gboolean moved = old.mode != new.mode || g_strcmp0(old.address, new.address) != 0;
+            gboolean unaddressed = moved ? !new.address : new.mode == GUEST_IP_DHCP;
+            if (moved)
+                lxc_fields_put_card(config, card, address_keys[family], new.address);
+            if (g_strcmp0(old.gateway, new.gateway) != 0 ||
+                (moved && (unaddressed || new.gateway)))
+                lxc_fields_put_card(config, card, gateway_keys[family],
+                                    unaddressed ? NULL : new.gateway);
+            if (moved && new.mode == GUEST_IP_DHCP)
+                job_warn(job,
+                         "the container has no network manager that Gantry knows: run a DHCP "
+                         "client on eth%d inside it, or set a static address",
+                         card);
+        }
+}
+
+/* Takes out the addresses that Gantry had LXC assign before it knew the container's network
+ * manager. Whether there were any. */
+static gboolean drop_lxc_addresses(const json_t *before, GString *config)
+{
+    gboolean dropped = FALSE;
+    for (int card = 0; card < GUEST_CARDS_MAX; card++)
+        for (GuestIpFamily family = 0; family < GUEST_IP_FAMILIES; family++) {
+            g_autofree char *key = g_strdup_printf("lxc.net.%d.%s", card, address_keys[family]);
+            g_autofree char *address = lxc_config_find(config->str, key);
+            if (!address ||
+                g_strcmp0(address, guest_fields_ip(before, card, family).address) != 0)
+                continue;
+            lxc_fields_put_card(config, card, address_keys[family], NULL);
+            lxc_fields_put_card(config, card, gateway_keys[family], NULL);
+            dropped = TRUE;
+        }
+    return dropped;
+}
+
+/* ---- the network manager's files ---- */
+
+static const char *text_of(GHashTable *files, const char *path)
+{
+    const GString *text = g_hash_table_lookup(files, path);
+    return text ? text->str : "";
+}
+
+/* An ifcfg file as templates have it: it asks for DHCP, and says nothing else of weight. */
+static gboolean is_template_default(const char *text)
+{
+    return g_regex_match_simple(
+        "\\A((DEVICE|ONBOOT|TYPE|STARTMODE|NM_CONTROLLED|(DHCP_)?HOSTNAME)"
+        "=.*+\\n?|MTU=\\n|BOOTPROTO='?dhcp'?\\n?|\\n){1,16}\\z",
+        text, 0, 0);
+}
+
+/* The paths whose texts differ, borrowed from the tables; with `all`, every path. */
+static GPtrArray *find_changed(GHashTable *old, GHashTable *new, gboolean all)
+{
+    GPtrArray *paths = g_ptr_array_new();
+    GHashTableIter iter;
+    gpointer path;
+    for (g_hash_table_iter_init(&iter, new); g_hash_table_iter_next(&iter, &path, NULL);)
+        if (all || strcmp(text_of(old, path), text_of(new, path)) != 0)
+            g_ptr_array_add(paths, path);
+    for (g_hash_table_iter_init(&iter, old); g_hash_table_iter_next(&iter, &path, NULL);)
+        if (!g_hash_table_contains(new, path))
+            g_ptr_array_add(paths, path);
+    return paths;
+}
+
+/* own: the texts that Gantry may have written, ended by NULL. */
+static gboolean check_unedited(const LxcRootfs *root, const char *path, const char *const *own,
+                               GError **error)
+{
+    g_autofree char *text = lxc_rootfs_read(root, path, error);
+    return text && (!*text || g_strv_contains(own, text) || is_template_default(text) ||
+                    wire_fail(error, WIRE_ERROR_CONFLICT,
+                              "somebody has written /%s of the container by hand: change the "
+                              "address there, or remove that file",
+                              path));
+}
+
+static gboolean write_files(const LxcRootfs *root, const Manager *manager, const json_t *before,
+                            const json_t *after, GString *config, GError **error)
+{
+    g_autoptr(GHashTable) old = lxc_network_render(manager->format, before, FALSE);
+    g_autoptr(GHashTable) legacy = lxc_network_render(manager->format, before, TRUE);
+    g_autoptr(GHashTable) new = lxc_network_render(manager->format, after, FALSE);
+    g_autoptr(GPtrArray) changed = find_changed(old, new, !before);
+    if (changed->len == 0)
+        return TRUE;
+    g_autoptr(GPtrArray) paths =
+        find_changed(old, new, !before || drop_lxc_addresses(before, config));
+    for (guint i = 0; before && i < paths->len; i++) {
+        const char *path = paths->pdata[i];
+        const char *own[] = {text_of(old, path), text_of(legacy, path), text_of(new, path),
+                             NULL};
+        if (!check_unedited(root, path, own, error))
+            return FALSE;
+    }
+    for (guint i = 0; i < paths->len; i++) {
+        const char *path = paths->pdata[i], *text = text_of(new, path);
+        if (!(*text ? lxc_rootfs_write(root, path, manager->format->mode, text, error)
+                    : lxc_rootfs_remove(root, path, error)))
+            return FALSE;
+    }
+    return !manager->link || lxc_rootfs_symlink(root, manager->link, manager->service, error);
+}
+
+/* ---- DNS ---- */
+
+static gboolean differs(const json_t *before, const json_t *after, const char *name)
+{
+    return g_strcmp0(wire_get_string(before, name, NULL), wire_get_string(after, name, NULL)) !=
+           0;
+}
+
+/* Only the lines that change. A link to a resolver that would not learn of them gives way. */
+static gboolean write_resolver(const LxcRootfs *root, const json_t *before, const json_t *after,
+                               GError **error)
+{
+    gboolean servers = differs(before, after, "nameserver");
+    gboolean search = differs(before, after, "searchdomain");
+    const char *domains = wire_get_string(after, "searchdomain", NULL);
+    if ((!servers && !search) || lxc_network_manages_resolver(root))
+        return TRUE;
+    g_autofree char *old = lxc_rootfs_read(root, RESOLVER, error);
+    if (!old ||
+        (lxc_rootfs_is_dangling(root, RESOLVER) && !lxc_rootfs_remove(root, RESOLVER, error)))
+        return FALSE;
+    g_auto(GStrv) lines = g_strsplit(old, "\n", -1);
+    g_auto(GStrv) addresses = g_strsplit(wire_get_string(after, "nameserver", ""), " ", -1);
+    g_autoptr(GString) text = g_string_new(NULL);
+    for (char **line = lines; *line; line++)
+        if (**line && !(servers && g_str_has_prefix(*line, "nameserver")) &&
+            !(search && g_str_has_prefix(*line, "search")))
+            g_string_append_printf(text, "%s\n", *line);
+    for (char **address = addresses; servers && *address; address++)
+        g_string_append_printf(text, "nameserver %s\n", *address);
+    if (search && domains)
+        g_string_append_printf(text, "search %s\n", domains);
+    return lxc_rootfs_write(root, RESOLVER, 0644, text->str, error);
+}
+
+/* Behind systemd-resolved's stub on loopback, the second file has the real servers. */
+char *lxc_network_node_nameservers(void)
+{
+    static const char *const paths[] = {"/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"};
+    g_autoptr(GString) servers = g_string_new(NULL);
+    for (size_t i = 0; i < G_N_ELEMENTS(paths) && servers->len == 0; i++) {
+        g_autofree char *text = NULL;
+        (void)g_file_get_contents(paths[i], &text, NULL, NULL);
+        g_auto(GStrv) lines = g_strsplit(text ? text : "", "\n", -1);
+        for (char **line = lines; *line; line++) {
+            const char *address = g_str_has_prefix(*line, "nameserver")
+                                      ? g_strstrip(*line + strlen("nameserver"))
+                                      : "";
+            if (g_hostname_is_ip_address(address) && !g_str_has_prefix(address, "127.") &&
+                strcmp(address, "::1") != 0 && !strchr(address, '%'))
+                g_string_append_printf(servers, "%s%s", servers->len ? " " : "", address);
+        }
+    }
+    return servers->len ? g_strdup(servers->str) : NULL;
+}
+
+gboolean lxc_network_write(const LxcRootfs *root, const json_t *before, const json_t *after,
+                           GString *config, const Job *job, GError **error)
+{
+    const Manager *manager = find_manager(root);
+    if (!manager)
+        put_lxc_addresses(before, after, config, job);
+    return (!manager || write_files(root, manager, before, after, config, error)) &&
+           write_resolver(root, before, after, error);
+}

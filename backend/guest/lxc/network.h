@@ -1,0 +1,24 @@
+/* guest/lxc/network - tells the system in a container its addresses and DNS settings.
+ *
+ * The network manager is recognised by its files in the root file system, and gets the settings
+ * in its own format (network_files.h). Where there is none, LXC assigns the static addresses.
+ */
+#pragma once
+
+#include "backend/guest/lxc/rootfs.h"
+#include "backend/job/job.h"
+
+/* Writes what differs between the fields before (NULL: the container is new) and after, into
+ * the root file system or into config. WIRE_ERROR_CONFLICT, and nothing is written, when one of
+ * the files has been edited by hand. */
+gboolean lxc_network_write(const LxcRootfs *root, const json_t *before, const json_t *after,
+                           GString *config, const Job *job, GError **error);
+
+/* Whether DNS settings go through the network manager, and so wait for the next start. */
+gboolean lxc_network_manages_resolver(const LxcRootfs *root);
+/* Whether LXC assigns the addresses: a reboot from inside then keeps the old ones. */
+gboolean lxc_network_is_set_by_lxc(const LxcRootfs *root);
+
+/* The DNS servers of the node that a container can reach too, separated by spaces; or NULL.
+ * The caller frees the text. */
+char *lxc_network_node_nameservers(void);

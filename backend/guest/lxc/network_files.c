@@ -1,0 +1,238 @@
+#include "backend/guest/lxc/network_files.h"
+
+#include "backend/wire/message.h"
+
+#include <string.h>
+
+#define INTERFACES "etc/network/interfaces"
+#define LOOPBACK   "auto lo\niface lo inet loopback\n"
+
+static GString *file_for(GHashTable *files, const char *format, ...) G_GNUC_PRINTF(2, 3);
+static GString *file_for(GHashTable *files, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    g_autofree char *path = g_strdup_vprintf(format, arguments);
+    va_end(arguments);
+    if (!g_hash_table_contains(files, path))
+        g_hash_table_insert(files, g_strdup(path), g_string_new(NULL));
+    return g_hash_table_lookup(files, path);
+}
+
+static void add_line(GString *text, const char *before, const char *value)
+{
+    if (value)
+        g_string_append_printf(text, "%s%s\n", before, value);
+}
+
+static int host_prefix(GuestIpFamily family)
+{
+    return family == GUEST_IPV6 ? 128 : 32;
+}
+
+/* One of four words, by which families use DHCP. */
+static const char *by_dhcp(const LxcNic *nic, const char *none, const char *v4, const char *v6,
+                           const char *both)
+{
+    if (nic->ip[GUEST_IPV4].mode == GUEST_IP_DHCP)
+        return nic->ip[GUEST_IPV6].mode == GUEST_IP_DHCP ? both : v4;
+    return nic->ip[GUEST_IPV6].mode == GUEST_IP_DHCP ? v6 : none;
+}
+
+/* ---- ifupdown: Debian, Devuan, Alpine ---- */
+
+/* Not every ifup reaches a gateway outside the subnet by itself. slaac: the method for that. */
+static void add_stanzas(const LxcNic *nic, const char *slaac, GHashTable *files)
+{
+    const char *const methods[] = {
+        [GUEST_IP_STATIC] = "static", [GUEST_IP_DHCP] = "dhcp", [GUEST_IP_AUTO] = slaac};
+    GString *text = file_for(files, INTERFACES);
+    add_line(text, "\nauto ", nic->name);
+    for (GuestIpFamily family = 0; family < GUEST_IP_FAMILIES; family++) {
+        const GuestIp *ip = &nic->ip[family];
+        const char *command = family == GUEST_IPV6 ? "ip -6" : "ip";
+        if (ip->mode != GUEST_IP_NONE)
+            g_string_append_printf(text, "iface %s %s %s\n", nic->name,
+                                   family == GUEST_IPV6 ? "inet6" : "inet", methods[ip->mode]);
+        add_line(text, "    address ", ip->address);
+        if (ip->on_link)
+            g_string_append_printf(text,
+                                   "    up %s route replace %s dev %s\n"
+                                   "    up %s route replace default via %s dev %s\n",
+                                   command, ip->gateway, nic->name, command, ip->gateway,
+                                   nic->name);
+        else if (ip->address)
+            add_line(text, "    gateway ", ip->gateway);
+    }
+}
+
+static void add_ifupdown(const LxcNic *nic, GHashTable *files)
+{
+    add_stanzas(nic, "auto", files);
+}
+
+/* Alpine's ifup has no method for it: the kernel does SLAAC on any link that is up. */
+static void add_alpine(const LxcNic *nic, GHashTable *files)
+{
+    add_stanzas(nic, "manual", files);
+}
+
+/* ---- systemd-networkd: Ubuntu, Fedora, openSUSE 16, Arch ---- */
+
+/* The first file that matches counts: this one sorts before a template's eth0.network, and
+ * before netplan's 10-netplan-eth0.network. */
+static void add_networkd(const LxcNic *nic, GHashTable *files)
+{
+    const GuestIp *v6 = &nic->ip[GUEST_IPV6];
+    GString *text = file_for(files, "etc/systemd/network/10-%s.network", nic->name);
+    g_string_printf(text, "[Match]\nName=%s\n\n[Network]\n", nic->name);
+    add_line(text, "DHCP=", by_dhcp(nic, NULL, "ipv4", "ipv6", "yes"));
+    for (const GuestIp *ip = nic->ip; ip < nic->ip + GUEST_IP_FAMILIES; ip++) {
+        add_line(text, "Address=", ip->address);
+        add_line(text, "Gateway=", ip->on_link ? NULL : ip->gateway);
+    }
+    if (v6->mode != GUEST_IP_NONE)
+        add_line(text, "IPv6AcceptRA=", v6->address && v6->gateway ? "no" : "yes");
+    add_line(text, "DNS=", nic->nameservers);
+    add_line(text, "Domains=", nic->domains);
+    for (const GuestIp *ip = nic->ip; ip < nic->ip + GUEST_IP_FAMILIES; ip++)
+        if (ip->on_link)
+            g_string_append_printf(text, "\n[Route]\nGateway=%s\nGatewayOnLink=yes\n",
+                                   ip->gateway);
+}
+
+/* ---- NetworkManager: the Red Hat family from 9 on ---- */
+
+static void add_keyfile_dns(GString *text, const LxcNic *nic, GuestIpFamily family)
+{
+    g_auto(GStrv) servers = g_strsplit(nic->nameservers ? nic->nameservers : "", " ", -1);
+    g_autoptr(GString) own = g_string_new(NULL), domains = g_string_new(nic->domains);
+    for (char **server = servers; *server; server++)
+        if ((strchr(*server, ':') != NULL) == (family == GUEST_IPV6))
+            g_string_append_printf(own, "%s;", *server);
+    (void)g_string_replace(domains, " ", ";", 0);
+    add_line(text, "dns=", own->len ? own->str : NULL);
+    add_line(text, "dns-search=", domains->len ? domains->str : NULL);
+}
+
+/* The priority puts this profile before a template's ifcfg-eth0. */
+static void add_network_manager(const LxcNic *nic, GHashTable *files)
+{
+    GString *text =
+        file_for(files, "etc/NetworkManager/system-connections/%s.nmconnection", nic->name);
+    g_string_printf(text,
+                    "[connection]\nid=%s\ntype=ethernet\ninterface-name=%s\n"
+                    "autoconnect-priority=100\n",
+                    nic->name, nic->name);
+    for (GuestIpFamily family = 0; family < GUEST_IP_FAMILIES; family++) {
+        const GuestIp *ip = &nic->ip[family];
+        gboolean v6 = family == GUEST_IPV6;
+        add_line(text, v6 ? "\n[ipv6]\nmethod=" : "\n[ipv4]\nmethod=",
+                 ip->address ? "manual"
+                 : ip->mode  ? "auto"
+                 : v6        ? "ignore"
+                             : "disabled");
+        add_line(text, "address1=", ip->address);
+        add_line(text, "gateway=", ip->address ? ip->gateway : NULL);
+        if (ip->on_link)
+            g_string_append_printf(text, "route1=%s/%d\n", ip->gateway, host_prefix(family));
+        if (ip->mode != GUEST_IP_NONE)
+            add_keyfile_dns(text, nic, family);
+    }
+}
+
+/* ---- network-scripts: the Red Hat family up to 8 ---- */
+
+/* These files are read by a shell. */
+static void add_quoted(GString *text, const char *before, const char *value)
+{
+    g_autofree char *quoted = value ? g_shell_quote(value) : NULL;
+    add_line(text, before, quoted);
+}
+
+static void add_network_scripts(const LxcNic *nic, GHashTable *files)
+{
+    const GuestIp *v4 = &nic->ip[GUEST_IPV4], *v6 = &nic->ip[GUEST_IPV6];
+    GString *text = file_for(files, "etc/sysconfig/network-scripts/ifcfg-%s", nic->name);
+    g_string_printf(text, "DEVICE=%s\nONBOOT=yes\nBOOTPROTO=%s\n", nic->name,
+                    v4->mode == GUEST_IP_DHCP ? "dhcp" : "none");
+    if (v4->address) {
+        g_auto(GStrv) halves = g_strsplit(v4->address, "/", 2);
+        g_string_append_printf(text, "IPADDR=%s\nPREFIX=%s\n", halves[0], halves[1]);
+        add_line(text, "GATEWAY=", v4->on_link ? NULL : v4->gateway);
+    }
+    if (v6->mode != GUEST_IP_NONE)
+        add_line(text,
+                 "IPV6INIT=yes\nIPV6_AUTOCONF=", v6->address && v6->gateway ? "no" : "yes");
+    add_line(text, "DHCPV6C=", v6->mode == GUEST_IP_DHCP ? "yes" : NULL);
+    add_line(text, "IPV6ADDR=", v6->address);
+    add_line(text, "IPV6_DEFAULTGW=", v6->address && !v6->on_link ? v6->gateway : NULL);
+    g_auto(GStrv) servers = g_strsplit(nic->nameservers ? nic->nameservers : "", " ", -1);
+    for (int i = 0; servers[i]; i++) {
+        g_string_append_printf(text, "DNS%d", i + 1);
+        add_quoted(text, "=", servers[i]);
+    }
+    add_quoted(text, "DOMAIN=", nic->domains);
+    for (const GuestIp *ip = v4; ip <= v6; ip++)
+        if (ip->on_link)
+            g_string_printf(file_for(files, "etc/sysconfig/network-scripts/route%s-%s",
+                                     ip == v6 ? "6" : "", nic->name),
+                            "%s dev %s\ndefault via %s dev %s\n", ip->gateway, nic->name,
+                            ip->gateway, nic->name);
+}
+
+/* ---- wicked: openSUSE up to 15 ---- */
+
+static void add_wicked(const LxcNic *nic, GHashTable *files)
+{
+    GString *text = file_for(files, "etc/sysconfig/network/ifcfg-%s", nic->name);
+    add_line(text,
+             "STARTMODE=auto\nBOOTPROTO=", by_dhcp(nic, "static", "dhcp4", "dhcp6", "dhcp"));
+    for (GuestIpFamily family = 0; family < GUEST_IP_FAMILIES; family++) {
+        const GuestIp *ip = &nic->ip[family];
+        add_line(text, family == GUEST_IPV6 ? "IPADDR_6=" : "IPADDR=", ip->address);
+        if (!ip->address || !ip->gateway)
+            continue;
+        GString *routes = file_for(files, "etc/sysconfig/network/ifroute-%s", nic->name);
+        if (ip->on_link)
+            g_string_append_printf(routes, "%s/%d - - %s\n", ip->gateway, host_prefix(family),
+                                   nic->name);
+        g_string_append_printf(routes, "default %s - %s\n", ip->gateway, nic->name);
+    }
+}
+
+/* ---- all of them ---- */
+
+const LxcNetworkFormat lxc_format_ifupdown = {add_ifupdown, INTERFACES, LOOPBACK, .mode = 0644};
+const LxcNetworkFormat lxc_format_alpine = {add_alpine, INTERFACES, LOOPBACK, .mode = 0644};
+const LxcNetworkFormat lxc_format_networkd = {add_networkd, .mode = 0644,
+                                              .sets_resolver = TRUE};
+const LxcNetworkFormat lxc_format_network_manager = {add_network_manager, .mode = 0600,
+                                                     .sets_resolver = TRUE};
+const LxcNetworkFormat lxc_format_network_scripts = {add_network_scripts, .mode = 0644};
+const LxcNetworkFormat lxc_format_wicked = {add_wicked, .mode = 0644};
+
+static void free_text(gpointer text)
+{
+    g_string_free(text, TRUE);
+}
+
+GHashTable *lxc_network_render(const LxcNetworkFormat *format, const json_t *fields,
+                               gboolean legacy)
+{
+    GHashTable *files = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, free_text);
+    if (format->path)
+        g_string_assign(file_for(files, "%s", format->path), format->preamble);
+    for (int card = 0; card < GUEST_CARDS_MAX; card++) {
+        LxcNic nic = {.nameservers = wire_get_string(fields, "nameserver", NULL),
+                      .domains = wire_get_string(fields, "searchdomain", NULL)};
+        (void)g_snprintf(nic.name, sizeof nic.name, "eth%d", card);
+        for (GuestIpFamily family = 0; family < GUEST_IP_FAMILIES; family++) {
+            nic.ip[family] = guest_fields_ip(fields, card, family);
+            nic.ip[family].on_link &= !legacy;
+        }
+        if (nic.ip[GUEST_IPV4].mode || nic.ip[GUEST_IPV6].mode)
+            format->add_nic(&nic, files);
+    }
+    return files;
+}

@@ -1,0 +1,35 @@
+/* guest/lxc/network_files - a container's addresses in the files of each network manager. Pure.
+ *
+ * Gantry recognises its own files by rendering the old settings again. So the text for given
+ * settings must never change: containers have it on their disks.
+ *
+ * Formats: interfaces(5), systemd.network(5), nm-settings-keyfile(5), sysconfig.txt of
+ * initscripts, and wicked's ifcfg(5) and routes(5).
+ */
+#pragma once
+
+#include "backend/guest/fields.h"
+
+#include <sys/types.h>
+
+typedef struct {
+    char name[8]; /* eth0 */
+    GuestIp ip[GUEST_IP_FAMILIES];
+    const char *nameservers, *domains; /* separated by spaces; NULL: none */
+} LxcNic;
+
+typedef struct {
+    /* Appends to the texts in files (path to GString), and adds those that are missing. */
+    void (*add_nic)(const LxcNic *nic, GHashTable *files);
+    const char *path, *preamble; /* of the file that all NICs share; NULL: there is none */
+    mode_t mode;
+    gboolean sets_resolver; /* it hands the DNS settings to whoever writes resolv.conf */
+} LxcNetworkFormat;
+
+extern const LxcNetworkFormat lxc_format_ifupdown, lxc_format_alpine, lxc_format_networkd,
+    lxc_format_network_manager, lxc_format_network_scripts, lxc_format_wicked;
+
+/* The files for these fields: a new table from path to GString. legacy: as 0.1.0 wrote them,
+ * with no route to a gateway outside the subnet. */
+GHashTable *lxc_network_render(const LxcNetworkFormat *format, const json_t *fields,
+                               gboolean legacy);

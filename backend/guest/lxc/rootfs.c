@@ -1,0 +1,213 @@
+#include "backend/guest/lxc/rootfs.h"
+
+#include "backend/wire/error.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/openat2.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+enum { FILE_MAX = 16 << 20 };
+
+struct LxcRootfs {
+    int directory;
+    uid_t owner;
+    gid_t group;
+};
+
+/* The directory belongs to the container's root. */
+LxcRootfs *lxc_rootfs_open(const char *path, GError **error)
+{
+    struct stat status;
+    int directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (directory >= 0 && fstat(directory, &status) == 0)
+        return g_memdup2(&(LxcRootfs){directory, status.st_uid, status.st_gid},
+                         sizeof(LxcRootfs));
+    wire_error_set(error, WIRE_ERROR_STORAGE, "%s can't be opened: %s", path,
+                   g_strerror(errno));
+    if (directory >= 0)
+        (void)close(directory);
+    return NULL;
+}
+
+void lxc_rootfs_free(LxcRootfs *root)
+{
+    (void)close(root->directory);
+    g_free(root);
+}
+
+/* Links are followed as if the root were /. */
+static int open_in(const LxcRootfs *root, const char *path, int flags, mode_t mode)
+{
+    /* With O_PATH the kernel takes no flag that is for opening. */
+    int more = flags & O_PATH ? O_CLOEXEC : O_CLOEXEC | O_NONBLOCK | O_NOCTTY;
+    struct open_how how = {.flags = (guint64)(flags | more),
+                           .mode = flags & O_CREAT ? mode : 0,
+                           .resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS};
+    return (int)syscall(SYS_openat2, root->directory, path, &how, sizeof how);
+}
+
+/* A privileged container may put a device of the node in a file's place, at any moment. So
+ * the very file that was looked at is opened, or a new one that belongs to the container's
+ * root. */
+static int open_file_in(const LxcRootfs *root, const char *path, int flags, mode_t mode)
+{
+    struct stat status;
+    int file = -1, place = open_in(root, path, O_PATH, 0);
+    if (place < 0) {
+        file = flags & O_CREAT ? open_in(root, path, flags | O_EXCL, mode) : -1;
+        if (file < 0 ||
+            (fchown(file, root->owner, root->group) == 0 && fchmod(file, mode) == 0))
+            return file;
+        (void)close(file);
+        return -1;
+    }
+    g_autofree char *same = g_strdup_printf("/proc/self/fd/%d", place);
+    errno = EINVAL;
+    if (fstat(place, &status) == 0 && S_ISREG(status.st_mode))
+        file = open(same, (flags & ~O_CREAT) | O_CLOEXEC | O_NONBLOCK);
+    (void)close(place);
+    return file;
+}
+
+/* Closes the descriptor, if it is one, and reports errno unless all went well. */
+static gboolean finish(int file, gboolean good, const char *path, const char *participle,
+                       GError **error)
+{
+    const char *why = errno == EINVAL ? "it is not a regular file" : g_strerror(errno);
+    if (file >= 0)
+        (void)close(file);
+    return good || wire_fail(error, WIRE_ERROR_STORAGE, "/%s can't be %s in the container: %s",
+                             path, participle, why);
+}
+
+/* ---- reading ---- */
+
+static gboolean can_open(const LxcRootfs *root, const char *path, int flags)
+{
+    int file = open_in(root, path, O_PATH | flags, 0);
+    if (file >= 0)
+        (void)close(file);
+    return file >= 0;
+}
+
+gboolean lxc_rootfs_has(const LxcRootfs *root, const char *path)
+{
+    return can_open(root, path, 0);
+}
+
+gboolean lxc_rootfs_is_dangling(const LxcRootfs *root, const char *path)
+{
+    return can_open(root, path, O_NOFOLLOW) && !can_open(root, path, 0);
+}
+
+char *lxc_rootfs_target_name(const LxcRootfs *root, const char *path)
+{
+    int file = open_in(root, path, O_PATH, 0);
+    if (file < 0)
+        return NULL;
+    g_autofree char *link = g_strdup_printf("/proc/self/fd/%d", file);
+    g_autofree char *target = g_file_read_link(link, NULL);
+    (void)close(file);
+    return target ? g_path_get_basename(target) : NULL;
+}
+
+char *lxc_rootfs_read(const LxcRootfs *root, const char *path, GError **error)
+{
+    if (!lxc_rootfs_has(root, path))
+        return g_strdup("");
+    char piece[4096];
+    ssize_t got = -1;
+    g_autoptr(GString) text = g_string_new(NULL);
+    int file = open_file_in(root, path, O_RDONLY, 0);
+    while (file >= 0 && text->len <= FILE_MAX && (got = read(file, piece, sizeof piece)) > 0)
+        g_string_append_len(text, piece, got);
+    if (got >= 0)
+        errno = got > 0 ? EFBIG : EILSEQ;
+    return finish(file, got == 0 && strlen(text->str) == text->len, path, "read", error)
+               ? g_strdup(text->str)
+               : NULL;
+}
+
+/* ---- writing ---- */
+
+static int open_parent(const LxcRootfs *root, const char *path)
+{
+    g_autofree char *parent = g_path_get_dirname(path);
+    return open_in(root, parent, O_RDONLY | O_DIRECTORY, 0);
+}
+
+static void make_directory(const LxcRootfs *root, const char *path)
+{
+    g_autofree char *name = g_path_get_basename(path);
+    mode_t mode = *name == '.' ? 0700 : 0755;
+    int parent = open_parent(root, path);
+    int made = parent >= 0 && mkdirat(parent, name, 0700) == 0
+                   ? openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
+                   : -1;
+    if (made >= 0 && fchown(made, root->owner, root->group) == 0)
+        (void)fchmod(made, mode);
+    if (made >= 0)
+        (void)close(made);
+    if (parent >= 0)
+        (void)close(parent);
+}
+
+/* A failure shows when the path is used. */
+static void make_parents(const LxcRootfs *root, const char *path)
+{
+    for (const char *slash = strchr(path, '/'); slash; slash = strchr(slash + 1, '/')) {
+        g_autofree char *directory = g_strndup(path, (gsize)(slash - path));
+        make_directory(root, directory);
+    }
+}
+
+static gboolean write_text(int file, const char *text)
+{
+    size_t left = strlen(text);
+    while (left > 0) {
+        ssize_t written = write(file, text, left);
+        if (written <= 0)
+            return FALSE;
+        text += written;
+        left -= (size_t)written;
+    }
+    return TRUE;
+}
+
+gboolean lxc_rootfs_write(const LxcRootfs *root, const char *path, mode_t mode,
+                          const char *text, GError **error)
+{
+    make_parents(root, path);
+    /* The file is cut afterwards: a full disk must not leave it empty. */
+    int file = open_file_in(root, path, O_WRONLY | O_CREAT, mode);
+    gboolean written = file >= 0 && write_text(file, text) &&
+                       ftruncate(file, (off_t)strlen(text)) == 0 && fsync(file) == 0;
+    return finish(file, written, path, "written", error);
+}
+
+gboolean lxc_rootfs_symlink(const LxcRootfs *root, const char *path, const char *target,
+                            GError **error)
+{
+    if (can_open(root, path, O_NOFOLLOW))
+        return TRUE;
+    make_parents(root, path);
+    g_autofree char *name = g_path_get_basename(path);
+    int parent = open_parent(root, path);
+    gboolean made = parent >= 0 && symlinkat(target, parent, name) == 0 &&
+                    fchownat(parent, name, root->owner, root->group, AT_SYMLINK_NOFOLLOW) == 0;
+    return finish(parent, made, path, "created", error);
+}
+
+gboolean lxc_rootfs_remove(const LxcRootfs *root, const char *path, GError **error)
+{
+    if (!can_open(root, path, O_NOFOLLOW))
+        return TRUE;
+    g_autofree char *name = g_path_get_basename(path);
+    int parent = open_parent(root, path);
+    return finish(parent, parent >= 0 && unlinkat(parent, name, 0) == 0, path, "removed",
+                  error);
+}

@@ -1,0 +1,38 @@
+/* guest/lxc/rootfs - files in a container's root file system, from outside.
+ *
+ * Everything in it is untrusted, and may change at any moment. Paths are relative, and are
+ * resolved as if the directory were /, so a symbolic link leads to nothing of the node's. Only
+ * regular files are read or written. What is created belongs to the container's root.
+ *
+ * Errors are WIRE_ERROR_STORAGE, and name the path as the container sees it.
+ */
+#pragma once
+
+#include <glib.h>
+#include <sys/types.h>
+
+typedef struct LxcRootfs LxcRootfs;
+
+LxcRootfs *lxc_rootfs_open(const char *path, GError **error);
+void lxc_rootfs_free(LxcRootfs *root);
+G_DEFINE_AUTOPTR_CLEANUP_FUNC(LxcRootfs, lxc_rootfs_free)
+
+/* Follows links. */
+gboolean lxc_rootfs_has(const LxcRootfs *root, const char *path);
+/* A link that leads nowhere, such as one into the /run of a container. */
+gboolean lxc_rootfs_is_dangling(const LxcRootfs *root, const char *path);
+/* The last part of the path that all links lead to, or NULL. The caller frees it. */
+char *lxc_rootfs_target_name(const LxcRootfs *root, const char *path);
+
+/* The whole text, "" for a file that is missing; the caller frees it. NULL for what is no
+ * regular file, no text, or larger than 16 MiB. */
+char *lxc_rootfs_read(const LxcRootfs *root, const char *path, GError **error);
+/* Durable. A file that exists keeps its owner and mode. Missing directories are created,
+ * private ones when their names begin with a dot. */
+gboolean lxc_rootfs_write(const LxcRootfs *root, const char *path, mode_t mode,
+                          const char *text, GError **error);
+/* Leaves alone what is there already. */
+gboolean lxc_rootfs_symlink(const LxcRootfs *root, const char *path, const char *target,
+                            GError **error);
+/* Removes a link itself. That nothing is there is no error. */
+gboolean lxc_rootfs_remove(const LxcRootfs *root, const char *path, GError **error);
