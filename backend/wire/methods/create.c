@@ -126,6 +126,8 @@ static const WireParameter clone_parameters[] = {
     NUMBER,
     {"address", WIRE_TYPE_STRING, false, 1, 49, .label = "IPv4 address",
      .help = "e.g. 192.0.2.5/24, or dhcp; default: the same as the original"},
+    {"address6", WIRE_TYPE_STRING, false, 1, 49, .label = "IPv6 address",
+     .help = "e.g. 2001:db8::5/64, auto or dhcp; default: the same as the original"},
     END_OF_PARAMETERS};
 
 const WireMethod wire_methods_create[] = {
