@@ -1,6 +1,7 @@
 #include "agent/guest/configure.h"
 
 #include "agent/guest/creation.h"
+#include "agent/guest/tasks.h"
 #include "backend/guest/cloud_init.h"
 #include "backend/guest/disks.h"
 #include "backend/guest/fields.h"
@@ -349,4 +350,56 @@ gboolean guest_configure_recover(const TaskRequest *request, const json_t *note,
         return FALSE;
     *outcome = g_strdup_printf("'gantry guest fields %s' shows what holds", request->name);
     return job_note(job, NULL, error);
+}
+
+/* ---- renaming ---- */
+
+static TaskRequest with_new_name(const TaskRequest *request)
+{
+    TaskRequest renamed = *request;
+    renamed.name = wire_get_string(request->params, "name", "");
+    return renamed;
+}
+
+/* The seed has the host name. */
+static gboolean rename_in_seed(const TaskRequest *renamed, const Job *job, GError **error)
+{
+    g_auto(GuestCreation) work = {0};
+    g_auto(GuestDisk) seed = {0};
+    if (!guest_creation_begin(&work, renamed, job, error) ||
+        !find_first(&work, "seed", &seed, error))
+        return FALSE;
+    if (!seed.name)
+        return TRUE;
+    if (!g_regex_match_simple("^[A-Za-z0-9][A-Za-z0-9.-]*$", renamed->name, 0, 0))
+        return wire_fail(error, WIRE_ERROR_PARAMS, "'%s' is not a host name", renamed->name);
+    if (job_note(job, work.volumes.note, error) && follow_with_seed(&work, NULL, error))
+        return job_note(job, NULL, error);
+    if (guest_volumes_release(renamed, work.volumes.note, job, NULL))
+        (void)job_note(job, NULL, NULL);
+    return FALSE;
+}
+
+gboolean guest_rename_run(const TaskRequest *request, const Job *job, json_t **result,
+                          GError **error)
+{
+    const TaskRequest renamed = with_new_name(request);
+    g_autoptr(GError) failure = NULL;
+    if (!guest_task_run(guest_drivers, request, job, result, error))
+        return FALSE;
+    if (guest_driver_of_id(request->object)->seeded &&
+        strcmp(request->name, renamed.name) != 0 && !rename_in_seed(&renamed, job, &failure))
+        job_warn(job, "%s is renamed, but keeps its host name: %s", request->object,
+                 failure->message);
+    return TRUE;
+}
+
+/* A journal of volumes is the seed's: the guest had its new name by then. */
+gboolean guest_rename_recover(const TaskRequest *request, const json_t *note, const Job *job,
+                              char **outcome, GError **error)
+{
+    const TaskRequest renamed = with_new_name(request);
+    return json_object_get(note, "volumes")
+               ? guest_configure_recover(&renamed, note, job, outcome, error)
+               : guest_task_recover(guest_drivers, request, note, job, outcome, error);
 }

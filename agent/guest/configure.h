@@ -31,3 +31,9 @@ gboolean guest_card_remove_run(const TaskRequest *request, const Job *job, json_
                                GError **error);
 gboolean guest_configure_recover(const TaskRequest *request, const json_t *note, const Job *job,
                                  char **outcome, GError **error);
+
+/* guest.rename: the driver's action, then a seed with the new host name where there is one. */
+gboolean guest_rename_run(const TaskRequest *request, const Job *job, json_t **result,
+                          GError **error);
+gboolean guest_rename_recover(const TaskRequest *request, const json_t *note, const Job *job,
+                              char **outcome, GError **error);
