@@ -1,5 +1,6 @@
 #include "agent/guest/creation.h"
 
+#include "agent/guest/login.h"
 #include "agent/guest/tasks.h"
 #include "agent/net/bridges.h"
 #include "agent/storage/images.h"
@@ -231,8 +232,14 @@ gboolean guest_create_run(const TaskRequest *request, const Job *job, json_t **r
     net_bridge_warn_of_nat(request->params, job);
     job_progress(job, -1, "writing its definition");
     const GuestWish wish = guest_creation_wish(&creation);
-    return creation.driver->create(&creation.settings, &wish, job, error) &&
-           guest_creation_end(&creation, result, error);
+    if (!creation.driver->create(&creation.settings, &wish, job, error) ||
+        !guest_creation_end(&creation, result, error))
+        return FALSE;
+    json_t *remarks = guest_login_remarks(creation.driver, request->name, request->params);
+    for (size_t i = 0; i < json_array_size(remarks); i++)
+        job_log(job, "%s", json_string_value(json_array_get(remarks, i)));
+    json_object_set_new(*result, "remarks", remarks);
+    return TRUE;
 }
 
 gboolean guest_creation_resume(GuestCreation *creation, const TaskRequest *request,

@@ -9,9 +9,11 @@
 #include "tui/command/help.h"
 #include "tui/command/output.h"
 #include "tui/model/parameter.h"
+#include "tui/screen/text.h"
 
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 enum { EXIT_USAGE = 2 };
 
@@ -155,6 +157,28 @@ static gboolean ask_for_secrets(const WireMethod *method, json_t *params, GError
     return TRUE;
 }
 
+/* Only a person is asked: a script gets what it says and no more. */
+static gboolean offer_own_keys(const WireMethod *method, const CommandOptions *options,
+                               json_t *params, GError **error)
+{
+    if (!parameter_lacks_login(method, params) || options->format != OUTPUT_TABLE ||
+        !isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO) || !ask_is_possible())
+        return TRUE;
+    g_autoptr(json_t) files = parameter_own_keys();
+    g_autofree char *list =
+        wire_parameter_to_text(wire_parameter_find(method, "sshkeys"), files);
+    if (json_array_size(files) == 0)
+        return TRUE;
+    g_autofree char *clean = text_clean(list);
+    g_autofree char *question = g_strdup_printf("Let your SSH keys log in (%s)? [Y/n] ", clean);
+    g_autofree char *answer = ask_line(question);
+    if (!answer)
+        return wire_fail(error, WIRE_ERROR_CANCELLED, "nothing was created");
+    if (!*g_strstrip(answer) || g_ascii_tolower(*answer) == 'y')
+        json_object_set(params, "sshkeys", files);
+    return TRUE;
+}
+
 /* api takes its words as they are; the others by their method. */
 static gboolean parse(const Command *command, char *const *words, CommandOptions *options,
                       Arguments *arguments, GError **error)
@@ -167,7 +191,8 @@ static gboolean parse(const Command *command, char *const *words, CommandOptions
     const WireMethod *method = command->kind != COMMAND_EVENTS ? command_method(command) : NULL;
     return arguments_parse(method, words, options, arguments, error) &&
            (!method || arguments->help ||
-            (parameter_read_files(method, arguments->params, error) &&
+            (offer_own_keys(method, options, arguments->params, error) &&
+             parameter_read_files(method, arguments->params, error) &&
              ask_for_secrets(method, arguments->params, error)));
 }
 

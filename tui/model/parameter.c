@@ -173,3 +173,29 @@ json_t *parameter_find_files(const char *typed)
     globfree(&found);
     return paths;
 }
+
+bool parameter_lacks_login(const WireMethod *method, const json_t *params)
+{
+    return wire_parameter_find(method, "sshkeys") &&
+           (json_object_get(params, "image") || json_object_get(params, "template")) &&
+           !json_object_get(params, "sshkeys") && !json_object_get(params, "password");
+}
+
+static void add_key_file(json_t *paths, const char *path)
+{
+    g_autofree char *text = NULL;
+    if (!g_str_has_suffix(path, "-cert.pub") && !strchr(path, ',') && !read_text(path, &text) &&
+        text && strstr(text, " AAAA"))
+        json_array_append_new(paths, wire_string(path));
+}
+
+json_t *parameter_own_keys(void)
+{
+    g_autoptr(json_t) files = parameter_find_files("");
+    json_t *paths = json_array();
+    for (size_t i = 0; i < json_array_size(files); i++)
+        add_key_file(paths, json_string_value(json_array_get(files, i)));
+    if (json_array_size(paths) == 0 || g_getenv("SSH_CONNECTION"))
+        add_key_file(paths, "~/.ssh/authorized_keys");
+    return paths;
+}

@@ -21,3 +21,11 @@ gboolean parameter_read_files(const WireMethod *method, json_t *params, GError *
 /* The paths on this machine that begin as `typed` does, sorted; directories end with "/". With
  * nothing typed, they are the person's public SSH keys. A new array. */
 json_t *parameter_find_files(const char *typed);
+
+/* Whether these params create a guest from an image or a template with neither keys nor a
+ * password. */
+bool parameter_lacks_login(const WireMethod *method, const json_t *params);
+/* The files with the person's own public keys, as "~/.ssh/id_ed25519.pub": a new array.
+ * Somebody who came to this machine by SSH, or has no key pair on it, has them in
+ * authorized_keys. */
+json_t *parameter_own_keys(void);

@@ -164,12 +164,30 @@ static json_t *read_fields(const MethodForm *form, bool with_fixed_options)
     return params;
 }
 
+/* A new guest with no other login gets the person's own keys, until that field is touched. */
+static void suggest_keys(const MethodForm *form)
+{
+    for (guint i = 0; i < form->fields->len && !form->now; i++) {
+        Field *field = field_at(form, i);
+        if (field->edited || strcmp(field->row->name, "sshkeys") != 0)
+            continue;
+        input_set(&field->input, "");
+        g_autoptr(json_t) params = read_fields(form, true);
+        g_autoptr(json_t) files =
+            parameter_lacks_login(form->setup.method, params) ? parameter_own_keys() : NULL;
+        g_autofree char *text = wire_parameter_to_text(field->row, files);
+        input_set(&field->input, text ? text : "");
+    }
+}
+
 static json_t *read_typed(const MethodForm *form)
 {
     json_t *typed = json_object();
     for (guint i = 0; i < form->fields->len; i++) {
         const Field *field = field_at(form, i);
-        if (field->edited && strcmp(text_of(field), field->before) != 0)
+        if (field->edited &&
+            (strcmp(text_of(field), field->before) != 0 ||
+             strcmp(field->row->name, "sshkeys") == 0)) /* declined keys stay so */
             json_object_set_new(typed, field->row->name, wire_string(text_of(field)));
     }
     return typed;
@@ -556,6 +574,7 @@ static void field_key(const MethodForm *form, Field *field, Key key)
     if (field->row->names == WIRE_NAMES_FILE)
         offer_files(field);
     note_choices(form);
+    suggest_keys(form);
 }
 
 static void move(MethodForm *form, Key key)
@@ -692,6 +711,7 @@ static void restore_typed(const MethodForm *form, const json_t *typed)
             input_set(&field->input, text);
     }
     note_choices(form);
+    suggest_keys(form);
 }
 
 Overlay *method_form_new(const MethodFormSetup *setup)
