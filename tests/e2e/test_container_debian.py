@@ -1,0 +1,102 @@
+#!/usr/bin/env python3
+# long: a real Debian 12 is made with mmdebstrap, and boots once with each of three network managers
+"""test_container_debian.py - a container from a real root file system is a complete system. The template and the
+package lxcfs are fetched once, and kept in $VMLAB (/var/tmp/gantry-vmlab)."""
+import glob
+import os
+import subprocess
+
+import lib
+from lib import becomes, check, done, eventually, holds, same
+from making import MIB, inside
+
+CACHE = os.path.join(os.environ.get("VMLAB", "/var/tmp/gantry-vmlab"), "container")
+PACKAGES = ("systemd-sysv,dbus,iproute2,iputils-ping,libcap2-bin,openssh-server,sudo,procps,ifupdown,"
+            "network-manager,netplan.io")
+GATEWAY, GATEWAY6 = "198.51.100.1", "2001:db8:1::1"
+# What is taken out of the template for each, as patterns of tar.
+IFUPDOWN, MANAGER = "*sbin/ifup */networking.service", "*/sbin/NetworkManager */NetworkManager*.service"
+VARIANTS = {"ifupdown": MANAGER, "networkd": f"{IFUPDOWN} {MANAGER}", "manager": IFUPDOWN}
+NETPLAN = "network: {version: 2, ethernets: {eth0: {dhcp4: true}}}"
+
+
+def fetch():
+    os.makedirs(CACHE, exist_ok=True)
+    if not os.path.exists(f"{CACHE}/debian.tar"):
+        subprocess.run(["mmdebstrap", "--quiet", "--variant=essential", "--dpkgopt=force-unsafe-io",
+                        f"--include={PACKAGES}", "bookworm", f"{CACHE}/new.tar", "http://deb.debian.org/debian"],
+                       check=True)
+        os.rename(f"{CACHE}/new.tar", f"{CACHE}/debian.tar")
+    if not glob.glob(f"{CACHE}/lxcfs_*.deb"):
+        subprocess.run(["apt-get", "-qq", "download", "lxcfs"], cwd=CACHE, check=True, capture_output=True)
+
+
+def prepare_node(lab):
+    """The node is the gateway, in other subnets than the containers, and runs lxcfs."""
+    for name, source in (("debian.tar", f"{CACHE}/debian.tar"), ("lxcfs.deb", glob.glob(f"{CACHE}/lxcfs_*.deb")[0])):
+        with open(source, "rb") as file:
+            lab.run("sh", "-c", f"cat >/srv/local/{name}", stdin=file)
+    lab.sh("dpkg-deb --fsys-tarfile /srv/local/lxcfs.deb | tar -xC / ./usr && mkdir -p /var/lib/lxcfs && "
+           f"ip addr add {GATEWAY}/32 dev vmbr0 && ip route add 203.0.113.0/24 dev vmbr0 && "
+           f"ip addr add {GATEWAY6}/128 dev vmbr0 nodad && ip route add 2001:db8::/64 dev vmbr0 && "
+           "ssh-keygen -q -N '' -t ed25519 -f /srv/local/key")
+    lab.popen("run", "node1", "lxcfs", "/var/lib/lxcfs", stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    check("lxcfs runs", eventually(lambda: lab.try_run("test", "-d", "/var/lib/lxcfs/proc").returncode == 0))
+
+
+def ssh(lab, address):
+    return lab.try_run("ssh", "-F", "none", "-i", "/srv/local/key", "-o", "StrictHostKeyChecking=no", "-o",
+                       "UserKnownHostsFile=/dev/null", "-o", "ConnectTimeout=10", "-o", "BatchMode=yes",
+                       f"root@{address}", "hostname").stdout.strip()
+
+
+def boot(lab, rpc, name, number):
+    """Returns its machine ID and host key."""
+    lab.sh("set -f; tar --delete --wildcards $1 </srv/local/debian.tar >/srv/local/variant.tar", VARIANTS[name])
+    task = done(f"{name}: a container is created", rpc, "guest.create", type="ct", name=name, memory=256 * MIB,
+                template="/srv/local/variant.tar", address=f"203.0.113.{number}/32", gateway=GATEWAY,
+                address6=f"2001:db8::{number}/128", gateway6=GATEWAY6, nameserver=GATEWAY,
+                sshkeys=[lab.run("cat", "/srv/local/key.pub")], password="geheim")
+    same(f"{name}: without a warning", None, task["result"].get("warnings"))
+    if name == "networkd":  # as Ubuntu's templates have it
+        lab.sh(f"cd $(sed -n 's/^lxc.rootfs.path = dir://p' /var/lib/lxc/{name}/config) && "
+               'echo "$1" >etc/netplan/10-lxc.yaml', NETPLAN)
+    done(f"{name}: it starts", rpc, "guest.start", guest=name)
+    for address in (f"203.0.113.{number}", f"2001:db8::{number}"):
+        becomes(f"{name}: root logs in at {address}", name, lambda: ssh(lab, address))
+    routes = inside(lab, name, "ip route; ip -6 route") or ""
+    check(f"{name}: both default routes", all(f"default via {via}" in routes for via in (GATEWAY, GATEWAY6)), routes)
+    holds(f"{name}: its DNS server", f"nameserver {GATEWAY}", inside(lab, name, "cat /etc/resolv.conf"))
+    return (inside(lab, name, "cat /etc/machine-id"),
+            inside(lab, name, "cut -d' ' -f2 /etc/ssh/ssh_host_ed25519_key.pub"))
+
+
+def system(lab, rpc, name):
+    holds("a user may ping", "1 received", inside(lab, name, f"/sbin/runuser -u nobody -- ping -c1 {GATEWAY}"))
+    holds("by the file's capability", "cap_net_raw=ep", inside(lab, name, "/sbin/getcap /bin/ping"))
+    same("sudo resolves the host", "", inside(lab, name, "sudo true 2>&1"))
+    same("free shows the container's memory", "256", inside(lab, name, "free -m | awk '/^Mem/ {print $2}'"))
+    same("the password is root's", "right", inside(
+        lab, name, "printf 'geheim\\0' | /sbin/unix_chkpwd root nonull && echo right"))
+    done("its address is changed", rpc, "guest.configure", guest=name, address="203.0.113.99/32")
+    same("which is pending", ["address"], list(rpc.call("guest.fields", guest=name)["pending"]))
+    done("it reboots", rpc, "guest.reboot", guest=name)
+    becomes("and has the new address", name, lambda: ssh(lab, "203.0.113.99"))
+    same("nothing is pending", {}, rpc.call("guest.fields", guest=name)["pending"])
+    done("it shuts down", rpc, "guest.shutdown", guest=name)
+    done("is renamed", rpc, "guest.rename", guest=name, name="renamed")
+    done("starts", rpc, "guest.start", guest="renamed")
+    becomes("and has the new name", "renamed", lambda: ssh(lab, "203.0.113.99"))
+    same("which resolves", "", inside(lab, "renamed", "sudo true 2>&1"))
+
+
+def test(lab):
+    fetch()
+    prepare_node(lab)
+    rpc = lab.rpc()
+    identities = [boot(lab, rpc, name, 11 + index) for index, name in enumerate(VARIANTS)]
+    same("no two share a machine ID or a host key", 6, len({part for both in identities for part in both if part}))
+    system(lab, rpc, "networkd")
+
+
+lib.run(test)
