@@ -232,7 +232,7 @@ def way_in(lab, rpc):
                                                 "--template", "busybox"))
     same("none of these has the key", [], [name for name in ("declined", "told", "script") if own in keys(name)])
     with proves("the console's form proposes it"), Terminal("-H", "node1") as console:
-        console.shows("Dashboard", "create a guest")
+        console.shows("1/1 node")
         console.go("+", "Create a guest")
         console.go(["Right", "Tab", "formed", "PageDown", "busybox"], "Template +busybox")
         console.go(["PageDown"] * 7, "Enter does the same", r"--sshkeys=\S*id_ed25519.pub")
