@@ -39,9 +39,16 @@ static json_t *choose_addresses(const GuestCreation *creation, const json_t *ori
            *address = json_object_get(creation->request->params, "address");
     if (address)
         json_object_set(own, "address", address);
+    (void)json_object_set(own, "address6",
+                          json_object_get(creation->request->params, "address6"));
     for (int card = 0; card < GUEST_CARDS_MAX; card++) {
         const char *name = guest_field_of_card(card, "address");
         const char *fixed = wire_get_string(original, name, "dhcp");
+        const char *fixed6 = guest_fields_ip(original, card, GUEST_IPV6).address;
+        if (fixed6 && !json_object_get(own, guest_field_of_card(card, "address6")))
+            job_warn(creation->job,
+                     "the clone has the original's address %s: change it before both run",
+                     fixed6);
         g_autofree char *mac = guest_mac_new();
         if (json_object_get(original, guest_field_of_card(card, "mac")))
             json_object_set_new(own, guest_field_of_card(card, "mac"), json_string(mac));

@@ -57,7 +57,7 @@ static void choose_addresses(GuestKind kind, json_t *params)
         return;
     if (!json_object_get(params, "mac"))
         json_object_set_new(params, "mac", json_string(mac));
-    if (!json_object_get(params, "address") && !guest_driver_of(kind)->seeded)
+    if (guest_fields_default_to_dhcp(params) && !guest_driver_of(kind)->seeded)
         json_object_set_new(params, "address", json_string("dhcp"));
 }
 

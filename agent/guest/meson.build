@@ -15,6 +15,7 @@ agent_sources += files(
   'guests.c',
   'left.c',
   'left_methods.c',
+  'login.c',
   'lost.c',
   'marks.c',
   'media.c',

@@ -84,21 +84,33 @@ static void put_words(json_t *object, const char *key, const char *text)
 static json_t *card_config(const json_t *fields, int number)
 {
     const char *mac = wire_get_string(fields, guest_field_of_card(number, "mac"), NULL);
-    const char *address =
-        wire_get_string(fields, guest_field_of_card(number, "address"), number ? NULL : "dhcp");
-    const char *gateway = wire_get_string(fields, guest_field_of_card(number, "gateway"), NULL);
-    if (!mac || !address)
+    GuestIp ips[] = {guest_fields_ip(fields, number, GUEST_IPV4),
+                     guest_fields_ip(fields, number, GUEST_IPV6)};
+    const GuestIp *v6 = &ips[GUEST_IPV6];
+    gboolean dhcp = ips[GUEST_IPV4].mode == GUEST_IP_DHCP ||
+                    (number == 0 && guest_fields_default_to_dhcp(fields));
+    if (!mac || !(dhcp || ips[GUEST_IPV4].mode || v6->mode))
         return NULL;
-    gboolean dhcp = strcmp(address, "dhcp") == 0;
     g_autofree char *lower = g_ascii_strdown(mac, -1);
     json_t *card = json_pack("{s:{s:s},s:b}", "match", "macaddress", lower, "dhcp4", dhcp);
-    if (!dhcp)
-        json_object_set_new(card, "addresses", json_pack("[s]", address));
-    if (!dhcp && gateway)
-        json_object_set_new(card, "routes",
-                            json_pack("[{s:s,s:s}]", "to",
-                                      strchr(gateway, ':') ? "::/0" : "0.0.0.0/0", "via",
-                                      gateway));
+    if (v6->mode == GUEST_IP_DHCP)
+        json_object_set_new(card, "dhcp6", json_true());
+    if (v6->mode)
+        json_object_set_new(card, "accept-ra", json_boolean(!v6->address || !v6->gateway));
+    g_autoptr(json_t) addresses = json_array(), routes = json_array();
+    for (const GuestIp *ip = ips; ip <= v6; ip++) {
+        if (ip->address)
+            json_array_append_new(addresses, json_string(ip->address));
+        if (ip->address && ip->gateway)
+            json_array_append_new(routes,
+                                  json_pack("{s:s,s:s,s:o*}", "to",
+                                            ip == v6 ? "::/0" : "0.0.0.0/0", "via", ip->gateway,
+                                            "on-link", ip->on_link ? json_true() : NULL));
+    }
+    if (json_array_size(addresses) > 0)
+        json_object_set(card, "addresses", addresses);
+    if (json_array_size(routes) > 0)
+        json_object_set(card, "routes", routes);
     g_autoptr(json_t) names = json_object();
     put_words(names, "addresses", wire_get_string(fields, "nameserver", ""));
     put_words(names, "search", wire_get_string(fields, "searchdomain", ""));

@@ -379,6 +379,13 @@ static json_t *take_out(json_t *fields, const char *names)
     return taken;
 }
 
+/* An agent of 0.1.0 refuses to unset an IPv6 field, and none of its guests has one. */
+static gboolean needs_unset(const Plan *plan, const char *field)
+{
+    g_autofree char *now = plan->now ? json_dumps(plan->now, JSON_COMPACT) : NULL;
+    return now && (!g_str_has_suffix(field, "6") || strstr(now, "ip6=") || strstr(now, "gw6="));
+}
+
 /* Methods take no null: they have `unset`. A new object. */
 static json_t *as_params(const Plan *plan, json_t *fields)
 {
@@ -388,7 +395,7 @@ static json_t *as_params(const Plan *plan, json_t *fields)
     {
         if (!json_is_null(value))
             json_object_set(params, field, value);
-        else if (plan->now)
+        else if (needs_unset(plan, field))
             append_to(params, "unset", field);
     }
     return params;

@@ -19,7 +19,7 @@ if build_agent
     ['kvm', [guest]], ['kvm_files', [guest]],
     ['kvm_cpu', [guest]], ['secret', [storage]],
     ['local', [local]],
-    ['lxc', [guest]],
+    ['lxc', [guest]], ['lxc_cpuset', [guest]],
     ['methods', [agent]],
     ['move', [move]],
     ['needs', [guest]],

@@ -482,7 +482,7 @@ static json_t *read_system(xmlNode *domain)
 /* Addresses stay with their cards, which move up. */
 static void remove_card_addresses(json_t *system, int removed)
 {
-    static const char *const bases[] = {"address", "gateway"};
+    static const char *const bases[] = {"address", "gateway", "address6", "gateway6"};
     for (int card = removed; card < GUEST_CARDS_MAX; card++)
         for (size_t i = 0; i < G_N_ELEMENTS(bases); i++) {
             json_t *next = json_object_get(system, guest_field_of_card(card + 1, bases[i]));
