@@ -1,0 +1,118 @@
+#!/usr/bin/env python3
+# plain: AddressSanitizer does not run under User-mode Linux
+"""test_lvm_nfs.py - volumes in a real LVM thin pool and on the kernel's NFS server, in the kernel lab."""
+import os
+
+import kernel_lab
+import lib
+from lib import becomes, done, holds, refused, same
+
+MIB = 1 << 20
+QEMU = "64055"  # Debian's libvirt-qemu
+
+
+def storage(rpc, name):
+    return next((one for one in rpc.call("storage.list")["storages"] if one["id"] == name), {})
+
+
+def volumes(rpc, name):
+    return [volume["name"] for volume in rpc.call("storage.show", storage=name)["volumes"]]
+
+
+def write(path, byte):
+    with open(path, "r+b") as disk:
+        disk.seek(20 * MIB)
+        disk.write(byte * 4096)
+        disk.flush()
+        os.fsync(disk.fileno())
+
+
+def read(path):
+    with open(path, "rb") as disk:
+        disk.seek(20 * MIB)
+        return disk.read(1)
+
+
+def lvm_thin(lab, rpc):
+    device, volume = "/dev/fast/vm-900-disk-0", "lvm:vm-900-disk-0"
+    lab.sh('modprobe dm-thin-pool && vgcreate -q fast "$1" && lvcreate -q --size 256M --thinpool pool fast',
+           lab.disk("512M"))
+    rpc.call("storage.add", storage="lvm", kind="lvmthin", group="fast", pool="pool")
+    becomes("a thin pool is available", "available", lambda: storage(rpc, "lvm").get("state"))
+    done("a volume is made", rpc, "volume.create", storage="lvm", name="vm-900-disk-0", size=16 * MIB)
+    done("it grows", rpc, "volume.resize", volume=volume, size=32 * MIB)
+    same("and so does its device", str(32 * MIB), lab.run("blockdev", "--getsize64", device))
+    write(device, b"1")
+    done("a snapshot is taken", rpc, "volume.snapshot", volume=volume, snapshot="before")
+    write(device, b"2")
+    done("it is rolled back", rpc, "volume.rollback", volume=volume, snapshot="before")
+    same("to what it was", b"1", read(device))
+    same("the snapshot is no volume", ["vm-900-disk-0"], volumes(rpc, "lvm"))
+    return volume
+
+
+def serve(lab, exports):
+    """Each export is a file system of its own, with that mode and those options."""
+    lab.sh("modprobe nfsd && mount -t nfsd nfsd /proc/fs/nfsd && rm -rf /etc/exports.d")
+    with open("/etc/exports", "w") as file:
+        file.write("/run/nfs 127.0.0.1(ro,fsid=0,no_subtree_check)\n")
+        for number, (name, (mode, options)) in enumerate(exports.items(), 1):
+            lab.sh('mkdir -p "$1" && mount -t tmpfs -o "mode=$2" export "$1"', f"/run/nfs/{name}", mode)
+            file.write(f"/run/nfs/{name} 127.0.0.1(rw,fsid={number},no_subtree_check{options})\n")
+    lab.sh("chmod 755 /run/nfs && exportfs -r && rpc.mountd -N 2 -N 3 && rpc.nfsd -N 3 --grace-time 10 2 && "
+           "echo Y >/proc/fs/nfsd/v4_end_grace")
+
+
+def nfs(lab, rpc, source):
+    exports = {"nas": ("755", ",no_root_squash"), "stock": ("755", ""), "open": ("777", ""),
+               "oneuser": ("777", ",all_squash")}
+    serve(lab, exports)
+
+    def export(path, name=None):
+        return dict(storage=name or path, kind="nfs", server="127.0.0.1", export=f"/{path}", options="vers=4.2")
+
+    rpc.call("storage.add", **export("nas"))
+    becomes("an export is mounted", "available", lambda: storage(rpc, "nas").get("state"))
+    done("a thin volume is copied to it", rpc, "volume.copy", volume=source, storage="nas", name="vm-901-disk-0",
+         format="raw")
+    same("and the server has its data", b"1", read("/run/nfs/nas/images/vm-901-disk-0.raw"))
+    done("a container's root is made there", rpc, "volume.create", storage="nas", name="ct-902-disk-0", size=MIB,
+         format="tree")
+
+    told = rpc.refusal("storage.add", **export("stock"))
+    holds("an export with a server's defaults is refused with the remedy", "no_root_squash", told)
+    os.makedirs("/run/nfs/stock/template/iso")
+    same("with media on it, it is taken for them", None, rpc.refusal("storage.add", **export("stock", "media")))
+
+    rpc.call("storage.add", **export("open", "stock"))
+    with open("/proc/mounts") as mounts:
+        holds("the name that was refused is another export's now", ":/open /run/gantry/storage/stock ", mounts.read())
+    refused("where root is squashed a VM's disk is refused", "storage", "no_root_squash", rpc, "volume.create",
+            storage="stock", name="vm-903-disk-0", size=MIB)
+    refused("as a copy too", "storage", "QEMU could not open", rpc, "volume.copy", volume=source, storage="stock",
+            name="vm-903-disk-0")
+    same("and nothing is left", [], [name for name in os.listdir("/run/nfs/open") if ".gantry-storage" not in name])
+
+    rpc.call("storage.add", **export("oneuser"))
+    done("where all users are one it is made", rpc, "volume.create", storage="oneuser", name="vm-904-disk-0", size=MIB)
+    lib.succeeds("and QEMU's user opens it", lab.try_run(
+        "setpriv", "--reuid", QEMU, "--regid", QEMU, "--clear-groups", "sh", "-c",
+        ": >>/run/gantry/storage/oneuser/images/vm-904-disk-0.qcow2"))
+    refused("but a container's root is refused", "storage", "can't keep their owners", rpc, "volume.create",
+            storage="oneuser", name="ct-905-disk-0", size=MIB, format="tree")
+
+    lab.run("rpc.nfsd", "0")
+    becomes("the storages of a server that is gone are given up", 4,
+            lambda: sum(str(one["reason"]).endswith("check its server or disk")
+                        for one in rpc.call("storage.list")["storages"] if one["type"] == "nfs"))
+
+
+def test(lab):
+    rpc = lab.start_agent()
+    volume = lvm_thin(lab, rpc)
+    nfs(lab, rpc, volume)
+    done("the thin volume is deleted meanwhile", rpc, "volume.delete", volume=volume, confirm=volume)
+    same("with its snapshot", ["pool"], lab.run("lvs", "--noheadings", "-o", "lv_name", "fast").split())
+
+
+kernel_lab.run(test)
