@@ -114,7 +114,8 @@ tests_of() { # e2e|long
 }
 
 whole_machines() {
-    tests/vmlab/vmlab test packages node storage guests machine &&
+    tests/vmlab/readme.py &&
+        tests/vmlab/vmlab test packages node storage guests machine &&
         BUILD=$PWD/build-test VMLAB_SUITE=bookworm VMLAB_ZFS=no tests/vmlab/vmlab test packages ha
 }
 
