@@ -167,6 +167,8 @@ static StoreTransaction *build_add(const Store *store, gpointer user, GError **e
         added = wire_get_integer(old, STORAGE_CATALOG_ADDED, 0);
     if (added)
         json_object_set_new(document, STORAGE_CATALOG_ADDED, json_integer(added));
+    /* Not the marker: a storage that was made anew is added again to get a new one. */
+    document_keep_unknown(store, path, document, "kind parameters content nodes marker");
     return document_replace(store, path, document);
 }
 
