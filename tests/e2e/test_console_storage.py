@@ -6,6 +6,25 @@ from lib import proves
 from terminal import Terminal
 
 
+def unused_disk(lab):
+    lab.sh("gantry guest create vm data --disk 8M --number 300 --storage local && gantry guest disk-add data 8M")
+    with Terminal("node1") as console:
+        console.shows("1/1 node")
+        console.go("2", "^ Guests", r"data .*stopped")
+        with proves("a task's warning is shown when it ends"):
+            console.go(":", "Command")
+            console.go("detach a disk", "detach a disk")
+            console.go("Enter", "Detach a disk", "sda")
+            console.type("C-u", "sdb")
+            console.go("PageDown", "disk-detach")
+            console.go("Enter", "Warning: local:images/vm-300-disk-1.qcow2 is kept")
+        with proves("the guest's page lists the detached disk"):
+            console.go("Enter", "Definition +Backups")
+            console.go("Tab", "Machine")
+            console.go("End", "unused0 +local:images/vm-300-disk-1.qcow2")
+    lab.sh("gantry guest delete data --confirm data --all-disks --unused")
+
+
 def backup(lab):
     lab.run("gantry", "storage", "remove", "fast", "--confirm", "fast")
     lab.run("gantry", "guest", "create", "vm", "web", "--disk", "8M")
@@ -62,6 +81,7 @@ def test(lab):
             console.go("PageDown", "storage add fast btrfs --path=/srv/btrfs")
             console.type("Enter")
             console.shows("fast +node1 +available +btrfs")
+    unused_disk(lab)
     backup(lab)
 
 

@@ -32,8 +32,9 @@ typedef struct {
     ChartHistory *history;
     Table *tasks;
     Pager *pagers[G_N_ELEMENTS(tab_names)];
-    Ask *show, *definition, *backups;
-    json_t *shown; /* the last answer, or NULL */
+    Ask *show, *definition, *backups, *unused;
+    json_t *unused_disks; /* by name, or NULL */
+    json_t *shown;        /* the last answer, or NULL */
     char *show_error;
     guint8 shown_state; /* when it was asked for */
     gint64 shown_at;    /* and when that was, monotonic */
@@ -42,6 +43,21 @@ typedef struct {
 static const ModelGuest *find(const GuestView *view)
 {
     return (const ModelGuest *)subject_find(&view->subject, console_model(view->console));
+}
+
+static void show_hardware(const GuestView *view)
+{
+    g_autoptr(Page) page = page_new(screen_glyphs(view->console->screen));
+    const char *name;
+    json_t *volume;
+    describe_hardware(page, view->shown);
+    if (json_object_size(view->unused_disks))
+        page_section(page, "Unused disks");
+    json_object_foreach(view->unused_disks, name, volume)
+    {
+        page_fact(page, name, json_string_value(volume));
+    }
+    page_show(page, view->pagers[TAB_HARDWARE]);
 }
 
 static void on_show(const json_t *result, const GError *error, gpointer user)
@@ -53,13 +69,11 @@ static void on_show(const json_t *result, const GError *error, gpointer user)
         view->show_error = g_strdup(error->message);
     } else {
         const GlyphSet *glyphs = screen_glyphs(view->console->screen);
-        g_autoptr(Page) hardware = page_new(glyphs);
         g_autoptr(Page) snapshots = page_new(glyphs);
         json_decref(view->shown);
         view->shown = json_incref((json_t *)(gintptr)result);
-        describe_hardware(hardware, view->shown);
+        show_hardware(view);
         describe_snapshots(snapshots, view->shown);
-        page_show(hardware, view->pagers[TAB_HARDWARE]);
         page_show(snapshots, view->pagers[TAB_SNAPSHOTS]);
     }
     console_changed(view->console);
@@ -87,9 +101,24 @@ static void on_backups(const json_t *result, const GError *error, gpointer user)
     console_changed(view->console);
 }
 
-/* Only while they are shown: the node reads its storages for it. */
-static void ask_backups(GuestView *view)
+/* A node of version 0.1.0 refuses the question: nothing is shown then. */
+static void on_unused(const json_t *result, const GError *error, gpointer user)
 {
+    GuestView *view = user;
+    view->unused = NULL;
+    json_decref(view->unused_disks);
+    view->unused_disks = json_incref(json_object_get(result, "unused"));
+    show_hardware(view);
+    console_changed(view->console);
+}
+
+/* Only while they are shown: the node reads its storages for it. */
+static void ask_storages(GuestView *view)
+{
+    if (view->tab == TAB_HARDWARE && !view->unused)
+        view->unused = cluster_ask(
+            console_cluster(view->console), view->subject.node, "guest.unused",
+            json_pack("{s:s}", "guest", view->subject.id), DEADLINE, on_unused, view);
     if (view->tab == TAB_BACKUPS && !view->backups)
         view->backups =
             cluster_ask(console_cluster(view->console), view->subject.node, "backup.list",
@@ -105,7 +134,7 @@ static void ask_show(GuestView *view)
     view->show =
         cluster_ask(console_cluster(view->console), view->subject.node, "guest.show",
                     json_pack("{s:s}", "guest", view->subject.id), DEADLINE, on_show, view);
-    ask_backups(view);
+    ask_storages(view);
 }
 
 static void ask_definition(GuestView *view)
@@ -149,6 +178,8 @@ static void guest_close(gpointer data)
     ask_drop(&view->show);
     ask_drop(&view->definition);
     ask_drop(&view->backups);
+    ask_drop(&view->unused);
+    json_decref(view->unused_disks);
     chart_history_free(view->history);
     table_free(view->tasks);
     for (guint i = 0; tab_names[i]; i++)
@@ -259,7 +290,7 @@ static bool guest_key(gpointer data, Key key)
     if (tabs_key(tab_names, &view->tab, key)) {
         if (view->tab == TAB_DEFINITION)
             ask_definition(view);
-        ask_backups(view);
+        ask_storages(view);
         return true;
     }
     if (view->tab == TAB_TASKS)
