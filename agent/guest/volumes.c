@@ -178,8 +178,8 @@ static gboolean note_volume(GuestVolumes *volumes, const StoragePlace *place,
     return job_note(volumes->job, volumes->note, error);
 }
 
-static void warn_unlimited(const Job *job, const StorageDriver *driver,
-                           const StoragePlace *place, const char *volume, guint64 size)
+void guest_volumes_warn_unlimited(const Job *job, const StorageDriver *driver,
+                                  const StoragePlace *place, const char *volume, guint64 size)
 {
     g_autofree char *text = g_format_size_full(size, G_FORMAT_SIZE_IEC_UNITS);
     if (size && !storage_driver_permits(driver, STORAGE_TREE, STORAGE_CAN_RESIZE, FALSE, NULL))
@@ -215,7 +215,7 @@ gboolean guest_volumes_make(GuestVolumes *volumes, const char *storage, const ch
     if (from ? driver->clone(&place, from, NULL, &wish, volumes->job, &volume, &failure)
              : driver->allocate(&place, &wish, &volume, &failure)) {
         if (wish.format == STORAGE_TREE)
-            warn_unlimited(volumes->job, driver, &place, volume, wish.size);
+            guest_volumes_warn_unlimited(volumes->job, driver, &place, volume, wish.size);
         return driver->locate(&place, volume, address, error);
     }
     /* Somebody was faster with that name: it is not this guest's to remove. */

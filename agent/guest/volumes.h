@@ -41,6 +41,10 @@ char *guest_volumes_name(const json_t *catalog, const StorageAddress *address, j
 gboolean guest_volumes_make(GuestVolumes *volumes, const char *storage, const char *use,
                             StorageWish wish, const StorageAddress *from,
                             StorageAddress *address, GError **error);
+/* Warns the job if a container's new volume was to have a size that its storage cannot enforce.
+ */
+void guest_volumes_warn_unlimited(const Job *job, const StorageDriver *driver,
+                                  const StoragePlace *place, const char *volume, guint64 size);
 /* Releases all that stand in a note, but for what somebody uses by now. */
 gboolean guest_volumes_release(const TaskRequest *request, const json_t *note, const Job *job,
                                GError **error);

@@ -1,3 +1,4 @@
+#include "agent/guest/unused.h"
 #include "agent/guest/volumes.h"
 #include "agent/move/file.h"
 #include "agent/move/place.h"
@@ -295,8 +296,30 @@ static gboolean transfer_files(MoveSource *source, GError **error)
     return TRUE;
 }
 
+static void warn_unused(const MoveSource *source)
+{
+    const TaskRequest *request = source->request;
+    const GuestOwner guest = {source->driver, &source->route.settings,
+                              json_object_get(request->settings, "storages"), request->object,
+                              request->native};
+    g_autoptr(json_t) unused = guest_unused_recorded(&guest, NULL);
+    const char *name;
+    json_t *volume;
+    json_object_foreach(unused, name, volume)
+    {
+        StoragePlace place;
+        const char *text = json_string_value(volume);
+        g_autofree char *storage = g_strndup(text, strcspn(text, ":"));
+        const StorageDriver *driver = storage_place_name(guest.catalog, storage, &place, NULL);
+        if (driver && !driver->shared && !wire_get_boolean(place.parameters, "shared", FALSE))
+            job_warn(source->job, "%s is not migrated: %s stays on %s", name, text,
+                     source->route.own);
+    }
+}
+
 gboolean move_guest_transfer(MoveSource *source, GError **error)
 {
+    warn_unused(source);
     if (source->offer->mode == MOVE_LIVE)
         return transfer_live(source, error);
     if (!move_place_make(source->id, 0, 0, error))

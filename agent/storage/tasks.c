@@ -83,6 +83,9 @@ static gboolean make(const TaskRequest *request, const Job *job, const StorageAd
                         .size = (guint64)wire_get_integer(request->params, "size", 0)};
     if (format)
         (void)storage_format_from_name(format, &wish.format);
+    if (from && from->format == STORAGE_TREE && !wish.size)
+        wish.size =
+            guest_volumes_limit(json_object_get(request->settings, "storages"), from->path);
     if (!storage_driver_permits(driver, wish.format, STORAGE_CAN_CREATE, FALSE, error) ||
         !driver->activate(&place, error))
         return FALSE;
@@ -96,6 +99,8 @@ static gboolean make(const TaskRequest *request, const Job *job, const StorageAd
         (void)job_note(job, NULL, NULL);
         return FALSE;
     }
+    if (wish.format == STORAGE_TREE)
+        guest_volumes_warn_unlimited(job, driver, &place, volume, wish.size);
     *result = json_pack("{s:o}", "volume", json_sprintf("%s:%s", place.name, volume));
     return TRUE; /* the note stays until the result is written, so that a kill finds either */
 }

@@ -65,7 +65,7 @@ def snapshots(lab, rpc, whole):
     done("back to the second", rpc, "guest.rollback", guest="box", snapshot="full")
     is_whole("after a rollback", lab, root, whole)
     same("the root keeps its limit", 50 * MIB, limits(rpc)["rootdir/ct-100-disk-0"])
-    done("it grows", rpc, "guest.disk_resize", guest="box", disk="/", size=60 * MIB)
+    done("it grows", rpc, "guest.disk_resize", guest="box", disk="/", size=10 * MIB, grow=True)
     same("the file system has no limit for that", "none",
          lab.sh("btrfs qgroup show -r /srv/btrfs | awk '$1 == \"0/5\" { print $4 }'"))
     for name in ("plain", "full"):
@@ -103,8 +103,14 @@ def clones(lab, rpc, whole):
 
     rpc.call("storage.add", storage="poor", kind="dir", path="/srv/poor")
     lab.sh(f"rm {root}/srv/sparse")
-    holds("a file system without attributes is refused", "failed",
-          rpc.task("guest.disk_move", guest="twin", disk="/", storage="poor")["state"])
+    refused("a file system without ACLs is refused", "storage", "not supported", rpc, "guest.disk_move", guest="twin",
+            disk="/", storage="poor")
+    lab.sh(f"cd {root}/srv; setfacl -b tagged shared")
+    refused("and one without attributes", "storage", "cannot get its extended attribute", rpc, "guest.disk_move",
+            guest="twin", disk="/", storage="poor")
+    lab.sh(f"rm {root}/srv/tagged {root}/srv/linked")
+    refused("and one without flags", "storage", "cannot get its flags", rpc, "guest.disk_move", guest="twin", disk="/",
+            storage="poor")
     same("and the original stays", (root, ""), (root_of(rpc, "twin"), lab.sh("ls -A /srv/poor/rootdir")))
     lab.sh(f"cd {root}; for i in 1 2 3; do d=$(printf 'long-name/%.0s' $(seq 300)); mkdir -p $d; cd -P $d; done")
     done("it is deleted", rpc, "guest.delete", guest="twin", confirm="twin", all_disks=True)
@@ -113,9 +119,12 @@ def clones(lab, rpc, whole):
 
 def migration(lab, rpc, whole):
     root = root_of(rpc, "box")
+    rpc.task("guest.disk_add", guest="box", size=MIB, path="/old", storage="local")
+    rpc.task("guest.disk_detach", guest="box", disk="/old")
     done("the container starts", rpc, "guest.start", guest="box")
     task = done("and migrates", rpc, "guest.migrate", guest="box", node="node2", mode="restart")
-    same("without a warning", [], warnings(task))
+    same("only its unused volume stays", ["unused0 is not migrated: local:rootdir/ct-100-disk-0 stays on node1"],
+         warnings(task))
     is_whole("on the other node", lab, root, whole, node="node2")
     same("it has its limit there", 60 * MIB, limits(lab.rpc("node2"))["rootdir/ct-100-disk-0"])
     same("and has left nothing", "", lab.sh("ls -A /srv/btrfs/rootdir"))

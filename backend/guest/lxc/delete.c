@@ -211,7 +211,7 @@ json_t *lxc_removal(const GuestSettings *settings, const char *native, const jso
 {
     const char *path;
     g_autofree char *name = NULL;
-    Extent extent;
+    Extent extent = {0};
     if (!lxc_native_split(settings, native, &path, &name, error))
         return NULL;
     g_autoptr(LxcHandle) handle = lxc_handle_open(path, name, error);
