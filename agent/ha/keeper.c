@@ -21,25 +21,30 @@
 enum {
     CLIENTS = 16,
     PRIORITY = 50,
-    GLANCE = 200 /* ms, while a start is awaited */,
+    GLANCE = 200 /* ms, while a start or an end is awaited */,
+    FEEDING = 1 /* s, for a watchdog that can't be disarmed */,
     SETTLING = 15 /* s */
 };
 
-/* In a file that this process maps: what must outlive it. */
+/* In a file that this process maps: what must outlive it. Version 0.1.0 has the first three, so
+ * the others are 0 after it. */
 typedef struct {
-    guint32 session, is_held;
+    guint32 session, is_held; /* or it is being ended */
     gint64 begin;
+    guint32 seconds, is_armed;
 } Record;
 
 typedef struct {
     Lease lease;
     KeeperNet net;
     Watchdog watchdog;
-    json_t *told; /* by the agent: members, guests, need, watch */
+    KeeperFlush flush;
+    json_t *told; /* by the agent, see keeper.h; and "cgroups", which were found */
     GPtrArray *guests;
     Record *record;
     int listener, clients[CLIENTS];
-    gboolean needed, is_settled, is_awaiting; /* a start that was let through */
+    gboolean needed, is_settled, is_awaiting; /* a start or an end */
+    gboolean has_processes;                   /* of guests, at the last search */
     gint64 listed;                            /* the nodes, whose keys are made then */
     gint64 glanced;
     sigset_t signals; /* those that are blocked while it waits */
@@ -54,30 +59,106 @@ static gint64 clock_now(void)
     return now.tv_sec * G_GINT64_CONSTANT(1000000) + now.tv_nsec / 1000;
 }
 
+static void save(const Keeper *keeper)
+{
+    g_autofree char *text = json_dumps(keeper->told, JSON_COMPACT);
+    int file =
+        open(KEEPER_DIRECTORY "/told.new", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    size_t length = text ? strlen(text) : 0;
+    gboolean good = file >= 0 && write(file, text, length) == (ssize_t)length;
+    if (file >= 0)
+        (void)close(file);
+    if (!good || rename(KEEPER_DIRECTORY "/told.new", KEEPER_TOLD) < 0)
+        (void)fprintf(stderr, "writing %s: %s\n", KEEPER_TOLD, g_strerror(errno));
+}
+
+/* ---- the guests ---- */
+
+/* As keeper_guests_find(). The next keeper gets to know their cgroups. */
+static guint search(Keeper *keeper, gboolean kills_all)
+{
+    keeper->glanced = clock_now();
+    guint count = keeper_guests_find(keeper->guests, kills_all, keeper->glanced);
+    g_autoptr(json_t) cgroups = json_object();
+    keeper->has_processes = count > 0;
+    keeper->is_awaiting = count > 0 && !keeper->needed && keeper->lease.phase == LEASE_HELD;
+    for (guint i = 0; i < keeper->guests->len; i++) {
+        const KeeperGuest *guest = keeper->guests->pdata[i];
+        keeper->is_awaiting |=
+            guest->begins > 0 || (guest->is_alive && (guest->is_stray || !guest->runs));
+        if (guest->cgroup)
+            json_object_set_new(cgroups, guest->native,
+                                json_pack("{s:s,s:I}", "path", guest->cgroup, "inode",
+                                          (json_int_t)guest->inode));
+    }
+    if (!json_equal(cgroups, json_object_get(keeper->told, "cgroups"))) {
+        json_object_set(keeper->told, "cgroups", cgroups);
+        save(keeper);
+    }
+    return count;
+}
+
 /* ---- the lease ---- */
+
+static gboolean is_idle(const Keeper *keeper)
+{
+    return keeper->lease.phase == LEASE_REST || keeper->lease.phase == LEASE_SEEK;
+}
+
+/* A lease without a watchdog is none. Under a new one nothing was started yet, and one of
+ * another length leaves the last one as it was: neither is a reason to end a guest. */
+static void refuse_lease(Lease *lease, LeasePhase phase, gint64 time, gint64 begin)
+{
+    if (phase != LEASE_HELD) {
+        lease->phase = LEASE_REST;
+    } else if (lease->time != time) {
+        lease->time = time;
+        lease->begin = begin;
+        lease->is_pinned = TRUE;
+    } else {
+        lease->phase = LEASE_ENDING;
+    }
+}
 
 static void step(Keeper *keeper, LeaseEvent event)
 {
     LeaseActs acts;
-    LeasePhase before = keeper->lease.phase;
+    Lease *lease = &keeper->lease;
+    LeasePhase before = lease->phase;
+    gint64 time = lease->time, begin = lease->begin;
     event.now = clock_now();
-    lease_step(&keeper->lease, &event, &acts);
-    /* A lease without a watchdog is none. */
+    lease_step(lease, &event, &acts);
     if (acts.feed && !watchdog_feed(&keeper->watchdog, acts.feed))
-        keeper->lease.phase = LEASE_ENDING;
+        refuse_lease(lease, before, time, begin);
     for (guint node = 0; acts.ask && node < keeper->net.count; node++)
         if (node != keeper->net.own)
             keeper_net_send(&keeper->net, node, &acts.question);
     if (acts.reply)
         keeper_net_send(&keeper->net, acts.to, &acts.answer);
-    *keeper->record =
-        (Record){keeper->lease.session, keeper->lease.phase == LEASE_HELD, keeper->lease.begin};
-    if (keeper->lease.phase == LEASE_REST)
+    if (is_idle(keeper))
         watchdog_rest(&keeper->watchdog);
+    *keeper->record = (Record){lease->session, !is_idle(keeper), lease->begin,
+                               (guint32)(lease->time / LEASE_S(1)), keeper->watchdog.is_armed};
     if (before != keeper->lease.phase && keeper->lease.phase == LEASE_ENDING)
         (void)fprintf(stderr, "the lease ran out: the guests under high availability end\n");
     else if (before != keeper->lease.phase && keeper->lease.phase == LEASE_HELD)
         (void)fprintf(stderr, "this node holds a lease\n");
+}
+
+/* A node whose watchdog does not work asks for no lease, so that the others take its guests.
+ * One that holds a lease keeps it, and the watchdog, until no guest has a process here. */
+static void review_need(Keeper *keeper)
+{
+    const char *path =
+        wire_get_string(json_object_get(keeper->told, "members"), "watchdog", "/dev/watchdog");
+    gboolean need = keeper->needed || keeper->has_processes;
+    if (is_idle(keeper) || !keeper->watchdog.path) {
+        gboolean works = watchdog_check(&keeper->watchdog, path, keeper->lease.times.wanted);
+        need = is_idle(keeper) ? works && keeper->needed : need;
+    }
+    step(keeper, (LeaseEvent){.kind = LEASE_NEED, .need = need});
+    if (keeper->lease.phase != LEASE_ENDING)
+        keeper_flush_prepare(&keeper->flush, json_object_get(keeper->told, "paths"));
 }
 
 /* Some time after the nodes were listed the keys of all nodes are made, which takes most of the
@@ -88,27 +169,24 @@ static void settle(Keeper *keeper)
         return;
     keeper->is_settled = TRUE;
     keeper_memory_trim();
-    (void)keeper_guests_find(keeper->guests, FALSE, clock_now());
+    (void)search(keeper, FALSE);
 }
 
 static void end_guests(Keeper *keeper)
 {
-    if (keeper_guests_find(keeper->guests, TRUE, clock_now()) > 0)
+    if (search(keeper, TRUE) > 0 || !keeper_flush_run(&keeper->flush))
         return;
     step(keeper, (LeaseEvent){.kind = LEASE_ENDED});
-    step(keeper, (LeaseEvent){.kind = LEASE_NEED, .need = keeper->needed});
+    review_need(keeper);
 }
 
 static void glance(Keeper *keeper)
 {
-    gint64 now = clock_now();
-    if (!keeper->is_awaiting || now < keeper->glanced + LEASE_MS(GLANCE))
+    if (!keeper->is_awaiting || clock_now() < keeper->glanced + LEASE_MS(GLANCE))
         return;
-    keeper->glanced = now;
-    (void)keeper_guests_find(keeper->guests, FALSE, now);
-    keeper->is_awaiting = FALSE;
-    for (guint i = 0; i < keeper->guests->len; i++)
-        keeper->is_awaiting |= ((const KeeperGuest *)keeper->guests->pdata[i])->begins > 0;
+    (void)search(keeper, FALSE);
+    if (keeper->lease.run)
+        review_need(keeper);
 }
 
 /* ---- what the agent tells ---- */
@@ -121,6 +199,29 @@ static int place_of(const KeeperNet *net, const char *name)
     return -1;
 }
 
+/* *before: see lease_init(). An agent of version 0.1.0 tells the times with the members. */
+static LeaseTimes told_times(const Keeper *keeper, gint64 *before)
+{
+    const json_t *members = json_object_get(keeper->told, "members");
+    const json_t *times = json_object_get(keeper->told, "lease");
+    gint64 time = wire_get_integer(members, "lease", 10);
+    gint64 longest = wire_get_integer(members, "longest", 10);
+    *before = LEASE_S(wire_get_integer(times, "before", longest));
+    return (LeaseTimes){LEASE_S(wire_get_integer(times, "wanted", time)),
+                        LEASE_S(wire_get_integer(times, "usual", time)),
+                        LEASE_S(wire_get_integer(times, "allowed", longest))};
+}
+
+static void take_times(Keeper *keeper)
+{
+    gint64 before;
+    const LeaseTimes times = told_times(keeper, &before);
+    /* A watchdog that refused the last time may take this one. */
+    if (times.wanted != keeper->lease.times.wanted)
+        keeper->watchdog.failed = 0;
+    lease_set_times(&keeper->lease, &times, clock_now());
+}
+
 static void take_members(Keeper *keeper, const json_t *members)
 {
     int places[LEASE_NODES_MAX];
@@ -130,8 +231,6 @@ static void take_members(Keeper *keeper, const json_t *members)
     for (guint i = 0; i < count; i++)
         names[i] = g_strdup(keeper->net.peers[i].name);
     gint64 now = clock_now();
-    gint64 time = LEASE_S(wire_get_integer(members, "lease", 10));
-    gint64 longest = LEASE_S(wire_get_integer(members, "longest", 10));
     if (!keeper_net_open(&keeper->net, members))
         (void)fprintf(stderr, "the list of the cluster's nodes is not understood\n");
     const LeaseVoters voters = {(guint64)wire_get_integer(members, "version", 0),
@@ -146,20 +245,22 @@ static void take_members(Keeper *keeper, const json_t *members)
         g_free(names[i]);
     keeper->listed = now;
     keeper->is_settled = FALSE;
-    watchdog_set_path(&keeper->watchdog, wire_get_string(members, "watchdog", "/dev/watchdog"));
     if (keeper->lease.run) {
         lease_set_voters(&keeper->lease, &voters, places, now);
-        keeper->lease.time = CLAMP(time, LEASE_SHORTEST, LEASE_LONGEST);
-        keeper->lease.longest = CLAMP(longest, keeper->lease.time, LEASE_LONGEST);
         return;
     }
     if (getrandom(&run, sizeof run, 0) != sizeof run)
         run = (guint64)now;
-    lease_init(&keeper->lease, &voters, run | 1, time, longest, now);
-    if (keeper->record->session)
-        keeper->lease.session = keeper->record->session;
-    if (keeper->record->is_held)
-        lease_resume(&keeper->lease, keeper->record->session, keeper->record->begin);
+    gint64 before;
+    const LeaseTimes times = told_times(keeper, &before);
+    const Record *record = keeper->record;
+    lease_init(&keeper->lease, &voters, run | 1, &times, before, now);
+    keeper->watchdog.is_armed = record->is_armed || record->is_held;
+    if (record->session)
+        keeper->lease.session = record->session;
+    if (record->is_held)
+        lease_resume(&keeper->lease, record->session, record->begin,
+                     record->seconds ? LEASE_S(record->seconds) : times.wanted);
 }
 
 static KeeperGuest *find_guest(const Keeper *keeper, const char *native)
@@ -177,12 +278,21 @@ static void take_guests(Keeper *keeper, const json_t *list)
     const json_t *item;
     json_array_foreach(list, index, item)
     {
-        KeeperGuest *guest = g_new0(KeeperGuest, 1);
-        guest->native = g_strdup(wire_get_string(item, "native", ""));
+        KeeperGuest *guest = keeper_guest_new(wire_get_string(item, "native", ""));
+        const json_t *cgroup =
+            json_object_get(json_object_get(keeper->told, "cgroups"), guest->native);
         guest->is_container = g_str_equal(wire_get_string(item, "kind", ""), "ct");
         guest->session = (guint)wire_get_integer(item, "session", 0);
-        const KeeperGuest *known = find_guest(keeper, guest->native);
-        guest->begins = known ? known->begins : 0;
+        guest->runs = wire_get_boolean(item, "runs", TRUE);
+        guest->is_stray = wire_get_boolean(item, "stray", FALSE);
+        guest->cgroup = g_strdup(wire_get_string(cgroup, "path", NULL));
+        guest->inode = (guint64)wire_get_integer(cgroup, "inode", 0);
+        KeeperGuest *known = find_guest(keeper, guest->native);
+        if (known) {
+            guest->begins = known->begins;
+            guest->process = known->process;
+            known->process = -1;
+        }
         g_ptr_array_add(guests, guest);
     }
     g_ptr_array_unref(keeper->guests);
@@ -213,36 +323,31 @@ static gboolean is_news(Keeper *keeper, const json_t *question, const char *key)
     return TRUE;
 }
 
-static void save(const Keeper *keeper)
-{
-    g_autofree char *text = json_dumps(keeper->told, JSON_COMPACT);
-    int file =
-        open(KEEPER_DIRECTORY "/told.new", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    size_t length = text ? strlen(text) : 0;
-    gboolean good = file >= 0 && write(file, text, length) == (ssize_t)length;
-    if (file >= 0)
-        (void)close(file);
-    if (!good || rename(KEEPER_DIRECTORY "/told.new", KEEPER_DIRECTORY "/told") < 0)
-        (void)fprintf(stderr, "writing %s/told: %s\n", KEEPER_DIRECTORY, g_strerror(errno));
-}
-
 static void take_news(Keeper *keeper, const json_t *question)
 {
     gboolean members = is_news(keeper, question, "members");
     gboolean guests = is_news(keeper, question, "guests");
     gboolean need = is_news(keeper, question, "need");
     gboolean watch = is_news(keeper, question, "watch");
+    gboolean times = is_news(keeper, question, "lease");
+    gboolean paths = is_news(keeper, question, "paths");
+    (void)is_news(keeper, question, "cgroups");
+    if (json_object_get(question, "members") && !json_object_get(question, "lease"))
+        times |= json_object_del(keeper->told, "lease") == 0;
     if (members)
         take_members(keeper, json_object_get(question, "members"));
     if (guests)
         take_guests(keeper, json_object_get(question, "guests"));
     if (need)
         keeper->needed = wire_get_boolean(question, "need", FALSE);
-    if (members || guests || need || watch)
+    if (members || guests || need || watch || times || paths)
         save(keeper);
+    if (guests || need)
+        (void)search(keeper, FALSE);
     if (!keeper->lease.run)
         return;
-    step(keeper, (LeaseEvent){.kind = LEASE_NEED, .need = keeper->needed});
+    take_times(keeper);
+    review_need(keeper);
     if (members || watch)
         take_watch(keeper, json_object_get(keeper->told, "watch"));
 }
@@ -264,6 +369,17 @@ static gboolean lets_start(Keeper *keeper, const char *native)
     return TRUE;
 }
 
+static json_t *list_lingering(const Keeper *keeper)
+{
+    json_t *natives = json_array();
+    for (guint i = 0; i < keeper->guests->len; i++) {
+        const KeeperGuest *guest = keeper->guests->pdata[i];
+        if (guest->is_alive && !guest->runs)
+            json_array_append_new(natives, json_string(guest->native));
+    }
+    return natives;
+}
+
 static json_t *answer(Keeper *keeper, const json_t *question)
 {
     json_t *out = json_object();
@@ -272,12 +388,16 @@ static json_t *answer(Keeper *keeper, const json_t *question)
         if (lease_out_at(&keeper->lease, node))
             json_object_set_new(out, keeper->net.peers[node].name,
                                 json_integer(lease_out_at(&keeper->lease, node)));
-    return json_pack(
-        "{s:b,s:b,s:i,s:o,s:s?,s:b,s:b}", "held", lease_is_held(&keeper->lease, clock_now()),
-        "calm", lease_is_calm(&keeper->lease, clock_now()), "session",
-        (int)keeper->lease.session, "out", out, "trouble", keeper->watchdog.trouble, "may",
-        native ? lets_start(keeper, native) : FALSE, "known",
-        native && find_guest(keeper, native));
+    const Lease *lease = &keeper->lease;
+    gint64 now = clock_now();
+    return json_pack("{s:b,s:b,s:i,s:o,s:s?,s:b,s:b,s:b,s:I,s:I,s:b,s:o?}", "held",
+                     lease_is_held(lease, now), "calm", lease_is_calm(lease, now), "session",
+                     (int)lease->session, "out", out, "trouble", keeper->watchdog.trouble,
+                     "may", native ? lets_start(keeper, native) : FALSE, "known",
+                     native && find_guest(keeper, native), "idle", is_idle(keeper), "lease",
+                     (json_int_t)(lease->time / LEASE_S(1)), "longest",
+                     (json_int_t)(lease_longest(lease, now) / LEASE_S(1)), "pinned",
+                     lease->is_pinned, "lingering", native ? NULL : list_lingering(keeper));
 }
 
 static void serve(Keeper *keeper, int *client)
@@ -330,6 +450,8 @@ static int patience(const Keeper *keeper)
         next = MIN(next, keeper->glanced + LEASE_MS(GLANCE));
     if (!keeper->is_settled)
         next = MIN(next, keeper->listed + LEASE_S(SETTLING));
+    if (keeper->watchdog.is_armed)
+        next = MIN(next, clock_now() + LEASE_S(FEEDING));
     if (next == G_MAXINT64)
         return -1;
     return (int)CLAMP((next - clock_now()) / 1000 + 1, 1, 60000);
@@ -434,7 +556,7 @@ int main(void)
         return 1;
     }
     take_precedence();
-    g_autoptr(json_t) told = json_load_file(KEEPER_DIRECTORY "/told", 0, NULL);
+    g_autoptr(json_t) told = json_load_file(KEEPER_TOLD, 0, NULL);
     if (json_is_object(told))
         take_news(&keeper, told);
     await_end(&keeper);
@@ -442,8 +564,9 @@ int main(void)
         turn(&keeper);
     /* When the machine goes down its guests have ended before. Else it waits for the next
      * keeper, armed. */
-    if (keeper_guests_find(keeper.guests, FALSE, clock_now()) == 0)
+    if (search(&keeper, FALSE) == 0 && keeper.lease.phase != LEASE_ENDING)
         watchdog_rest(&keeper.watchdog);
+    keeper_flush_prepare(&keeper.flush, NULL);
     keeper_net_clear(&keeper.net);
     g_ptr_array_unref(keeper.guests);
     json_decref(keeper.told);

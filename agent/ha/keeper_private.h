@@ -17,14 +17,37 @@ typedef struct {
     char *path;
     int device; /* -1: not open */
     gboolean is_plain, is_armed;
-    guint seconds;
+    guint seconds; /* that it is set to; 0: not known */
     char *trouble; /* why it can't be used, or NULL */
+    gint64 failed; /* when the device last refused something, monotonic; 0: it has not */
 } Watchdog;
 
-void watchdog_set_path(Watchdog *watchdog, const char *path);
-/* FALSE: nothing guards this machine. */
+/* Whether it could guard a lease of that length, as far as is known without arming a device
+ * that was never used; else trouble says why. Takes another path while it is not armed. Only
+ * for times without a lease. */
+gboolean watchdog_check(Watchdog *watchdog, const char *path, gint64 span);
+/* FALSE: it was not fed. It may be armed all the same, until watchdog_rest(). */
 gboolean watchdog_feed(Watchdog *watchdog, gint64 span);
+/* Disarms it. One that can't be stopped (nowayout) stays is_armed and is fed instead: call this
+ * again every second. */
 void watchdog_rest(Watchdog *watchdog);
+
+/* ---- keeper_flush.c ---- */
+
+/* Writes out what killed guests left in this node's cache of network and cluster file systems.
+ * A child process does that, since it may hang. It opens the file systems in advance: a server
+ * that is gone must hold up nobody who has nothing to write. */
+typedef struct {
+    json_t *paths; /* that the child was made for */
+    pid_t child;   /* 0: none */
+    int socket;
+    gboolean is_asked;
+} KeeperFlush;
+
+/* paths: an array, or NULL for none, which ends the child. */
+void keeper_flush_prepare(KeeperFlush *flush, json_t *paths);
+/* Begins, or goes on. TRUE: all that was in the cache at the first call is written. */
+gboolean keeper_flush_run(KeeperFlush *flush);
 
 /* ---- keeper_memory.c ---- */
 
@@ -40,13 +63,20 @@ typedef struct {
     gboolean is_container;
     guint session; /* under which it was claimed */
     gint64 begins; /* its start was let through then and was not seen yet; 0: none was */
+    gboolean is_stray, runs; /* by the agent's word */
+    gboolean is_alive;       /* at the last search */
+    /* By these it is known when it is dying, and its processes no longer say whose they are. */
+    char *cgroup;  /* its directory; NULL: none is known */
+    guint64 inode; /* of that: the name may be given to another guest */
+    int process;   /* a pidfd of a QEMU that has no cgroup of its own, or -1 */
 } KeeperGuest;
 
+KeeperGuest *keeper_guest_new(const char *native);
 void keeper_guest_free(gpointer guest);
-/* Looks for processes of these guests, marks those that it finds as begun, and kills them if
- * that is wanted. How many guests have any, or were let through and may have some in a moment.
- */
-guint keeper_guests_find(GPtrArray *guests, gboolean kills, gint64 now);
+/* Looks for processes of these guests, however they were started, and sets is_alive. Kills
+ * those of strays, or of all. How many guests have any, or were let through and may have some
+ * in a moment. */
+guint keeper_guests_find(GPtrArray *guests, gboolean kills_all, gint64 now);
 
 /* ---- keeper_net.c ---- */
 

@@ -9,52 +9,47 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static void set_trouble(Watchdog *watchdog, const char *what)
-{
-    g_free(watchdog->trouble);
-    watchdog->trouble = g_strdup_printf("%s %s: %s", what, watchdog->path, g_strerror(errno));
-}
+enum { AGAIN = 30 /* s, until a device that refused is tried again */ };
 
-void watchdog_set_path(Watchdog *watchdog, const char *path)
+static gboolean fail(Watchdog *watchdog, const char *what)
 {
-    if (g_strcmp0(watchdog->path, path) == 0)
-        return;
-    watchdog_rest(watchdog);
-    if (watchdog->device >= 0)
-        (void)close(watchdog->device);
-    g_free(watchdog->path);
-    *watchdog = (Watchdog){.path = g_strdup(path), .device = -1, .trouble = watchdog->trouble};
+    const char *why = g_strerror(errno);
+    g_free(watchdog->trouble);
+    watchdog->trouble = g_strdup_printf("the watchdog %s %s: %s", watchdog->path, what, why);
+    watchdog->failed = g_get_monotonic_time();
+    return FALSE;
 }
 
 /* Opening a device arms it. */
 static gboolean open_device(Watchdog *watchdog)
 {
     struct stat status;
-    watchdog->device = open(watchdog->path, O_RDWR | O_CLOEXEC | O_NONBLOCK);
-    if (watchdog->device < 0 || fstat(watchdog->device, &status) < 0) {
-        set_trouble(watchdog, "opening the watchdog");
-        return FALSE;
-    }
-    watchdog->is_plain = !S_ISCHR(status.st_mode);
+    if (watchdog->device >= 0)
+        return TRUE;
+    watchdog->device = open(watchdog->path, O_RDWR | O_APPEND | O_CLOEXEC | O_NONBLOCK);
+    if (watchdog->device < 0)
+        return fail(watchdog, "can't be opened");
+    watchdog->is_plain = fstat(watchdog->device, &status) == 0 && !S_ISCHR(status.st_mode);
+    watchdog->is_armed |= !watchdog->is_plain;
+    watchdog->seconds = 0;
     return TRUE;
 }
 
 /* A device may round the time up; then the others would not wait long enough. */
 static gboolean set_time(Watchdog *watchdog, guint seconds)
 {
-    int set = (int)seconds;
-    if (watchdog->is_plain || watchdog->seconds == seconds) {
-        watchdog->seconds = seconds;
-        return TRUE;
-    }
-    if (ioctl(watchdog->device, WDIOC_SETTIMEOUT, &set) < 0) {
-        set_trouble(watchdog, "telling its time to the watchdog");
-        return FALSE;
-    }
-    if (set > (int)seconds) {
-        errno = ERANGE;
-        set_trouble(watchdog, "the lease is shorter than the shortest time of the watchdog");
-        return FALSE;
+    char what[64];
+    int set = (int)seconds, before = (int)watchdog->seconds;
+    if (!watchdog->is_plain && watchdog->seconds != seconds &&
+        (ioctl(watchdog->device, WDIOC_SETTIMEOUT, &set) < 0 || set > (int)seconds)) {
+        int reason = set > (int)seconds ? ERANGE : errno;
+        if (before && set > (int)seconds && set > before)
+            (void)ioctl(watchdog->device, WDIOC_SETTIMEOUT, &before);
+        watchdog->seconds = 0;
+        (void)g_snprintf(what, sizeof what, "refuses the lease of %u s as its timeout",
+                         seconds);
+        errno = reason;
+        return fail(watchdog, what);
     }
     watchdog->seconds = seconds;
     return TRUE;
@@ -70,8 +65,7 @@ static gboolean write_line(Watchdog *watchdog, guint seconds)
 gboolean watchdog_feed(Watchdog *watchdog, gint64 span)
 {
     guint seconds = (guint)(span / LEASE_S(1));
-    if (!watchdog->path || (watchdog->device < 0 && !open_device(watchdog)) ||
-        !set_time(watchdog, seconds))
+    if (!watchdog->path || !open_device(watchdog) || !set_time(watchdog, seconds))
         return FALSE;
     int on = WDIOS_ENABLECARD;
     if (!watchdog->is_armed && !watchdog->is_plain)
@@ -79,18 +73,18 @@ gboolean watchdog_feed(Watchdog *watchdog, gint64 span)
     watchdog->is_armed = TRUE;
     gboolean fed = watchdog->is_plain ? write_line(watchdog, seconds)
                                       : write(watchdog->device, "1", 1) == 1;
-    if (fed)
-        g_clear_pointer(&watchdog->trouble, g_free);
-    else
-        set_trouble(watchdog, "feeding the watchdog");
-    return fed;
+    if (!fed)
+        return fail(watchdog, "can't be fed");
+    g_clear_pointer(&watchdog->trouble, g_free);
+    watchdog->failed = 0;
+    return TRUE;
 }
 
-/* One that can't be stopped (nowayout) has to be fed for ever. */
+/* It may be armed and not open: by the keeper before this one. */
 void watchdog_rest(Watchdog *watchdog)
 {
     int off = WDIOS_DISABLECARD;
-    if (watchdog->device < 0 || !watchdog->is_armed)
+    if (!watchdog->is_armed || !watchdog->path || !open_device(watchdog))
         return;
     if (watchdog->is_plain)
         watchdog->is_armed = !write_line(watchdog, 0);
@@ -98,4 +92,26 @@ void watchdog_rest(Watchdog *watchdog)
         watchdog->is_armed = FALSE;
     else
         (void)!write(watchdog->device, "1", 1);
+}
+
+gboolean watchdog_check(Watchdog *watchdog, const char *path, gint64 span)
+{
+    if (!watchdog->path || (!watchdog->is_armed && !g_str_equal(watchdog->path, path))) {
+        if (watchdog->device >= 0)
+            (void)close(watchdog->device);
+        g_free(watchdog->path);
+        g_free(watchdog->trouble);
+        *watchdog =
+            (Watchdog){.path = g_strdup(path), .device = -1, .is_armed = watchdog->is_armed};
+    }
+    if (watchdog->device < 0 && access(watchdog->path, R_OK | W_OK) < 0) {
+        (void)fail(watchdog, "can't be opened");
+        watchdog->failed = 0;
+    } else if (!watchdog->failed) {
+        g_clear_pointer(&watchdog->trouble, g_free);
+    } else if (g_get_monotonic_time() > watchdog->failed + LEASE_S(AGAIN)) {
+        (void)watchdog_feed(watchdog, span);
+        watchdog_rest(watchdog);
+    }
+    return !watchdog->trouble;
 }

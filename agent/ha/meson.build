@@ -1,5 +1,6 @@
 # A program of its own, since it is locked in memory: without libvirt and all else that the agent has.
-executable('gantry-keeper', 'keeper.c', 'keeper_guests.c', 'keeper_memory.c', 'keeper_net.c', 'keeper_watchdog.c',
+executable('gantry-keeper', 'keeper.c', 'keeper_flush.c', 'keeper_guests.c', 'keeper_memory.c', 'keeper_net.c',
+  'keeper_watchdog.c',
   include_directories: root_inc, dependencies: [wire, ha, peer], install: true)
 
 agent_sources += files(

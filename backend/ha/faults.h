@@ -19,6 +19,10 @@ typedef enum {
     HA_FAULT_SAME_SESSIONS = 1 << 9, /* leases are counted from 0 after each start */
     HA_FAULT_EARLY_GIFT = 1 << 10, /* who shuts down gives guests away before they have ended */
     HA_FAULT_NO_RETURN = 1 << 11,  /* that a node restarts is not heeded */
+    HA_FAULT_STRETCH = 1 << 12,    /* a lease is as long as is wanted, not as was renewed */
+    HA_FAULT_SHORT_MEMORY = 1 << 13, /* a new keeper forgets that it renewed longer leases */
+    HA_FAULT_EARLY_DISARM = 1 << 14, /* a process that was killed counts as gone */
+    HA_FAULT_NO_FLUSH = 1 << 15, /* the watchdog is disarmed while writes are in the cache */
 } HaFault;
 
 #ifdef HA_MUTANTS

@@ -27,6 +27,8 @@ static gint64 majority_value(const Lease *lease, const gint64 *values)
 
 static gint64 held_time(const Lease *lease)
 {
+    if (ha_has_fault(HA_FAULT_STRETCH))
+        return MAX(lease->time, lease->times.wanted);
     return ha_has_fault(HA_FAULT_LONG_LEASE) ? 2 * lease->time : lease->time;
 }
 
@@ -56,13 +58,15 @@ static void renew(Lease *lease, gint64 now, LeaseActs *acts)
     gint64 begin = majority_value(lease, renewed);
     if (begin <= lease->begin || lease->phase == LEASE_ENDING)
         return;
-    if (lease->phase == LEASE_SEEK) {
-        /* One that is older could not feed the watchdog, which begins to wait now. */
-        if (now - begin > LEASE_FRESH)
-            return;
+    /* One that is older could not feed the watchdog, which has to begin its wait, or a wait of
+     * another length, now. */
+    if ((lease->phase == LEASE_SEEK || lease->asking != lease->time) &&
+        now - begin > LEASE_FRESH)
+        return;
+    if (lease->phase == LEASE_SEEK)
         lease->session++;
-    }
     lease->phase = LEASE_HELD;
+    lease->time = lease->asking;
     lease->begin = begin;
     if (now - begin <= LEASE_FRESH)
         acts->feed = held_time(lease);
@@ -76,7 +80,47 @@ static void need(Lease *lease, gboolean needed)
         lease->phase = LEASE_REST;
 }
 
+static gboolean wants_lease(const Lease *lease)
+{
+    return lease->phase == LEASE_SEEK || lease->phase == LEASE_HELD;
+}
+
+/* What all voters allow, not only a majority: else the loss of one would end the lease. */
+static gint64 time_to_ask(const Lease *lease, gint64 now)
+{
+    gint64 time = lease->times.wanted;
+    if (lease->is_pinned)
+        return lease->time;
+    for (guint node = 0; node < lease->voters.count; node++)
+        if (lease->nodes[node].limit && now < lease->nodes[node].answered + LEASE_LONGEST)
+            time = MIN(time, lease->nodes[node].limit);
+    return time;
+}
+
+/* An answer does not say which time it renews, so those to earlier questions count no more. */
+static void adapt(Lease *lease, gint64 now)
+{
+    gint64 time = wants_lease(lease) ? time_to_ask(lease, now) : 0;
+    if (time == lease->asking)
+        return;
+    lease->asking = time;
+    lease->changed = lease->asked;
+    for (guint node = 0; node < lease->voters.count; node++)
+        lease->nodes[node].renewed = 0;
+}
+
 /* ---- the others' leases ---- */
+
+gint64 lease_longest(const Lease *lease, gint64 now)
+{
+    return MAX(lease->times.allowed, now < lease->longer_until ? lease->longer : 0);
+}
+
+static void keep_longest(Lease *lease, gint64 now)
+{
+    lease->longer = lease_longest(lease, now);
+    lease->longer_until = now + lease->longer + LEASE_AFTER;
+}
 
 static guint32 nodes_out(const Lease *lease, gint64 now)
 {
@@ -93,7 +137,9 @@ static void answer(Lease *lease, const LeaseEvent *event, LeaseActs *acts)
 {
     const LeaseMessage *question = event->message;
     gint64 margin = ha_has_fault(HA_FAULT_IMPATIENT) ? -LEASE_KILLING : LEASE_AFTER;
-    gboolean renews = question->time > 0 && question->time <= lease->longest;
+    gboolean renews = question->time > 0 && question->time <= lease_longest(lease, event->now);
+    if (renews && question->time > lease->times.allowed)
+        keep_longest(lease, event->now);
     if (renews)
         lease->nodes[event->from].until =
             MAX(lease->nodes[event->from].until, event->now + question->time + margin);
@@ -102,6 +148,7 @@ static void answer(Lease *lease, const LeaseEvent *event, LeaseActs *acts)
     acts->answer = (LeaseMessage){.version = lease->voters.version,
                                   .run = question->run,
                                   .at = question->at,
+                                  .time = lease->times.allowed,
                                   .out = nodes_out(lease, event->now),
                                   .is_answer = TRUE,
                                   .renewed = renews};
@@ -143,9 +190,15 @@ static void hear_answer(Lease *lease, const LeaseEvent *event, LeaseActs *acts)
     lease->nodes[event->from].asked = message->at;
     lease->nodes[event->from].answered = event->now;
     lease->nodes[event->from].out = message->out;
-    if (message->renewed) {
+    gboolean is_current = lease->asking && message->at > lease->changed;
+    if (message->time)
+        lease->nodes[event->from].limit = MAX(message->time, LEASE_SHORTEST);
+    else if (is_current && !message->renewed)
+        lease->nodes[event->from].limit =
+            lease->asking > lease->times.usual ? lease->times.usual : LEASE_SHORTEST;
+    if (is_current && message->renewed) {
         lease->nodes[event->from].renewed = message->at;
-        if (lease->phase != LEASE_REST)
+        if (wants_lease(lease))
             renew(lease, event->now, acts);
     }
     for (guint node = 0; node < lease->voters.count; node++)
@@ -186,11 +239,6 @@ static gboolean is_close(const Lease *lease)
     return FALSE;
 }
 
-static gboolean wants_lease(const Lease *lease)
-{
-    return lease->phase == LEASE_SEEK || lease->phase == LEASE_HELD;
-}
-
 /* The first moment at which one of the nodes that are sought may be out by this voter's word.
  */
 static gint64 first_out(const Lease *lease)
@@ -205,7 +253,8 @@ static gint64 first_out(const Lease *lease)
 /* Who wants no lease has no question while all nodes that are sought renew theirs here. */
 static gint64 next_question(const Lease *lease)
 {
-    gboolean hurries = lease->phase == LEASE_SEEK || is_waiting(lease) || is_close(lease);
+    gboolean hurries = lease->phase == LEASE_SEEK || is_waiting(lease) || is_close(lease) ||
+                       (lease->asking && lease->asked <= lease->changed);
     gint64 next = lease->asked + (hurries ? LEASE_HURRY : LEASE_EVERY);
     gint64 out = wants_lease(lease) ? 0 : first_out(lease);
     return out == G_MAXINT64 ? out : MAX(next, out - LEASE_EVERY);
@@ -221,10 +270,8 @@ static void ask(Lease *lease, gint64 now, LeaseActs *acts)
 {
     lease->asked = now;
     acts->ask = TRUE;
-    acts->question = (LeaseMessage){.version = lease->voters.version,
-                                    .run = lease->run,
-                                    .at = now,
-                                    .time = wants_lease(lease) ? lease->time : 0};
+    acts->question = (LeaseMessage){
+        .version = lease->voters.version, .run = lease->run, .at = now, .time = lease->asking};
 }
 
 gint64 lease_next(const Lease *lease)
@@ -260,7 +307,8 @@ void lease_step(Lease *lease, const LeaseEvent *event, LeaseActs *acts)
         lease->sought = event->nodes;
         break;
     }
-    if (lease->voters.count == 1 && lease->phase != LEASE_REST)
+    adapt(lease, event->now);
+    if (lease->voters.count == 1 && wants_lease(lease))
         renew(lease, event->now, acts);
     if (event->now >= next_question(lease))
         ask(lease, event->now, acts);
@@ -274,23 +322,38 @@ void lease_step(Lease *lease, const LeaseEvent *event, LeaseActs *acts)
 
 /* ---- beginning ---- */
 
-void lease_init(Lease *lease, const LeaseVoters *voters, guint64 run, gint64 time,
-                gint64 longest, gint64 now)
+void lease_set_times(Lease *lease, const LeaseTimes *times, gint64 now)
+{
+    const LeaseTimes next = {CLAMP(times->wanted, LEASE_SHORTEST, LEASE_LONGEST),
+                             CLAMP(times->usual, LEASE_SHORTEST, LEASE_LONGEST),
+                             CLAMP(times->allowed, LEASE_SHORTEST, LEASE_LONGEST)};
+    if (next.allowed < lease->times.allowed)
+        keep_longest(lease, now);
+    if (next.wanted != lease->times.wanted)
+        lease->is_pinned = FALSE;
+    lease->times = next;
+}
+
+void lease_init(Lease *lease, const LeaseVoters *voters, guint64 run, const LeaseTimes *times,
+                gint64 before, gint64 now)
 {
     memset(lease, 0, sizeof *lease);
     lease->voters = *voters;
     lease->run = run;
     /* Claims of before this machine started must not count as made under a new lease. */
     lease->session = ha_has_fault(HA_FAULT_SAME_SESSIONS) ? 0 : (guint)(run >> 34);
-    lease->time = CLAMP(time, LEASE_SHORTEST, LEASE_LONGEST);
-    lease->longest = CLAMP(longest, lease->time, LEASE_LONGEST);
-    lease->quiet = now + lease->longest + LEASE_AFTER;
+    lease_set_times(lease, times, now);
+    lease->time = lease->times.wanted;
+    lease->longer = ha_has_fault(HA_FAULT_SHORT_MEMORY) ? 0 : MIN(before, LEASE_LONGEST);
+    lease->longer_until = now + lease->longer + LEASE_AFTER;
+    lease->quiet = now + lease_longest(lease, now) + LEASE_AFTER;
     lease->asked = now - LEASE_EVERY;
     lease->ending = now - LEASE_HURRY;
 }
 
-void lease_resume(Lease *lease, guint session, gint64 begin)
+void lease_resume(Lease *lease, guint session, gint64 begin, gint64 time)
 {
+    lease->time = CLAMP(time, LEASE_SHORTEST, LEASE_LONGEST);
     lease->phase = LEASE_HELD;
     lease->session = session;
     lease->begin = begin;
@@ -309,5 +372,5 @@ void lease_set_voters(Lease *lease, const LeaseVoters *voters, const int *places
         if (places[node] >= 0)
             lease->nodes[node].until = before.nodes[places[node]].until;
     }
-    lease->quiet = MAX(before.quiet, now + before.longest + LEASE_AFTER);
+    lease->quiet = MAX(before.quiet, now + lease_longest(lease, now) + LEASE_AFTER);
 }

@@ -49,18 +49,33 @@ typedef struct {
     guint64 version;
     guint64 run; /* a random number of the asker's start */
     gint64 at;   /* when it was asked, by the asker's clock */
-    gint64 time; /* of a question: the lease that is to be renewed; 0: none */
+    /* Of a question: the lease that is to be renewed; 0: none. Of an answer: the longest that
+     * the voter wants to be asked for; 0: it does not say, as in version 0.1.0. */
+    gint64 time;
     guint32 out; /* of an answer: bits of the nodes that can't hold a lease of this voter's */
     gboolean is_answer;
     gboolean renewed; /* of an answer */
 } LeaseMessage;
 
+/* How long leases are. They may differ between nodes and change at any time: a holder asks for
+ * no more than every voter allows, and goes by the time of the question that was answered. */
+typedef struct {
+    gint64 wanted;  /* for this node's lease */
+    gint64 usual;   /* what to ask of a voter that refuses, and does not say what it allows */
+    gint64 allowed; /* for the others' */
+} LeaseTimes;
+
 typedef struct {
     LeaseVoters voters;
     guint64 run;
-    gint64 time;    /* how long this node's lease is */
-    gint64 longest; /* this voter renews no longer ones */
-    gint64 quiet;   /* until then it says of nobody that it is out */
+    LeaseTimes times;
+    gint64 time;        /* how long the present lease is */
+    gint64 asking;      /* what the questions ask for; 0: no lease */
+    gint64 changed;     /* questions up to then asked for something else */
+    gboolean is_pinned; /* it asks for `time`, whatever is wanted or allowed */
+    /* More than is allowed now, and renewed for as long as somebody keeps asking for it. */
+    gint64 longer, longer_until;
+    gint64 quiet; /* until then it says of nobody that it is out */
     LeasePhase phase;
     guint session;  /* counts the leases that began anew, from a number drawn with the run */
     gint64 begin;   /* of the present lease: when what a majority renewed was asked */
@@ -70,6 +85,7 @@ typedef struct {
     struct {
         gint64 renewed;  /* the newest question of this node for a lease that it answered */
         gint64 until;    /* it may hold a lease by this voter's word until then */
+        gint64 limit;    /* the longest lease that it is asked for; 0: not known */
         gint64 asked;    /* the newest question that it answered at all, */
         gint64 answered; /* when that answer came, */
         guint32 out;     /* and what it said */
@@ -104,12 +120,16 @@ typedef struct {
     gboolean end; /* the guests' processes, and say LEASE_ENDED when there is none */
 } LeaseActs;
 
-/* Begins when the keeper does. time: of this node's leases. longest: of those that it renews,
- * now and since a time before it began that is as long. */
-void lease_init(Lease *lease, const LeaseVoters *voters, guint64 run, gint64 time,
-                gint64 longest, gint64 now);
-/* The keeper began again while guests ran here under a lease that began then. */
-void lease_resume(Lease *lease, guint session, gint64 begin);
+/* Begins when the keeper does. before: no less than lease_longest() of the keeper before it,
+ * also over a loss of power. */
+void lease_init(Lease *lease, const LeaseVoters *voters, guint64 run, const LeaseTimes *times,
+                gint64 before, gint64 now);
+/* The keeper began again while guests ran here under a lease of that time, which began then. */
+void lease_resume(Lease *lease, guint session, gint64 begin, gint64 time);
+/* The present lease stays as it is: the next questions ask for the new time. */
+void lease_set_times(Lease *lease, const LeaseTimes *times, gint64 now);
+/* The longest lease that this voter renews, or that somebody may still hold by its word. */
+gint64 lease_longest(const Lease *lease, gint64 now);
 /* The list of voters is another one; places[i] is where its i-th node was before, or -1. */
 void lease_set_voters(Lease *lease, const LeaseVoters *voters, const int *places, gint64 now);
 
