@@ -72,7 +72,8 @@ static const ConfEntry ha_entries[] = {
     {"lease", CONF_INTEGER, .min = 5, .max = 60, .fallback = "10",
      .help =
          "seconds that a node may be cut off from the majority before its high-availability "
-         "guests are powered off and started elsewhere; the same on all nodes"},
+         "guests are powered off and started elsewhere; the cluster's setting ha_lease "
+         "replaces it, and where nodes differ the shortest holds"},
     {"watchdog", CONF_STRING, .max = 1024, .check = conf_check_path,
      .expected = "an absolute path", .fallback = "/dev/watchdog",
      .help = "the device that resets this machine if its guests can't be stopped in time; a "

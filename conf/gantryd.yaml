@@ -50,8 +50,9 @@ roles:
 #  port: 5440
 
 # High availability. A node that can't reach the majority of the cluster for as long as the lease
-# (5 to 60 seconds, the same on all nodes) ends its guests under high availability, and they
-# start elsewhere. The watchdog is a device that resets the machine when that fails.
+# (5 to 60 seconds) ends its guests under high availability, and they start elsewhere. The
+# watchdog is a device that resets the machine when that fails. `gantry cluster settings
+# ha_lease=SECONDS` sets the lease for all nodes at once, in place of this one.
 #ha:
 #  lease: 10
 #  watchdog: /dev/watchdog

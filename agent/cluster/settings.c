@@ -1,6 +1,7 @@
 #include "agent/cluster/settings.h"
 
 #include "agent/cluster/document.h"
+#include "backend/ha/lease.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/method.h"
@@ -17,6 +18,7 @@ static const struct {
     {"drain_order", "as-listed", 0},
     {"drain_parallel", NULL, 1},
     {"ha_shutdown", "conditional", 0},
+    {"ha_lease", NULL, 0},
 };
 
 static json_t *default_of(guint index)
@@ -95,6 +97,12 @@ json_t *cluster_settings_change(const Store *store, const json_t *params, GError
     if (!document_check(store, CLUSTER_SETTINGS_PATH, params, "what is set", error) ||
         !unset(document, json_object_get(params, "unset"), error))
         return NULL;
+    gint64 lease = wire_get_integer(params, "ha_lease", 0);
+    if (lease > 0 && LEASE_S(lease) < LEASE_SHORTEST) {
+        wire_error_set_field(error, WIRE_ERROR_PARAMS, "ha_lease",
+                             "a lease is 5 to 60 seconds");
+        return NULL;
+    }
     for (guint i = 0; i < G_N_ELEMENTS(defaults); i++) {
         json_t *value = json_object_get(params, defaults[i].name);
         if (value)

@@ -100,8 +100,8 @@ static gboolean may_take(const TaskStart *start, const json_t *other, GError **e
         wire_error_set(
             error, WIRE_ERROR_STATE,
             "%s is under high availability, which starts it on another node by itself: "
-            "see gantry ha ls",
-            id);
+            "see gantry ha ls. To take it by hand, run gantry ha remove %s first",
+            id, id);
     else if (here)
         wire_error_set(error, WIRE_ERROR_STATE, "%s is on %s already, as %s", id,
                        table->agent->node, here->id);

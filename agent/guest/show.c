@@ -39,6 +39,8 @@ static json_t *summary_json(const GuestTable *table, Guest *guest)
     json_object_set_new(fields, "task", work ? wire_string(work->task) : json_null());
     const char *pool = wire_get_string(gantry, "pool", "");
     json_object_set_new(fields, "pool", *pool ? wire_string(pool) : json_null());
+    const char *ha = ha_manager_state(table->agent->ha, guest);
+    json_object_set_new(fields, "ha", ha ? json_string(ha) : json_null());
     json_t *tags = json_object_get(gantry, "tags");
     json_object_set_new(fields, "tags", tags ? json_incref(tags) : json_array());
     return fields;

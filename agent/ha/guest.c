@@ -22,14 +22,21 @@ char *ha_guest_path(int number)
     return g_strdup_printf(HA_GUEST_FOLDER "/%d", number);
 }
 
-HaGuestDocument *ha_guest_read(const StoreDocument *document)
+static json_t *read_names(const json_t *object, const char *key)
 {
-    int number = document ? ha_guest_number(document->path) : 0;
-    g_autoptr(json_t) object = number ? document_parse(document->content) : NULL;
-    GuestKind kind;
-    if (!object || !guest_kind_from_name(wire_get_string(object, "kind", NULL), &kind))
-        return NULL;
-    json_t *unfit = json_object_get(object, "unfit");
+    json_t *names = json_array(), *name;
+    size_t index;
+    json_array_foreach(json_object_get(object, key), index, name)
+    {
+        if (json_is_string(name))
+            json_array_append(names, name);
+    }
+    return names;
+}
+
+static HaGuestDocument *read_object(GuestKind kind, int number, json_t *object)
+{
+    json_t *lacks = json_object_get(object, "lacks");
     HaGuestDocument *guest = g_new0(HaGuestDocument, 1);
     *guest = (HaGuestDocument){
         .number = number,
@@ -47,10 +54,37 @@ HaGuestDocument *ha_guest_read(const StoreDocument *document)
         .moves = (guint)CLAMP(wire_get_integer(object, "moves", 1), 0, 100),
         .moved = (guint)MAX(wire_get_integer(object, "moved", 0), 0),
         .memory = (guint64)MAX(wire_get_integer(object, "memory", 0), 0),
-        .unfit = json_is_array(unfit) ? json_incref(unfit) : json_array(),
-        .revision = document->revision,
+        .unfit = read_names(object, "unfit"),
+        .lacks = json_is_object(lacks) ? json_incref(lacks) : json_object(),
+        .tried = read_names(object, "tried"),
+        .relocations = (guint)CLAMP(wire_get_integer(object, "relocations", 0), 0, 100),
+        .failure = g_strdup(wire_get_string(object, "failure", "")),
+        .failed = wire_get_boolean(object, "failed", FALSE),
+        .risk = g_strdup(wire_get_string(object, "risk", "")),
+        .autostart = wire_get_boolean(object, "autostart", FALSE),
+        .stored = json_incref(object),
     };
     return guest;
+}
+
+HaGuestDocument *ha_guest_read(const StoreDocument *document)
+{
+    int number = document ? ha_guest_number(document->path) : 0;
+    g_autoptr(json_t) object = number ? document_parse(document->content) : NULL;
+    GuestKind kind;
+    if (!object || !guest_kind_from_name(wire_get_string(object, "kind", NULL), &kind))
+        return NULL;
+    HaGuestDocument *guest = read_object(kind, number, object);
+    guest->revision = document->revision;
+    return guest;
+}
+
+HaGuestDocument *ha_guest_new(GuestKind kind, int number, const char *native, const char *name,
+                              const char *node)
+{
+    g_autoptr(json_t) object = json_pack("{s:o,s:o,s:o}", "native", wire_string(native), "name",
+                                         wire_string(name), "node", wire_string(node));
+    return read_object(kind, number, object);
 }
 
 void ha_guest_free(gpointer data)
@@ -63,25 +97,35 @@ void ha_guest_free(gpointer data)
     g_free(guest->name);
     g_free(guest->node);
     g_free(guest->to);
+    g_free(guest->failure);
+    g_free(guest->risk);
     json_decref(guest->unfit);
+    json_decref(guest->lacks);
+    json_decref(guest->tried);
+    json_decref(guest->stored);
     g_free(guest);
 }
 
 json_t *ha_guest_json(const HaGuestDocument *guest)
 {
-    return json_pack("{s:s,s:s,s:s,s:s,s:I,s:s,s:I,s:b,s:i,s:i,s:i,s:i,s:I,s:O}", "kind",
-                     guest_kind_name(guest->kind), "native", guest->native, "name", guest->name,
-                     "node", guest->node, "session", (json_int_t)guest->session, "to",
-                     guest->to, "arrival", (json_int_t)guest->arrival, "wanted", guest->wanted,
-                     "priority", guest->priority, "restarts", (int)guest->restarts, "moves",
-                     (int)guest->moves, "moved", (int)guest->moved, "memory",
-                     (json_int_t)guest->memory, "unfit", guest->unfit);
+    return json_pack(
+        "{s:s,s:s,s:s,s:s,s:I,s:s,s:I,s:b,s:i,s:i,s:i,s:i,s:I,s:O,"
+        "s:O,s:O,s:i,s:o,s:b,s:o,s:b}",
+        "kind", guest_kind_name(guest->kind), "native", guest->native, "name", guest->name,
+        "node", guest->node, "session", (json_int_t)guest->session, "to", guest->to, "arrival",
+        (json_int_t)guest->arrival, "wanted", guest->wanted, "priority", guest->priority,
+        "restarts", (int)guest->restarts, "moves", (int)guest->moves, "moved",
+        (int)guest->moved, "memory", (json_int_t)guest->memory, "unfit", guest->unfit, "lacks",
+        guest->lacks, "tried", guest->tried, "relocations", (int)guest->relocations, "failure",
+        wire_string(guest->failure), "failed", guest->failed, "risk", wire_string(guest->risk),
+        "autostart", guest->autostart);
 }
 
 StoreTransaction *ha_guest_write(const HaGuestDocument *guest)
 {
     g_autofree char *path = ha_guest_path(guest->number);
     g_autoptr(json_t) object = ha_guest_json(guest);
+    json_object_update_missing(object, guest->stored);
     char *text = json_dumps(object, JSON_COMPACT);
     StoreTransaction *transaction = store_transaction_new();
     if (guest->revision)

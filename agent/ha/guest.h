@@ -1,7 +1,8 @@
 /* ha/guest - what the store holds of a guest under high availability.
  *
  *   ha/guest/NUMBER  {"kind","native","name","node","session","to","arrival","wanted",
- *                     "priority","restarts","moves","moved","memory","unfit"}
+ *                     "priority","restarts","moves","moved","memory","unfit",
+ *                     "lacks","autostart","tried","relocations","failure","failed","risk"}
  *
  * That it is there puts the guest under high availability. node may run it, under the lease
  * `session` of its keeper (0: not claimed yet). While it moves `to` is the node that it goes
@@ -9,6 +10,9 @@
  * people's starts and stops change it. moved counts how often it was given to another node
  * since it ran last. unfit are the nodes that do not reach its disks. Who writes it has the
  * revision that was read as a condition: backend/ha/SAFETY.md rests on that.
+ *
+ * The keys of the third line are written by its node. Version 0.1.0 drops them when it writes,
+ * so no guest's safety may rest on them. Keys that this version does not know are kept.
  */
 #pragma once
 
@@ -28,7 +32,15 @@ typedef struct {
     int priority;
     guint restarts, moves, moved;
     guint64 memory;
-    json_t *unfit; /* names of nodes, in their order */
+    json_t *unfit;     /* names of nodes, in their order */
+    json_t *lacks;     /* node -> what it lacks, in words */
+    json_t *tried;     /* names of the nodes on which it failed to start since it ran last, */
+    guint relocations; /* and how many of them count against `moves` */
+    char *failure;     /* why it does not run or keep running; or "" */
+    gboolean failed;   /* and it is not tried again for now */
+    char *risk;        /* what a failover would lose; or "" */
+    gboolean autostart;
+    json_t *stored; /* as it was read */
     guint64 revision;
 } HaGuestDocument;
 
@@ -40,5 +52,8 @@ HaGuestDocument *ha_guest_read(const StoreDocument *document);
 void ha_guest_free(gpointer guest);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(HaGuestDocument, ha_guest_free)
 json_t *ha_guest_json(const HaGuestDocument *guest);
+/* One that is not in the store yet, with nothing set. */
+HaGuestDocument *ha_guest_new(GuestKind kind, int number, const char *native, const char *name,
+                              const char *node);
 /* A transaction that writes it, if it is still at its revision (0: not there). */
 StoreTransaction *ha_guest_write(const HaGuestDocument *guest);

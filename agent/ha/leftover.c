@@ -27,17 +27,20 @@ static gpointer run(gpointer data, GError **error)
     const GuestSettings settings = {leftover->libvirt_uri,
                                     (const char *const *)leftover->lxc_paths};
     GuestPresence here;
-    if (mover->look(&settings, leftover->native, &here, error) && here.defined &&
-        !here.active && mover->remove(&settings, leftover->native, NULL, error) &&
-        mover->vacate)
+    if (!mover->look(&settings, leftover->native, &here, error) || here.active ||
+        (here.defined && !mover->remove(&settings, leftover->native, NULL, error)))
+        return NULL;
+    if (here.defined && mover->vacate)
         mover->vacate(leftover->native);
-    return NULL;
+    return GINT_TO_POINTER(TRUE);
 }
 
 typedef struct {
     Agent *agent;
     char *native;
     int number;
+    HaLeftoverDone done;
+    gpointer user;
 } Removal;
 
 static void on_done(gpointer result, const GError *error, gpointer user)
@@ -47,16 +50,18 @@ static void on_done(gpointer result, const GError *error, gpointer user)
         g_message(
             "the definition of a guest that another node has by now, %s, is still here: %s",
             removal->native, error->message);
-    else
+    else if (result)
         guest_table_leave(removal->agent->guests, removal->native, removal->number);
+    removal->done(removal->number, result != NULL, removal->user);
     g_free(removal->native);
     g_free(removal);
 }
 
-void ha_leftover_remove(Agent *agent, const GuestSummary *guest, int number)
+void ha_leftover_remove(Agent *agent, const HaGuestDocument *guest, HaLeftoverDone done,
+                        gpointer user)
 {
     Removal *removal = g_new(Removal, 1);
-    *removal = (Removal){agent, g_strdup(guest->native), number};
+    *removal = (Removal){agent, g_strdup(guest->native), guest->number, done, user};
     Leftover *leftover = g_new(Leftover, 1);
     *leftover =
         (Leftover){guest->kind, g_strdup(guest->native), g_strdup(agent->config->libvirt_uri),

@@ -5,9 +5,10 @@
 #pragma once
 
 #include "agent/agent.h"
-#include "backend/guest/driver.h"
+#include "agent/ha/guest.h"
 
-/* Removes the definition, unless the guest runs here; in a worker. May be called again while
- * that is under way. number: the guest's; another one that this node gave it by mistake is free
- * then. */
-void ha_leftover_remove(Agent *agent, const GuestSummary *guest, int number);
+/* Removes the definition, unless the guest runs here; in a worker. A number that this node gave
+ * it by mistake is free then. done hears whether it is gone. */
+typedef void (*HaLeftoverDone)(int number, gboolean is_gone, gpointer user);
+void ha_leftover_remove(Agent *agent, const HaGuestDocument *guest, HaLeftoverDone done,
+                        gpointer user);

@@ -9,12 +9,10 @@
 #include "agent/ha/away.h"
 #include "agent/ha/guest.h"
 #include "agent/ha/keeper_client.h"
-#include "agent/ha/leftover.h"
-#include "agent/ha/maintenance.h"
 #include "agent/ha/members.h"
 #include "agent/ha/reach.h"
 #include "agent/ha/warnings.h"
-#include "backend/ha/plan.h"
+#include "agent/storage/catalog.h"
 #include "backend/wire/error.h"
 
 #include <stdlib.h>
@@ -24,8 +22,9 @@
 enum {
     EVERY = 200 /* ms */,
     CALM = 1000 /* ms, between questions while nothing happens */,
+    SECOND = 5 /* turns */,
     REVIEW = 50 /* turns */,
-    REACH = 300 /* s */
+    REACH = 60 /* s */
 };
 
 /* As the keeper's. */
@@ -45,6 +44,8 @@ static void entry_free(gpointer data)
         request_free(entry->leaving);
     g_free(entry->target);
     g_free(entry->warning);
+    g_free(entry->starts.error);
+    ha_firmware_forget(entry);
     ha_guest_free(entry->document);
     g_free(entry);
 }
@@ -65,8 +66,7 @@ gboolean ha_entry_is_ours(const HaEntry *entry)
     return ha_entry_is_here(entry) || is_coming(entry) || entry->adding;
 }
 
-/* Under which this node has claimed it. */
-static guint session_of(const HaEntry *entry)
+guint ha_entry_session(const HaEntry *entry)
 {
     const HaGuestDocument *document = entry->document;
     return ha_entry_is_here(entry) ? document->session
@@ -83,22 +83,68 @@ gboolean ha_guest_is_active(const Guest *guest)
  * that the guest is elsewhere. */
 const Guest *ha_entry_guest(const HaEntry *entry)
 {
-    return guest_table_find_native(entry->manager->agent->guests, entry->document->native);
+    return ha_entry_is_shadowed(entry) ? NULL
+                                       : guest_table_find_native(entry->manager->agent->guests,
+                                                                 entry->document->native);
 }
 
-const HaEntry *ha_manager_find(const HaManager *manager, const char *native)
+gboolean ha_entry_lingers(const HaEntry *entry)
+{
+    size_t index;
+    const json_t *native;
+    json_array_foreach(json_object_get(entry->manager->answer, "lingering"), index, native)
+    {
+        if (g_strcmp0(json_string_value(native), entry->document->native) == 0)
+            return !ha_entry_is_shadowed(entry);
+    }
+    return FALSE;
+}
+
+HaEntry *ha_manager_entry(const HaManager *manager, int number)
+{
+    return manager ? g_hash_table_lookup(manager->entries, GINT_TO_POINTER(number)) : NULL;
+}
+
+HaEntry *ha_manager_find(const HaManager *manager, const char *native)
 {
     GHashTableIter iterator;
     gpointer value;
     g_hash_table_iter_init(&iterator, manager->entries);
     while (g_hash_table_iter_next(&iterator, NULL, &value))
-        if (g_str_equal(((const HaEntry *)value)->document->native, native))
+        if (g_str_equal(((const HaEntry *)value)->document->native, native) &&
+            !ha_entry_is_shadowed(value))
             return value;
     return NULL;
 }
 
+gboolean ha_manager_is_current(const HaManager *manager)
+{
+    StoreStatus status;
+    store_status(manager->agent->store, &status);
+    return status.state == STORE_WORKING;
+}
+
+const char *ha_manager_trouble(const HaManager *manager)
+{
+    return manager->has_answered && !manager->answer
+               ? "its keeper does not run: start gantry-keeper.service"
+               : wire_get_string(manager->answer, "trouble", NULL);
+}
+
+static void drop_entry(HaManager *manager, int number)
+{
+    const HaEntry *entry = ha_manager_entry(manager, number);
+    if (!entry)
+        return;
+    ha_health_forget(entry);
+    g_hash_table_remove(manager->entries, GINT_TO_POINTER(number));
+    manager->is_other = TRUE;
+    guest_table_publish_all(manager->agent->guests);
+}
+
 /* ---- what the keeper is told ---- */
 
+/* It would take a namesake for the guest, refuse its start and kill it. */
 static json_t *guests_for_keeper(const HaManager *manager)
 {
     json_t *list = json_array();
@@ -107,10 +153,44 @@ static json_t *guests_for_keeper(const HaManager *manager)
     g_hash_table_iter_init(&iterator, manager->entries);
     while (g_hash_table_iter_next(&iterator, NULL, &value)) {
         const HaEntry *entry = value;
-        json_array_append_new(list,
-                              json_pack("{s:s,s:s,s:I}", "native", entry->document->native,
-                                        "kind", guest_kind_name(entry->document->kind),
-                                        "session", (json_int_t)session_of(entry)));
+        if (!ha_entry_is_shadowed(entry))
+            json_array_append_new(
+                list, json_pack("{s:s,s:s,s:I,s:b,s:b}", "native", entry->document->native,
+                                "kind", guest_kind_name(entry->document->kind), "session",
+                                (json_int_t)ha_entry_session(entry), "runs",
+                                ha_guest_is_active(ha_entry_guest(entry)), "stray",
+                                ha_entry_is_stray(entry)));
+    }
+    return list;
+}
+
+/* The directories around all that this node's guests need, while they are to run. The keeper
+ * holds them open, which must not keep a machine that goes down from unmounting them. */
+static json_t *paths_for_keeper(const HaManager *manager)
+{
+    g_autoptr(json_t) seen = json_object();
+    gboolean stays = ha_away_find(manager->agent->store, manager->agent->node) == HA_STAYS;
+    json_t *list = json_array();
+    GHashTableIter iterator;
+    gpointer value;
+    g_hash_table_iter_init(&iterator, manager->entries);
+    while (g_hash_table_iter_next(&iterator, NULL, &value)) {
+        const HaEntry *entry = value;
+        gboolean writes =
+            (stays && entry->document->wanted) || ha_guest_is_active(ha_entry_guest(entry));
+        g_autofree char *text =
+            ha_entry_is_ours(entry) && writes
+                ? guest_table_files(manager->agent->guests, entry->document->number)
+                : NULL;
+        g_auto(GStrv) paths = g_strsplit(text ? text : "", "\n", -1);
+        for (char **path = paths; *path; path++) {
+            g_autofree char *parent = g_path_get_dirname(*path);
+            const char *const both[] = {parent, *path};
+            for (guint i = 0; **path == '/' && i < G_N_ELEMENTS(both); i++)
+                if (!json_object_get(seen, both[i]) &&
+                    json_object_set_new(seen, both[i], json_null()) == 0)
+                    json_array_append_new(list, json_string(both[i]));
+        }
     }
     return list;
 }
@@ -132,7 +212,7 @@ static json_t *nodes_to_watch(const HaManager *manager, gboolean *need)
     g_hash_table_iter_init(&iterator, manager->entries);
     while (g_hash_table_iter_next(&iterator, NULL, &value)) {
         const HaEntry *entry = value;
-        *need = *need || ha_entry_is_ours(entry);
+        *need = *need || ha_entry_is_ours(entry) || ha_entry_is_stray(entry);
         watch_node(manager, entry->document->node, names, list);
         watch_node(manager, entry->document->to, names, list);
     }
@@ -143,11 +223,14 @@ static void ask(HaManager *manager)
 {
     gboolean need = FALSE;
     json_t *watch = nodes_to_watch(manager, &need);
+    if (!manager->paths)
+        manager->paths = paths_for_keeper(manager);
+    json_object_set_new(manager->members, "watchdog",
+                        wire_string(manager->agent->config->ha_watchdog));
     json_t *question =
-        json_pack("{s:o,s:o}", "watch", watch, "guests", guests_for_keeper(manager));
-    if (manager->members)
-        json_object_set(question, "members", manager->members);
-    json_object_set_new(question, "need", json_boolean(need && manager->members));
+        json_pack("{s:o,s:o,s:O,s:O,s:o,s:b}", "watch", watch, "guests",
+                  guests_for_keeper(manager), "paths", manager->paths, "members",
+                  manager->members, "lease", ha_lease_time_json(manager->lease), "need", need);
     manager->asked = ha_clock_now();
     if (keeper_client_ask(manager->link, question))
         manager->is_stale = FALSE;
@@ -166,6 +249,7 @@ static gboolean on_soon(gpointer user)
 void ha_manager_ask_soon(HaManager *manager)
 {
     manager->is_stale = TRUE;
+    g_clear_pointer(&manager->paths, json_decref);
     if (!manager->soon)
         manager->soon = g_idle_add(on_soon, manager);
 }
@@ -181,6 +265,7 @@ static void on_members(gpointer result, const GError *error, gpointer user)
     }
     json_decref(manager->members);
     manager->members = result;
+    manager->reached = 0;
 }
 
 static void follow_members(HaManager *manager)
@@ -194,98 +279,11 @@ static void follow_members(HaManager *manager)
         ha_members_read(manager->agent, conf, on_members, manager);
 }
 
-/* ---- the view ---- */
-
-static guint place_of(const HaManager *manager, const char *name)
-{
-    const json_t *nodes = json_object_get(manager->members, "nodes");
-    for (guint i = 0; i < json_array_size(nodes); i++)
-        if (g_strcmp0(wire_get_string(json_array_get(nodes, i), "name", ""), name) == 0)
-            return i;
-    return LEASE_NODES_MAX;
-}
-
-static const char *name_at(const HaManager *manager, guint place)
-{
-    return wire_get_string(json_array_get(json_object_get(manager->members, "nodes"), place),
-                           "name", "");
-}
-
-/* What the node has, less what the guests under high availability there may use. */
-static void fill_node(const HaManager *manager, guint place, HaNode *node)
-{
-    const char *name = name_at(manager, place);
-    g_autoptr(json_t) known = cluster_nodes_find(manager->agent->store, name);
-    guint64 used = 0;
-    GHashTableIter iterator;
-    gpointer value;
-    g_hash_table_iter_init(&iterator, manager->entries);
-    while (g_hash_table_iter_next(&iterator, NULL, &value)) {
-        const HaGuestDocument *document = ((const HaEntry *)value)->document;
-        used += g_str_equal(document->node, name) && document->wanted ? document->memory : 0;
-    }
-    guint64 memory = (guint64)wire_get_integer(known, "memory", 0);
-    node->away = ha_away_find(manager->agent->store, name);
-    node->takes =
-        node->away == HA_STAYS &&
-        !g_hash_table_contains(cluster_part_lost(manager->agent->cluster), (gpointer)name) &&
-        !ha_maintenance_since(manager->agent->store, name);
-    node->out_at = wire_get_integer(manager->out, name, 0);
-    node->free = memory > used ? memory - used : 0;
-}
-
-static guint32 possible_nodes(const HaEntry *entry)
-{
-    guint32 nodes = G_MAXUINT32;
-    size_t index;
-    const json_t *name;
-    json_array_foreach(entry->document->unfit, index, name)
-    {
-        guint place = place_of(entry->manager, json_string_value(name));
-        nodes &= place < LEASE_NODES_MAX ? ~(1U << place) : G_MAXUINT32;
-    }
-    return nodes;
-}
-
-static HaGuest fill_guest(const HaEntry *entry)
-{
-    const HaManager *manager = entry->manager;
-    const HaGuestDocument *document = entry->document;
-    const GuestTable *guests = manager->agent->guests;
-    const Guest *guest = ha_entry_is_ours(entry) ? ha_entry_guest(entry) : NULL;
-    return (HaGuest){.node = place_of(manager, document->node),
-                     .to = *document->to ? place_of(manager, document->to) : LEASE_NODES_MAX,
-                     .known = entry->known,
-                     .wanted = document->wanted,
-                     .priority = document->priority,
-                     .memory = document->memory,
-                     .possible = possible_nodes(entry),
-                     .claimed =
-                         ha_entry_is_ours(entry) && manager->session == session_of(entry),
-                     .runs = ha_guest_is_active(guest),
-                     .gone = !guest && guest_table_is_complete(guests),
-                     .moving = guest_table_is_busy(guests, document->id) ||
-                               (guest && !guest_is_settled(guest)),
-                     .busy = entry->busy || entry->adding,
-                     .failures = entry->failures,
-                     .restarts = document->restarts,
-                     .moved = document->moved,
-                     .moves = document->moves};
-}
-
-static gboolean is_current(HaManager *manager)
-{
-    StoreStatus status;
-    store_status(manager->agent->store, &status);
-    return status.state == STORE_WORKING;
-}
-
 /* ---- acts ---- */
 
 typedef struct {
     HaManager *manager;
     int number;
-    guint session;
 } Write;
 
 static void on_written(guint64 revision, const GError *error, gpointer user)
@@ -293,13 +291,12 @@ static void on_written(guint64 revision, const GError *error, gpointer user)
     g_autofree Write *write = user;
     if (error && wire_error_code(error) == WIRE_ERROR_CANCELLED)
         return;
-    HaEntry *entry =
-        g_hash_table_lookup(write->manager->entries, GINT_TO_POINTER(write->number));
+    HaEntry *entry = ha_manager_entry(write->manager, write->number);
     if (!entry)
         return;
-    entry->busy = FALSE;
+    entry->busy = entry->says_wanted = FALSE;
     /* Whether it took place is not known: under no lease is it claimed until it is read. */
-    if (error)
+    if (error && wire_error_code(error) != WIRE_ERROR_CONFLICT)
         entry->document->session = 0;
     Request *adding = g_steal_pointer(&entry->adding);
     if (adding)
@@ -309,15 +306,20 @@ static void on_written(guint64 revision, const GError *error, gpointer user)
                                         : json_object(),
                        error ? g_error_copy(error) : NULL);
     if (adding && error)
-        g_hash_table_remove(write->manager->entries, GINT_TO_POINTER(write->number));
+        drop_entry(write->manager, write->number);
 }
 
 static void commit(HaEntry *entry, StoreTransaction *transaction)
 {
     Write *write = g_new(Write, 1);
-    *write = (Write){entry->manager, entry->document->number, entry->manager->session};
+    *write = (Write){entry->manager, entry->document->number};
     entry->busy = TRUE;
     store_commit(entry->manager->agent->store, transaction, on_written, write);
+}
+
+void ha_entry_write(HaEntry *entry, const HaGuestDocument *document)
+{
+    commit(entry, ha_guest_write(document));
 }
 
 static void claim(HaEntry *entry)
@@ -331,7 +333,7 @@ static void say_wanted(HaEntry *entry, gboolean wanted)
 {
     HaGuestDocument wish = *entry->document;
     wish.wanted = wanted;
-    wish.moved = wanted ? 0 : wish.moved;
+    entry->says_wanted = TRUE;
     commit(entry, ha_guest_write(&wish));
 }
 
@@ -356,6 +358,8 @@ static const char *why_given(const HaEntry *entry)
     const Agent *agent = entry->manager->agent;
     if (!ha_entry_is_here(entry))
         return "holds no lease any more";
+    if (!entry->manager->is_held)
+        return "has no working watchdog";
     return ha_away_find(agent->store, agent->node) == HA_LEAVES ? "shuts down"
                                                                 : "could not start it";
 }
@@ -367,6 +371,13 @@ static void hand_over(HaEntry *entry, const char *node)
     wish.to = (char *)(gintptr) "";
     wish.session = wish.arrival = 0;
     wish.moved++;
+    wish.failed = FALSE;
+    g_autoptr(json_t) tried = json_copy(wish.tried);
+    if (ha_entry_is_here(entry) && entry->starts.failures > wish.restarts) {
+        json_array_append_new(tried, wire_string(entry->document->node));
+        wish.tried = tried;
+        wish.relocations++;
+    }
     StoreTransaction *transaction = ha_guest_write(&wish);
     put_owner(entry, node, transaction);
     event_log_add(entry->manager->agent->events, EVENT_WARNING, entry->document->id, "ha",
@@ -381,60 +392,32 @@ static void arrive(HaEntry *entry, const char *node)
     const HaManager *manager = entry->manager;
     const HaGuestDocument *document = entry->document;
     gboolean stays = g_str_equal(node, document->node);
-    GHashTable *lost = cluster_part_lost(manager->agent->cluster);
+    gint64 out_at =
+        wire_get_integer(json_object_get(manager->answer, "out"), document->node, 0);
+    gboolean is_lost =
+        !stays &&
+        (out_at > entry->known ||
+         g_hash_table_contains(cluster_part_lost(manager->agent->cluster), document->node));
     HaGuestDocument wish = *document;
     wish.node = (char *)(gintptr)node;
     wish.session = stays ? document->session : document->arrival;
     wish.to = (char *)(gintptr) "";
     wish.arrival = 0;
+    /* A migration that was cut short may not have brought its state files. */
+    wish.moved = stays ? wish.moved : is_lost ? 1 : 0;
     StoreTransaction *transaction = ha_guest_write(&wish);
-    if (!stays && g_hash_table_contains(lost, document->node))
+    if (is_lost)
         put_owner(entry, node, transaction);
     commit(entry, transaction);
-}
-
-static void on_start_asked(const json_t *result, const GError *error, gpointer user)
-{
-    g_autofree Write *write = user;
-    HaEntry *entry =
-        g_hash_table_lookup(write->manager->entries, GINT_TO_POINTER(write->number));
-    if (entry && error) {
-        entry->busy = FALSE;
-        entry->failures += wire_error_code(error) == WIRE_ERROR_BUSY ? 0 : 1;
-    }
-}
-
-static void start(HaEntry *entry)
-{
-    Write *write = g_new(Write, 1);
-    *write = (Write){entry->manager, entry->document->number, 0};
-    entry->busy = TRUE;
-    request_call(entry->manager->agent, "ha", "ha.start",
-                 json_pack("{s:i}", "number", entry->document->number), on_start_asked, write);
-}
-
-void ha_manager_note_start(HaManager *manager, const TaskInfo *info)
-{
-    const char *slash = strchr(info->object, '/');
-    int number = slash ? (int)strtol(slash + 1, NULL, 10) : 0;
-    HaEntry *entry =
-        manager ? g_hash_table_lookup(manager->entries, GINT_TO_POINTER(number)) : NULL;
-    if (!entry)
-        return;
-    entry->busy = FALSE;
-    entry->failures = info->state == TASK_DONE ? 0 : entry->failures + 1;
-    ha_manager_ask_soon(manager);
 }
 
 /* ---- people ---- */
 
 void ha_manager_note_wish(HaManager *manager, const TaskInfo *info, gboolean run)
 {
-    const HaEntry *known = manager ? ha_manager_find(manager, info->native) : NULL;
-    if (!known || g_strcmp0(info->owner, "ha") == 0)
+    HaEntry *entry = manager ? ha_manager_find(manager, info->native) : NULL;
+    if (!entry || g_strcmp0(info->owner, "ha") == 0)
         return;
-    HaEntry *entry =
-        g_hash_table_lookup(manager->entries, GINT_TO_POINTER(known->document->number));
     gboolean failed = task_info_ended(info) && info->state != TASK_DONE;
     entry->wish = failed ? WISH_NONE : run ? WISH_RUN : WISH_STOP;
 }
@@ -458,6 +441,34 @@ static gboolean heed_people(HaEntry *entry)
     return TRUE;
 }
 
+/* ha.set, of any node, has said whether one of this node's is to run. */
+static void follow_wanted(HaEntry *entry, const HaGuestDocument *next)
+{
+    if (entry->document->wanted == next->wanted || entry->says_wanted ||
+        !ha_entry_is_here(entry))
+        return;
+    entry->wish = next->wanted ? WISH_NONE : WISH_STOP;
+    entry->must_stop = !next->wanted;
+}
+
+static void on_stop_asked(const json_t *result, const GError *error, gpointer user)
+{
+    g_autofree Write *write = user;
+    HaEntry *entry = ha_manager_entry(write->manager, write->number);
+    if (entry && error)
+        entry->must_stop = wire_error_code(error) == WIRE_ERROR_BUSY;
+}
+
+static void stop(HaEntry *entry)
+{
+    entry->must_stop = FALSE;
+    if (entry->wish != WISH_STOP || !ha_guest_is_active(ha_entry_guest(entry)))
+        return;
+    Write *write = g_new(Write, 1);
+    *write = (Write){entry->manager, entry->document->number};
+    ha_entry_shut_down(entry, on_stop_asked, write);
+}
+
 /* A guest that is to be added waits until this node holds a lease, and has it on its roll. */
 static void try_adding(HaEntry *entry)
 {
@@ -467,10 +478,15 @@ static void try_adding(HaEntry *entry)
         claim(entry);
         return;
     }
-    if (entry->busy || ha_clock_now() < entry->deadline)
+    const char *trouble = ha_manager_trouble(manager);
+    if (entry->busy || (!trouble && ha_clock_now() < entry->deadline))
         return;
     GError *error = NULL;
-    if (manager->is_held && !listed)
+    if (trouble)
+        wire_error_set(&error, WIRE_ERROR_UNAVAILABLE,
+                       "%s can't run guests under high availability: %s", manager->agent->node,
+                       trouble);
+    else if (manager->is_held && !listed)
         wire_error_set(&error, WIRE_ERROR_STORAGE,
                        "%s can't be written on %s: see the agent's log", HA_ROLL,
                        manager->agent->node);
@@ -481,7 +497,7 @@ static void try_adding(HaEntry *entry)
             "nodes, and reach the others on port %u (UDP); see the alarms of this node",
             manager->agent->node, HA_PATIENCE, manager->agent->config->cluster_port + 1);
     request_fail(g_steal_pointer(&entry->adding), error);
-    g_hash_table_remove(manager->entries, GINT_TO_POINTER(entry->document->number));
+    drop_entry(manager, entry->document->number);
 }
 
 /* The move may begin when the other node holds a lease, and has said so of the guest. */
@@ -514,39 +530,58 @@ static void follow_plan(HaManager *manager, GPtrArray *entries)
 {
     g_autofree HaGuest *guests = g_new0(HaGuest, entries->len);
     g_autofree HaAct *acts = g_new0(HaAct, entries->len);
-    HaView view = {.own = place_of(manager, manager->agent->node),
-                   .manages = cluster_store_leads(cluster_part_store(manager->agent->cluster)),
-                   .leased = manager->is_held,
-                   .guest_count = entries->len,
-                   .guests = guests};
-    view.node_count = (guint)json_array_size(json_object_get(manager->members, "nodes"));
-    for (guint place = 0; place < view.node_count; place++)
-        fill_node(manager, place, &view.nodes[place]);
+    HaView view;
+    if (entries->len == 0)
+        return;
+    ha_view_fill(manager, &view);
+    view.guest_count = entries->len;
+    view.guests = guests;
     for (guint i = 0; i < entries->len; i++)
-        guests[i] = fill_guest(entries->pdata[i]);
+        guests[i] = ha_view_guest(entries->pdata[i]);
     guint count = ha_plan(&view, acts);
     for (guint i = 0; i < count; i++) {
         HaEntry *entry = entries->pdata[acts[i].guest];
         if (acts[i].kind == HA_CLAIM)
             claim(entry);
         else if (acts[i].kind == HA_START)
-            start(entry);
+            ha_starts_begin(entry);
         else if (acts[i].kind == HA_ARRIVE)
-            arrive(entry, name_at(manager, acts[i].node));
+            arrive(entry, ha_manager_name(manager, acts[i].node));
         else
-            hand_over(entry, name_at(manager, acts[i].node));
+            hand_over(entry, ha_manager_name(manager, acts[i].node));
     }
+}
+
+/* Or the events would only say that the guests have crashed. */
+static void tell_lease_end(const HaManager *manager, const json_t *answer)
+{
+    gboolean need = FALSE;
+    if (!answer || !manager->is_held ||
+        (wire_get_boolean(answer, "held", FALSE) &&
+         wire_get_integer(answer, "session", 0) == manager->session))
+        return;
+    json_decref(nodes_to_watch(manager, &need));
+    if (need && !manager->is_stale)
+        event_log_add(
+            manager->agent->events, EVENT_ERROR, manager->agent->node, "ha",
+            "%s lost its lease and stops its guests under high availability: %s",
+            manager->agent->node,
+            wire_get_string(answer, "trouble", "it did not reach a majority of the nodes"));
 }
 
 static void on_answer(const json_t *answer, gpointer user)
 {
     HaManager *manager = user;
+    gboolean has_guests = g_hash_table_size(manager->entries) > 0;
+    tell_lease_end(manager, answer);
     manager->is_held = wire_get_boolean(answer, "held", FALSE);
     manager->is_calm = wire_get_boolean(answer, "calm", FALSE);
     manager->session = (guint)wire_get_integer(answer, "session", 0);
-    json_decref(manager->out);
-    manager->out = json_incref(json_object_get(answer, "out"));
-    ha_warnings_tell(manager->agent, answer, g_hash_table_size(manager->entries) > 0);
+    json_decref(manager->answer);
+    manager->answer = json_incref((json_t *)(gintptr)answer);
+    manager->has_answered = TRUE;
+    ha_warnings_tell(manager->agent, ha_manager_trouble(manager), has_guests);
+    ha_lease_time_review(manager->lease, answer, has_guests);
     /* What the keeper does not know yet must not be acted on. */
     if (answer && manager->is_stale)
         ha_manager_ask_soon(manager);
@@ -556,6 +591,9 @@ static void on_answer(const json_t *answer, gpointer user)
     g_autoptr(GPtrArray) entries = g_ptr_array_new();
     for (GList *node = values; node; node = node->next) {
         HaEntry *entry = node->data;
+        ha_starts_observe(entry);
+        if (entry->must_stop && !entry->busy)
+            stop(entry);
         if (entry->leaving)
             try_leaving(entry);
         if (entry->adding)
@@ -563,83 +601,134 @@ static void on_answer(const json_t *answer, gpointer user)
         else if (!heed_people(entry))
             g_ptr_array_add(entries, entry);
     }
-    if (is_current(manager))
+    if (ha_manager_is_current(manager))
         follow_plan(manager, entries);
 }
 
-static gboolean waits_for_lease(const HaEntry *entry)
+static gboolean waits_for_lease(const HaManager *manager)
 {
-    return ha_entry_is_here(entry) && entry->document->wanted &&
-           (!entry->manager->is_held || session_of(entry) != entry->manager->session);
+    GHashTableIter iterator;
+    gpointer entry;
+    g_hash_table_iter_init(&iterator, manager->entries);
+    while (g_hash_table_iter_next(&iterator, NULL, &entry))
+        if (ha_entry_is_here(entry) &&
+            (!manager->is_held || ha_entry_session(entry) != manager->session))
+            return TRUE;
+    return FALSE;
 }
 
-/* Whoever does not answer is left as it was. */
+/* In a moment, when the other nodes have heard of the change, too. */
+static void reach_soon(HaManager *manager)
+{
+    manager->reached = MIN(manager->reached, ha_clock_now() + G_TIME_SPAN_SECOND);
+    manager->reach_pause = G_TIME_SPAN_SECOND;
+}
+
 static void on_reach(const json_t *lacks, gpointer user)
 {
     HaManager *manager = user;
     GHashTableIter iterator;
     gpointer value;
+    manager->is_reaching = FALSE;
     g_hash_table_iter_init(&iterator, manager->entries);
     while (g_hash_table_iter_next(&iterator, NULL, &value)) {
         HaEntry *entry = value;
         HaGuestDocument wish = *entry->document;
         const json_t *seen = json_object_get(lacks, wish.id);
-        if (!seen || entry->busy || entry->adding || !ha_entry_is_here(entry) || *wish.to)
+        if (!seen || entry->adding || !ha_entry_is_here(entry) || *wish.to)
             continue;
-        wish.unfit = ha_reach_unfit(seen, entry->document->unfit);
-        if (!json_equal(wish.unfit, entry->document->unfit))
-            commit(entry, ha_guest_write(&wish));
+        ha_reach_merge(seen, entry->document, &wish.unfit, &wish.lacks);
+        /* A node that has just come back may still be mounting its storages. */
+        if (json_array_size(wish.unfit) > 0)
+            manager->reached = MIN(manager->reached, ha_clock_now() + manager->reach_pause);
+        if (!json_equal(wish.lacks, entry->document->lacks) ||
+            json_array_size(wish.unfit) != json_array_size(entry->document->unfit)) {
+            /* Until the store has it. */
+            reach_soon(manager);
+            if (!entry->busy)
+                ha_entry_write(entry, &wish);
+        }
         json_decref(wish.unfit);
+        json_decref(wish.lacks);
     }
 }
 
-static void list_guests(HaManager *manager)
+static void reach(HaManager *manager, const HaView *view)
 {
-    g_autoptr(GPtrArray) natives = g_ptr_array_new();
+    GHashTable *lost = cluster_part_lost(manager->agent->cluster);
+    guint32 present = 0;
+    for (guint place = 0; place < view->node_count; place++)
+        if (!g_hash_table_contains(lost, ha_manager_name(manager, place)))
+            present |= 1U << place;
+    if (present & ~manager->present)
+        reach_soon(manager);
+    manager->present = present;
+    if (!manager->is_held || manager->is_reaching || ha_clock_now() < manager->reached)
+        return;
+    manager->reached = ha_clock_now() + REACH * G_TIME_SPAN_SECOND;
+    manager->reach_pause =
+        CLAMP(2 * manager->reach_pause, G_TIME_SPAN_SECOND, REACH * G_TIME_SPAN_SECOND);
+    manager->is_reaching = TRUE;
+    ha_reach_ask(manager->agent, json_object_get(manager->members, "nodes"), NULL, on_reach,
+                 manager);
+}
+
+/* What is left of a guest that was deleted after its node had left, or that an agent of version
+ * 0.1.0 took out of high availability. */
+static gboolean sweep(const StoreDocument *document, gpointer user)
+{
+    const HaManager *manager = user;
+    Store *store = manager->agent->store;
+    const char *number = strrchr(document->path, '/');
+    g_autofree char *guest = g_strconcat(HA_GUEST_FOLDER, number, NULL);
+    g_autofree char *owner = g_strconcat(GUEST_DOCUMENTS_FOLDER, number, NULL);
+    const char *reason = g_str_equal(document->path, guest) ? owner : guest;
+    if (!ha_guest_number(guest) || store_get(store, reason))
+        return TRUE;
+    StoreTransaction *transaction = document_replace(store, document->path, NULL);
+    store_transaction_require_absent(transaction, reason);
+    store_commit(store, transaction, NULL, NULL);
+    return TRUE;
+}
+
+/* Once a second, while the cluster has guests under high availability. */
+static void review(HaManager *manager, gboolean current)
+{
+    HaView view;
     GHashTableIter iterator;
-    gpointer value;
+    gpointer entry;
+    ha_view_fill(manager, &view);
+    ha_health_review(manager, &view);
+    if (!current || !manager->members)
+        return;
     g_hash_table_iter_init(&iterator, manager->entries);
-    while (g_hash_table_iter_next(&iterator, NULL, &value))
-        g_ptr_array_add(natives, ((const HaEntry *)value)->document->native);
-    /* A guest may have failed over and left high availability while this node was off. Its old
-     * definition here must not start. */
-    g_auto(GStrv) before = ha_roll_list(manager->roll);
-    for (char **native = before; *native; native++)
-        if (guest_table_may_have_copy(manager->agent->guests, *native) &&
-            !g_ptr_array_find_with_equal_func(natives, *native, g_str_equal, NULL))
-            g_ptr_array_add(natives, *native);
-    ha_roll_set(manager->roll, natives);
-    manager->is_other = FALSE;
+    while (g_hash_table_iter_next(&iterator, NULL, &entry))
+        ha_starts_report(entry, &view);
+    ha_status_publish(manager);
+    ha_firmware_save(manager);
+    reach(manager, &view);
 }
 
 static gboolean on_timer(gpointer user)
 {
     HaManager *manager = user;
-    gboolean current = is_current(manager), waits = FALSE;
+    Agent *agent = manager->agent;
+    gboolean current = ha_manager_is_current(manager);
     follow_members(manager);
-    GHashTableIter iterator;
-    gpointer value;
-    g_hash_table_iter_init(&iterator, manager->entries);
-    while (current && g_hash_table_iter_next(&iterator, NULL, &value)) {
-        const HaEntry *entry = value;
-        const Guest *guest = ha_entry_is_ours(entry) ? NULL : ha_entry_guest(entry);
-        if (guest && !ha_guest_is_active(guest))
-            ha_leftover_remove(manager->agent, guest->summary, entry->document->number);
-        waits = waits || waits_for_lease(entry);
+    ha_identity_review(manager);
+    if (manager->ticks++ % SECOND == 0 && g_hash_table_size(manager->entries) > 0)
+        review(manager, current);
+    if (current && manager->ticks % (2 * SECOND) == 0 &&
+        (cluster_store_leads(cluster_part_store(agent->cluster)) ||
+         store_is_alone(agent->store))) {
+        store_each(agent->store, HA_GUEST_FOLDER, sweep, manager);
+        store_each(agent->store, HA_FIRMWARE_FOLDER, sweep, manager);
     }
-    if (current && manager->is_other)
-        list_guests(manager);
     /* A machine that is back from a restart says so when its guests are under its new lease:
      * the others would give away what is under none. */
-    if (current && !waits && manager->turns++ % REVIEW == 0) {
-        ha_away_review(manager->agent);
+    if (current && !waits_for_lease(manager) && manager->turns++ % REVIEW == 0) {
+        ha_away_review(agent);
         manager->is_other = TRUE; /* the list may not have been written */
-    }
-    if (current && manager->is_held && manager->members &&
-        ha_clock_now() > manager->reached + REACH * G_TIME_SPAN_SECOND) {
-        manager->reached = ha_clock_now();
-        ha_reach_ask(manager->agent, json_object_get(manager->members, "nodes"), NULL, on_reach,
-                     manager);
     }
     if (current && !manager->was_current) {
         manager->was_current = TRUE;
@@ -656,17 +745,24 @@ static gboolean on_timer(gpointer user)
 
 void ha_manager_take(HaManager *manager, int number, HaGuestDocument *document)
 {
-    HaEntry *entry = g_hash_table_lookup(manager->entries, GINT_TO_POINTER(number));
-    if (!entry) {
+    HaEntry *entry = ha_manager_entry(manager, number);
+    if (entry) {
+        follow_wanted(entry, document);
+        ha_starts_follow(entry, document);
+        if (!g_str_equal(entry->document->node, document->node)) {
+            ha_firmware_forget(entry);
+            reach_soon(manager);
+        }
+        ha_guest_free(entry->document);
+        entry->document = document;
+    } else {
         entry = g_new0(HaEntry, 1);
         entry->manager = manager;
+        entry->document = document;
+        ha_identity_recall(entry);
         g_hash_table_insert(manager->entries, GINT_TO_POINTER(number), entry);
         manager->is_other = TRUE;
     }
-    if (entry->document && !g_str_equal(entry->document->node, document->node))
-        entry->failures = 0;
-    ha_guest_free(entry->document);
-    entry->document = document;
     entry->known = ha_clock_now();
 }
 
@@ -678,9 +774,32 @@ static void on_changed(const char *path, const StoreDocument *document, guint64 
     HaGuestDocument *guest = ha_guest_read(document);
     if (guest)
         ha_manager_take(manager, number, guest);
-    else if (number)
-        manager->is_other |= g_hash_table_remove(manager->entries, GINT_TO_POINTER(number));
+    else
+        drop_entry(manager, number);
     ha_manager_ask_soon(manager);
+}
+
+/* Any guest may have come to use the name or the files of one under high availability. */
+static void on_guest_changed(const char *path, const StoreDocument *document, guint64 revision,
+                             gpointer user)
+{
+    HaManager *manager = user;
+    int number = guest_documents_number_of(path);
+    const HaEntry *entry = ha_manager_entry(manager, number);
+    if (number && strchr(path, '/') == strrchr(path, '/'))
+        ha_owners_read(manager, number);
+    else if (entry && ha_entry_is_here(entry))
+        reach_soon(manager);
+    if (g_hash_table_size(manager->entries) == 0)
+        return;
+    manager->is_other = TRUE;
+    ha_manager_ask_soon(manager);
+}
+
+static void on_storage_changed(const char *path, const StoreDocument *document,
+                               guint64 revision, gpointer user)
+{
+    reach_soon(user);
 }
 
 static gboolean load(const StoreDocument *document, gpointer user)
@@ -698,8 +817,14 @@ HaManager *ha_manager_new(Agent *agent)
     manager->link = keeper_client_new(on_answer, manager);
     manager->roll = ha_roll_new(agent);
     manager->entries = g_hash_table_new_full(NULL, NULL, NULL, entry_free);
+    manager->lease = ha_lease_time_new(agent);
+    ha_owners_init(manager);
     store_each(agent->store, HA_GUEST_FOLDER, load, manager);
-    manager->watch = store_watch(agent->store, HA_GUEST_FOLDER, on_changed, manager, NULL);
+    manager->watches[0] = store_watch(agent->store, HA_GUEST_FOLDER, on_changed, manager, NULL);
+    manager->watches[1] =
+        store_watch(agent->store, GUEST_DOCUMENTS_FOLDER, on_guest_changed, manager, NULL);
+    manager->watches[2] =
+        store_watch(agent->store, STORAGE_CATALOG_PATH, on_storage_changed, manager, NULL);
     manager->timer = g_timeout_add(EVERY, on_timer, manager);
     return manager;
 }
@@ -710,11 +835,15 @@ void ha_manager_free(HaManager *manager)
         return;
     g_source_remove(manager->timer);
     g_clear_handle_id(&manager->soon, g_source_remove);
-    store_unwatch(manager->agent->store, manager->watch);
+    for (guint i = 0; i < G_N_ELEMENTS(manager->watches); i++)
+        store_unwatch(manager->agent->store, manager->watches[i]);
     keeper_client_free(manager->link);
     ha_roll_free(manager->roll);
     g_hash_table_unref(manager->entries);
     json_decref(manager->members);
-    json_decref(manager->out);
+    json_decref(manager->answer);
+    json_decref(manager->paths);
+    ha_owners_clear(manager);
+    ha_lease_time_free(manager->lease);
     g_free(manager);
 }

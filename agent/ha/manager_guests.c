@@ -1,5 +1,5 @@
 /* What people and tasks ask of the manager, a guest at a time. */
-#include "agent/ha/leftover.h"
+#include "agent/cluster/document.h"
 #include "agent/ha/manager_private.h"
 #include "agent/ha/reach.h"
 #include "backend/wire/error.h"
@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-enum { SHUTDOWN = 120 /* s */, NODES_LEAST = 3 };
+enum { SHUTDOWN = 120 /* s */ };
 
 gboolean ha_manager_hides(const HaManager *manager, const Guest *guest)
 {
@@ -16,15 +16,41 @@ gboolean ha_manager_hides(const HaManager *manager, const Guest *guest)
            (!manager->was_current || !ha_entry_is_ours(entry));
 }
 
-gboolean ha_manager_takes_leftover(HaManager *manager, const GuestSummary *summary)
+const char *ha_manager_state(const HaManager *manager, const Guest *guest)
 {
-    const HaEntry *entry = manager && !guest_state_is_active(summary->state)
-                               ? ha_manager_find(manager, summary->native)
-                               : NULL;
-    if (!entry || ha_entry_is_ours(entry))
-        return FALSE;
-    ha_leftover_remove(manager->agent, summary, entry->document->number);
-    return TRUE;
+    const HaEntry *entry = ha_manager_entry(manager, guest->number);
+    return entry ? entry->state : NULL;
+}
+
+gboolean ha_manager_wants(const HaManager *manager, const Guest *guest)
+{
+    const HaEntry *entry = ha_manager_entry(manager, guest->number);
+    return entry && entry->document->wanted;
+}
+
+gboolean ha_manager_lets_leave(const HaManager *manager, GError **error)
+{
+    if (!manager || g_hash_table_size(manager->entries) == 0)
+        return TRUE;
+    const char *own = manager->agent->node;
+    g_autoptr(GList) entries = g_hash_table_get_values(manager->entries);
+    for (const GList *item = entries; item; item = item->next) {
+        const HaGuestDocument *document = ((const HaEntry *)item->data)->document;
+        if (ha_entry_is_ours(item->data))
+            return wire_fail(
+                error, WIRE_ERROR_STATE,
+                "%s can't leave: %s %s is under high availability there, and would "
+                "be stopped. Run 'gantry node drain %s' or 'gantry ha remove %s' first",
+                own, document->id, document->name, own, document->id);
+    }
+    if (json_array_size(json_object_get(manager->members, "nodes")) != HA_NODES_LEAST)
+        return TRUE;
+    return wire_fail(
+        error, WIRE_ERROR_STATE,
+        "%s can't leave: with two nodes, guests under high availability are stopped "
+        "when either node fails. Add a node first, or run 'gantry ha remove' for each "
+        "guest of 'gantry ha ls'",
+        own);
 }
 
 gboolean ha_manager_lets_go(const HaManager *manager, const Guest *guest, GError **error)
@@ -62,6 +88,14 @@ void ha_manager_let_move(HaManager *manager, Request *request, const Guest *gues
     request_finish(request, error ? NULL : json_object(), error);
 }
 
+void ha_entry_shut_down(const HaEntry *entry, RequestDone done, gpointer user)
+{
+    request_call(entry->manager->agent, "ha", "guest.shutdown",
+                 json_pack("{s:s,s:i,s:s}", "guest", entry->document->id, "timeout", SHUTDOWN,
+                           "then", "stop"),
+                 done, user);
+}
+
 void ha_manager_shut_down(HaManager *manager)
 {
     GHashTableIter iterator;
@@ -71,10 +105,7 @@ void ha_manager_shut_down(HaManager *manager)
         const HaEntry *entry = value;
         if (!entry->adding && ha_entry_is_here(entry) &&
             ha_guest_is_active(ha_entry_guest(entry)))
-            request_call(manager->agent, "ha", "guest.shutdown",
-                         json_pack("{s:s,s:i,s:s}", "guest", entry->document->id, "timeout",
-                                   SHUTDOWN, "then", "stop"),
-                         NULL, NULL);
+            ha_entry_shut_down(entry, NULL, NULL);
     }
 }
 
@@ -83,6 +114,29 @@ typedef struct {
     Request *request;
     char *id;
 } Adding;
+
+static void read_options(HaGuestDocument *document, const json_t *params)
+{
+    document->priority = (int)wire_get_integer(params, "priority", document->priority);
+    document->restarts = (guint)wire_get_integer(params, "restarts", document->restarts);
+    document->moves = (guint)wire_get_integer(params, "moves", document->moves);
+}
+
+/* Of what the other nodes lack, or else of what keeps all of them from taking it. */
+static char *make_warning(const HaEntry *entry, const json_t *seen)
+{
+    HaView view;
+    char *warning = ha_reach_warning(seen, entry->document->name, entry->document->node);
+    if (warning)
+        return warning;
+    ha_view_fill(entry->manager, &view);
+    HaGuest guest = ha_view_guest(entry);
+    guest.wanted = TRUE;
+    g_autofree char *obstacles = ha_health_obstacles(entry, &view, &guest);
+    return *obstacles ? g_strdup_printf("%s can't start everywhere: %s", entry->document->name,
+                                        obstacles)
+                      : NULL;
+}
 
 /* The other nodes have said what they lack for it. */
 static void on_reach(const json_t *lacks, gpointer user)
@@ -99,24 +153,22 @@ static void on_reach(const json_t *lacks, gpointer user)
         request_fail(adding->request, error);
         return;
     }
-    HaGuestDocument *document = g_new0(HaGuestDocument, 1);
-    *document = (HaGuestDocument){.number = guest->number,
-                                  .kind = guest->summary->kind,
-                                  .id = g_strdup(guest->id),
-                                  .native = g_strdup(guest->summary->native),
-                                  .name = g_strdup(guest->summary->name),
-                                  .node = g_strdup(manager->agent->node),
-                                  .to = g_strdup(""),
-                                  .wanted = ha_guest_is_active(guest),
-                                  .priority = (int)wire_get_integer(params, "priority", 0),
-                                  .restarts = (guint)wire_get_integer(params, "restarts", 1),
-                                  .moves = (guint)wire_get_integer(params, "moves", 1),
-                                  .memory = guest->summary->memory_max,
-                                  .unfit = ha_reach_unfit(seen, NULL)};
+    HaGuestDocument *document =
+        ha_guest_new(guest->summary->kind, guest->number, guest->summary->native,
+                     guest->summary->name, manager->agent->node);
+    json_t *unfit, *reasons;
+    read_options(document, params);
+    document->wanted = ha_guest_is_active(guest);
+    document->memory = guest->summary->memory_max;
+    document->autostart = guest->summary->autostart;
+    ha_reach_merge(seen, document, &unfit, &reasons);
+    json_array_extend(document->unfit, unfit);
+    json_object_update_new(document->lacks, reasons);
+    json_decref(unfit);
     ha_manager_take(manager, guest->number, document);
     HaEntry *entry = g_hash_table_lookup(manager->entries, GINT_TO_POINTER(guest->number));
     entry->adding = adding->request;
-    entry->warning = ha_reach_warning(seen, guest->summary->name, manager->agent->node);
+    entry->warning = make_warning(entry, seen);
     entry->deadline = ha_clock_now() + HA_PATIENCE * G_TIME_SPAN_SECOND;
     ha_manager_ask_soon(manager);
 }
@@ -127,13 +179,15 @@ void ha_manager_add(HaManager *manager, Request *request, const Guest *guest)
     const json_t *nodes = json_object_get(manager->members, "nodes");
     guint count = (guint)json_array_size(nodes);
     if (ha_manager_has(manager, guest))
-        wire_error_set(&error, WIRE_ERROR_STATE, "%s %s is under high availability already",
-                       guest->id, guest->summary->name);
-    else if (count < NODES_LEAST)
+        wire_error_set(&error, WIRE_ERROR_STATE,
+                       "%s %s is under high availability already: change its settings with "
+                       "'gantry ha set %s'",
+                       guest->id, guest->summary->name, guest->id);
+    else if (count < HA_NODES_LEAST)
         wire_error_set(&error, WIRE_ERROR_STATE,
                        "high availability needs a cluster of at least %d nodes, so that a "
                        "majority is left when one is lost; this one has %u",
-                       NODES_LEAST, MAX(count, 1));
+                       HA_NODES_LEAST, MAX(count, 1));
     if (error) {
         request_fail(request, error);
         return;
@@ -141,6 +195,105 @@ void ha_manager_add(HaManager *manager, Request *request, const Guest *guest)
     Adding *adding = g_new(Adding, 1);
     *adding = (Adding){manager, request, g_strdup(guest->id)};
     ha_reach_ask(manager->agent, nodes, guest->id, on_reach, adding);
+}
+
+/* ---- of any node: its own may be gone for good ---- */
+
+static gboolean is_named(const HaGuestDocument *document, const char *text)
+{
+    return g_str_equal(text, document->id) ||
+           g_str_equal(text, strchr(document->id, '/') + 1) ||
+           g_str_equal(text, document->name);
+}
+
+/* Sets the request's object. A guest of this node comes first. */
+static gboolean resolve(const HaManager *manager, Request *request, GError **error)
+{
+    const char *text = wire_get_string(request->params, "guest", ""), *id = NULL;
+    g_autoptr(GError) failure = NULL;
+    const Guest *guest = guest_table_resolve(manager->agent->guests, text, &failure);
+    gboolean searches = !guest && wire_error_code(failure) != WIRE_ERROR_AMBIGUOUS;
+    g_autoptr(GList) entries = searches ? g_hash_table_get_values(manager->entries) : NULL;
+    for (const GList *item = entries; item; item = item->next) {
+        const HaGuestDocument *document = ((const HaEntry *)item->data)->document;
+        if (!is_named(document, text))
+            continue;
+        if (id)
+            return wire_fail(error, WIRE_ERROR_AMBIGUOUS, "%s may be %s or %s: say which", text,
+                             id, document->id);
+        id = document->id;
+    }
+    if (guest || id) {
+        request->object = g_strdup(guest ? guest->id : id);
+        return TRUE;
+    }
+    g_propagate_error(error, g_steal_pointer(&failure));
+    return FALSE;
+}
+
+static HaGuestDocument *read_meant(const Store *store, const Request *request, GError **error)
+{
+    GuestKind kind;
+    int number = 0;
+    (void)guest_id_parse(request->object, &kind, &number);
+    g_autofree char *path = ha_guest_path(number);
+    HaGuestDocument *document = ha_guest_read(store_get(store, path));
+    if (!document)
+        wire_error_set(error, WIRE_ERROR_STATE, "%s is not under high availability",
+                       request->object);
+    return document;
+}
+
+/* Whoever changes the settings of a guest that has failed wants it tried again. */
+static StoreTransaction *build_change(const Store *store, gpointer user, GError **error)
+{
+    const Request *request = user;
+    const char *state = wire_get_string(request->params, "state", NULL);
+    g_autoptr(HaGuestDocument) document = read_meant(store, request, error);
+    if (!document)
+        return NULL;
+    read_options(document, request->params);
+    document->wanted = state ? g_str_equal(state, "started") : document->wanted;
+    document->failed = FALSE;
+    document->relocations = 0;
+    json_array_clear(document->tried);
+    return ha_guest_write(document);
+}
+
+static StoreTransaction *build_removal(const Store *store, gpointer user, GError **error)
+{
+    g_autoptr(HaGuestDocument) document = read_meant(store, user, error);
+    if (!document)
+        return NULL;
+    g_autofree char *path = ha_guest_path(document->number);
+    g_autofree char *firmware = g_strdup_printf(HA_FIRMWARE_FOLDER "/%d", document->number);
+    StoreTransaction *transaction = document_replace(store, path, NULL);
+    store_transaction_delete(transaction, firmware);
+    return transaction;
+}
+
+static void on_changed(guint64 revision, const GError *error, gpointer user)
+{
+    request_finish(user, error ? NULL : json_object(), error ? g_error_copy(error) : NULL);
+}
+
+static void change(const HaManager *manager, Request *request, DocumentBuild build)
+{
+    GError *error = NULL;
+    if (resolve(manager, request, &error))
+        document_change(manager->agent->store, NULL, build, on_changed, request);
+    else
+        request_fail(request, error);
+}
+
+void ha_manager_set(HaManager *manager, Request *request)
+{
+    change(manager, request, build_change);
+}
+
+void ha_manager_remove(HaManager *manager, Request *request)
+{
+    change(manager, request, build_removal);
 }
 
 static int compare_numbers(gconstpointer a, gconstpointer b)
@@ -152,6 +305,8 @@ json_t *ha_manager_list(const HaManager *manager)
 {
     json_t *list = json_array();
     g_autoptr(GList) numbers = g_hash_table_get_keys(manager->entries);
+    HaView view;
+    ha_view_fill(manager, &view);
     numbers = g_list_sort(numbers, compare_numbers);
     for (GList *node = numbers; node; node = node->next) {
         const HaEntry *entry = g_hash_table_lookup(manager->entries, node->data);
@@ -159,6 +314,10 @@ json_t *ha_manager_list(const HaManager *manager)
             continue;
         json_t *object = ha_guest_json(entry->document);
         json_object_set_new(object, "id", json_string(entry->document->id));
+        HaHealth health = ha_health_judge(entry, &view);
+        json_object_set_new(object, "state", json_string(health.state));
+        json_object_set_new(object, "reason", wire_string(health.reason));
+        g_free(health.reason);
         json_object_del(object, "session");
         json_object_del(object, "arrival");
         json_array_append_new(list, object);

@@ -1,13 +1,18 @@
-/* ha/manager_private - what the parts of the manager share: its turn (manager.c), and what
- * people and tasks ask of it (manager_guests.c). */
+/* ha/manager_private - what the parts of the manager share: its turn (manager.c), and the files
+ * that are named below. manager_guests.c has what people and tasks ask of it. */
 #pragma once
 
 #include "agent/ha/guest.h"
 #include "agent/ha/keeper_client.h"
+#include "agent/ha/lease_time.h"
 #include "agent/ha/manager.h"
 #include "agent/ha/roll.h"
+#include "backend/ha/plan.h"
 
-#define HA_PATIENCE 10 /* s, for a lease */
+#define HA_PATIENCE        10 /* s, for a lease */
+#define HA_NODES_LEAST     3
+#define HA_STATUS_FOLDER   "ha/status"
+#define HA_FIRMWARE_FOLDER "ha/firmware"
 
 /* A guest under high availability, or one that is to be. */
 typedef struct {
@@ -15,7 +20,6 @@ typedef struct {
     HaGuestDocument *document;
     gint64 known; /* when it was read */
     gboolean busy;
-    guint failures;
     Request *adding;  /* it waits for the lease; revision is 0 */
     char *warning;    /* that is told who adds it; or NULL */
     Request *leaving; /* a move waits for the other node's lease, */
@@ -23,24 +27,67 @@ typedef struct {
     gint64 deadline;  /* of either */
     /* What somebody's task is about, until the store and the guest are like that. */
     enum { WISH_NONE, WISH_RUN, WISH_STOP } wish;
+    gboolean says_wanted; /* this node is writing such a wish */
+    gboolean must_stop;   /* by ha.set, and no task is at it yet */
+    struct {
+        guint failures;      /* to start it here, in a row */
+        char *error;         /* of the last one, or NULL */
+        guint crashes;       /* soon after its start, in a row */
+        gint64 since;        /* it runs; 0: it does not */
+        gint64 retry;        /* no start before then */
+        gint64 failed;       /* when it was given up, */
+        guint32 options;     /* and the nodes that would have taken it ever since */
+        gboolean is_defined; /* by ha.start, with its state files, since it came here */
+    } starts;
+    struct {
+        json_t *paths;    /* of its state files; NULL: not known */
+        guint64 revision; /* of the definition that they were read from, */
+        gboolean ran;     /* and whether it ran then */
+        char *stamp;      /* of what this node has saved, or NULL */
+        char *error;      /* why they can't be saved, or NULL */
+    } firmware;
+    struct {
+        gboolean is_held;     /* what this node has under its native identifier is this guest */
+        gboolean is_leftover; /* and is to be removed, */
+        gint64 removal;       /* not before then */
+        gint64 astray;  /* since then it runs here, and is another node's; 0: it does not */
+        gint64 stopped; /* when it was stopped for that, last; 0: it was not */
+    } copy;
+    const char *state; /* as ha_manager_state(); NULL: not judged yet */
+    gint64 down;       /* since then it is recovering; 0: it is not */
 } HaEntry;
+
+/* What the store says of a guest of any node, under high availability or not. */
+typedef struct {
+    int number;
+    char *native, *node, *from;
+    GuestState state;
+} HaOwner;
 
 struct HaManager {
     Agent *agent;
     KeeperClient *link;
     HaRoll *roll;
     GHashTable *entries; /* number -> HaEntry */
-    guint watch, timer, turns, soon;
+    GHashTable *owners;  /* number -> HaOwner */
+    GHashTable *natives; /* native identifier -> GPtrArray of HaOwner, borrowed */
+    HaLeaseTime *lease;
+    guint watches[3], timer, ticks, turns, soon;
     json_t *members;      /* for the keeper; NULL: not known yet */
     guint64 version;      /* of corosync.conf, that they were asked for */
     gboolean is_stale;    /* something changed after the keeper was asked */
     gboolean is_other;    /* there are other guests than before */
     gboolean was_current; /* the store has been up to date since the agent began */
     gboolean is_held, is_calm;
-    gint64 asked;   /* the keeper, */
-    gint64 reached; /* and the other nodes, what they reach */
+    gint64 asked;       /* the keeper */
+    gint64 reached;     /* when the other nodes are asked next what they reach */
+    gint64 reach_pause; /* between such questions while a node lacks something; it grows */
     guint session;
-    json_t *out;
+    json_t *answer;        /* the keeper's last; NULL: it does not run */
+    gboolean has_answered; /* or was found not to run */
+    json_t *paths;         /* for the keeper; NULL: to be made anew */
+    guint32 present;       /* bits of the nodes that were seen at the last review */
+    gboolean is_reaching, is_saving, is_publishing; /* under way */
 };
 
 /* As the keeper's. */
@@ -54,8 +101,89 @@ gboolean ha_entry_is_ours(const HaEntry *entry);
 /* As this node sees it, or NULL. */
 const Guest *ha_entry_guest(const HaEntry *entry);
 
-const HaEntry *ha_manager_find(const HaManager *manager, const char *native);
+HaEntry *ha_manager_entry(const HaManager *manager, int number);
+/* The one that this node's guest of that native identifier is, or NULL. */
+HaEntry *ha_manager_find(const HaManager *manager, const char *native);
+/* The store is up to date, and can be written. */
+gboolean ha_manager_is_current(const HaManager *manager);
+/* Writes its document, which is a changed copy of the entry's. */
+void ha_entry_write(HaEntry *entry, const HaGuestDocument *document);
+/* By a task, which stops it if it takes too long. */
+void ha_entry_shut_down(const HaEntry *entry, RequestDone done, gpointer user);
+/* By the keeper's last word it has processes here, although it is not seen to run. */
+gboolean ha_entry_lingers(const HaEntry *entry);
+/* Under which this node has claimed it. */
+guint ha_entry_session(const HaEntry *entry);
+/* Why this node can't run guests under high availability, or NULL. */
+const char *ha_manager_trouble(const HaManager *manager);
 /* What the store says of a guest, from now on; steals the document. */
 void ha_manager_take(HaManager *manager, int number, HaGuestDocument *document);
 /* The keeper is told what changed. */
 void ha_manager_ask_soon(HaManager *manager);
+
+/* ---- identity.c: which of this node's guests are the cluster's ---- */
+
+void ha_owners_init(HaManager *manager);
+void ha_owners_clear(HaManager *manager);
+/* The document guest/NUMBER is another. */
+void ha_owners_read(HaManager *manager, int number);
+const HaOwner *ha_entry_owner(const HaEntry *entry);
+/* Another guest of that node with the same native identifier, or NULL. */
+const HaOwner *ha_entry_namesake(const HaEntry *entry, const char *node);
+/* What this node has under its native identifier is another guest. */
+gboolean ha_entry_is_shadowed(const HaEntry *entry);
+/* It runs here, and is another node's. */
+gboolean ha_entry_is_stray(const HaEntry *entry);
+/* Of a new entry: what the roll remembers. */
+void ha_identity_recall(HaEntry *entry);
+/* Gives numbers to what came, removes leftovers, stops strays, and writes the roll. */
+void ha_identity_review(HaManager *manager);
+
+/* ---- manager_view.c: the cluster as the planner sees it ---- */
+
+/* LEASE_NODES_MAX: it is no voter. */
+guint ha_manager_place(const HaManager *manager, const char *name);
+const char *ha_manager_name(const HaManager *manager, guint place);
+/* All but the guests. */
+void ha_view_fill(const HaManager *manager, HaView *view);
+HaGuest ha_view_guest(const HaEntry *entry);
+/* ha/status/NODE, {"trouble","memory"}: why it can't run guests under high availability, and
+ * what its other guests may use. A new object, empty of a node of version 0.1.0. */
+json_t *ha_status_read(const HaManager *manager, const char *node);
+void ha_status_publish(HaManager *manager);
+
+/* ---- manager_starts.c: starts, the pauses between them, and giving up ---- */
+
+void ha_starts_begin(HaEntry *entry);
+/* Notices that one of this node's has begun or ended. */
+void ha_starts_observe(HaEntry *entry);
+/* Writes what the others are to know of one of this node's. */
+void ha_starts_report(HaEntry *entry, const HaView *view);
+/* Its document is about to be that one. */
+void ha_starts_follow(HaEntry *entry, const HaGuestDocument *next);
+
+/* ---- firmware.c: UEFI variables and TPM state follow a VM through the store ---- */
+
+/* Saves what has changed of this node's guests. */
+void ha_firmware_save(HaManager *manager);
+/* Puts the saved files in their places, unless this node's are the newer ones. done is called
+ * once, maybe from within. */
+typedef void (*HaFirmwareDone)(const GError *error, gpointer user);
+void ha_firmware_restore(const HaEntry *entry, HaFirmwareDone done, gpointer user);
+void ha_firmware_forget(HaEntry *entry);
+
+/* ---- health.c: each guest's state in words ---- */
+
+typedef struct {
+    const char *state; /* as ha_manager_state() */
+    char *reason;      /* "" for one that is protected; the caller frees it */
+    gboolean alarms;
+} HaHealth;
+
+HaHealth ha_health_judge(const HaEntry *entry, const HaView *view);
+/* Why other nodes would not take it, node by node; "": all would. The caller frees it. */
+char *ha_health_obstacles(const HaEntry *entry, const HaView *view, const HaGuest *guest);
+/* Sets the states of the entries, and the alarms. */
+void ha_health_review(HaManager *manager, const HaView *view);
+/* It is not under high availability any more. */
+void ha_health_forget(const HaEntry *entry);

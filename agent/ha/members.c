@@ -1,7 +1,9 @@
 #include "agent/ha/members.h"
 
+#include "agent/ha/keeper.h"
 #include "backend/corosync/files.h"
 #include "backend/peer/ring.h"
+#include "backend/wire/message.h"
 
 #include <jansson.h>
 #include <unistd.h>
@@ -38,6 +40,18 @@ static json_t *member_json(const PeerMember *member)
                      addresses);
 }
 
+/* A keeper of version 0.1.0 takes another length for the lease that it already holds, and so
+ * outlives it: it keeps the one that it was told first. */
+static void keep_lease(json_t *members)
+{
+    g_autoptr(json_t) told = json_load_file(KEEPER_TOLD, 0, NULL);
+    gint64 seconds = wire_get_integer(json_object_get(told, "members"), "lease", 0);
+    if (!seconds)
+        return;
+    json_object_set_new(members, "lease", json_integer(seconds));
+    json_object_set_new(members, "longest", json_integer(seconds));
+}
+
 static gpointer run(gpointer data, GError **error)
 {
     const Question *question = data;
@@ -57,6 +71,7 @@ static gpointer run(gpointer data, GError **error)
     json_t *members = json_copy(question->members);
     json_object_set_new(members, "authkey", json_string(text));
     json_object_set_new(members, "nodes", nodes);
+    keep_lease(members);
     return members;
 }
 

@@ -1,8 +1,6 @@
 /* ha.*: what people see of high availability and set for it. */
 #include "agent/agent.h"
-#include "agent/cluster/document.h"
 #include "agent/ha/away.h"
-#include "agent/ha/guest.h"
 #include "agent/ha/maintenance.h"
 #include "agent/ha/manager.h"
 #include "agent/rpc/handlers.h"
@@ -52,42 +50,19 @@ static void serve_move(Request *request)
         request_fail(request, error);
 }
 
-static StoreTransaction *build_removal(const Store *store, gpointer user, GError **error)
+static void serve_set(Request *request)
 {
-    const Request *request = user;
-    const Guest *guest = guest_table_find(request->agent->guests, request->object);
-    g_autofree char *path = ha_guest_path(guest ? guest->number : 0);
-    if (!store_get(store, path)) {
-        wire_error_set(error, WIRE_ERROR_STATE, "%s is not under high availability",
-                       request->object);
-        return NULL;
-    }
-    StoreTransaction *transaction = store_transaction_new();
-    document_require(store, transaction, path);
-    store_transaction_delete(transaction, path);
-    return transaction;
-}
-
-static void on_removed(guint64 revision, const GError *error, gpointer user)
-{
-    request_finish(user, error ? NULL : json_object(), error ? g_error_copy(error) : NULL);
+    ha_manager_set(request->agent->ha, request);
 }
 
 static void serve_remove(Request *request)
 {
-    GError *error = NULL;
-    if (find_guest(request, &error))
-        document_change(request->agent->store, NULL, build_removal, on_removed, request);
-    else
-        request_fail(request, error);
+    ha_manager_remove(request->agent->ha, request);
 }
 
 const HandlerRow handlers_ha[] = {
-    {"ha.list", serve_list},
-    {"ha.add", serve_add},
-    {"ha.move", serve_move},
-    {"ha.remove", serve_remove},
-    {"ha.maintain", ha_maintenance_serve},
-    {"ha.leave", ha_away_serve},
-    {NULL, NULL},
+    {"ha.list", serve_list},     {"ha.add", serve_add},
+    {"ha.set", serve_set},       {"ha.move", serve_move},
+    {"ha.remove", serve_remove}, {"ha.maintain", ha_maintenance_serve},
+    {"ha.leave", ha_away_serve}, {NULL, NULL},
 };

@@ -1,5 +1,6 @@
 #include "agent/ha/reach.h"
 
+#include "agent/cluster/cluster.h"
 #include "agent/move/route.h"
 #include "backend/wire/message.h"
 
@@ -31,7 +32,9 @@ static void note_answer(json_t *lacks, const char *node, const json_t *answer)
             continue;
         if (!known)
             json_object_set_new(lacks, id, known = json_object());
-        json_object_set_new(known, node, wire_string(wire_get_string(guest, "unreached", "")));
+        /* Version 0.1.0 tells of disks only. */
+        const char *disks = wire_get_string(guest, "unreached", "");
+        json_object_set_new(known, node, wire_string(wire_get_string(guest, "lacks", disks)));
     }
 }
 
@@ -102,7 +105,8 @@ void ha_reach_ask(Agent *agent, const json_t *nodes, const char *guest, HaReachD
     json_array_foreach(nodes, index, node)
     {
         const char *name = wire_get_string(node, "name", "");
-        if (!g_str_equal(name, agent->node))
+        if (!g_str_equal(name, agent->node) &&
+            !g_hash_table_contains(cluster_part_lost(agent->cluster), name))
             g_ptr_array_add(question->nodes, g_strdup(name));
     }
     worker_submit(agent->workers, &(WorkerJob){.key = "ha: other nodes",
@@ -115,23 +119,30 @@ void ha_reach_ask(Agent *agent, const json_t *nodes, const char *guest, HaReachD
                                                .user = asker});
 }
 
-json_t *ha_reach_unfit(const json_t *lacks, const json_t *before)
+void ha_reach_merge(const json_t *lacks, const HaGuestDocument *before, json_t **unfit,
+                    json_t **reasons)
 {
-    json_t *unfit = json_array();
     const char *node;
     json_t *what;
     size_t index;
+    *unfit = json_array();
+    *reasons = json_object();
+    json_array_foreach(before->unfit, index, what)
+    {
+        node = json_string_value(what);
+        if (!json_object_get(lacks, node) && !g_str_equal(node, before->node))
+            json_object_set_new(*reasons, node,
+                                wire_string(wire_get_string(before->lacks, node, "its disks")));
+    }
     json_object_foreach((json_t *)(gintptr)lacks, node, what)
     {
         if (*json_string_value(what))
-            json_array_append_new(unfit, wire_string(node));
+            json_object_set(*reasons, node, what);
     }
-    json_array_foreach(before, index, what)
+    json_object_foreach(*reasons, node, what)
     {
-        if (!json_object_get(lacks, json_string_value(what)))
-            json_array_append(unfit, what);
+        json_array_append_new(*unfit, wire_string(node));
     }
-    return unfit;
 }
 
 char *ha_reach_warning(const json_t *lacks, const char *name, const char *own)

@@ -5,7 +5,9 @@
  * conf/before-start for all others). A guest stands here before the cluster hears that it is
  * under high availability.
  *
- * One native identifier a line; without the file there is none.
+ * One native identifier a line; without the file there is none. A line "held NUMBER NATIVE"
+ * says that what this node has under that identifier is the guest of that number: see
+ * identity.c.
  */
 #pragma once
 

@@ -1,5 +1,5 @@
-/* ha/tasks - ha.start: defines a guest here if it is not, from the store's copy, and starts it.
- */
+/* ha/tasks - ha.start: defines a guest here if it is not, from the store's copy, and starts it
+ * if it is to run. */
 #include "agent/guest/tasks.h"
 #include "agent/agent.h"
 #include "agent/ha/guest.h"
@@ -30,10 +30,14 @@ static gboolean check_start(TaskStart *start, GError **error)
                        number);
         return FALSE;
     }
+    if (!ha_manager_lets_define(start->agent->ha, number, error))
+        return FALSE;
     g_autoptr(GBytes) bytes = store_content_bytes(copy->content);
     gsize size;
     const char *text = g_bytes_get_data(bytes, &size);
     json_object_set_new(start->params, "definition", json_stringn(text, size));
+    json_object_set_new(start->params, "stopped", json_boolean(!guest->wanted));
+    json_object_set_new(start->params, "autostart", json_boolean(guest->autostart));
     put(&start->object, guest->id);
     put(&start->name, guest->name);
     put(&start->native, guest->native);
@@ -46,11 +50,14 @@ static gboolean run_start(const TaskRequest *request, const Job *job, json_t **r
     GuestSettings settings;
     GuestPresence here;
     g_autoptr(GPtrArray) paths = guest_task_settings_read(request->settings, &settings);
-    const GuestDriver *driver = guest_task_define(request, &settings, error);
-    if (!driver || !driver->mover->look(&settings, request->native, &here, error))
+    const GuestDriver *driver = guest_driver_of_id(request->object);
+    if (!driver->mover->define(&settings, request->native,
+                               wire_get_string(request->params, "definition", ""),
+                               wire_get_boolean(request->params, "autostart", FALSE), error) ||
+        !driver->mover->look(&settings, request->native, &here, error))
         return FALSE;
     g_autoptr(json_t) none = json_object();
-    return here.active ||
+    return here.active || wire_get_boolean(request->params, "stopped", FALSE) ||
            guest_start(driver, &settings, request->native, none, job, result, error);
 }
 

@@ -2,12 +2,9 @@
 
 #include "agent/core/alarms.h"
 #include "agent/ha/maintenance.h"
-#include "backend/wire/message.h"
 
-void ha_warnings_tell(const Agent *agent, const json_t *answer, gboolean has_guests)
+void ha_warnings_tell(const Agent *agent, const char *trouble, gboolean has_guests)
 {
-    const char *trouble = answer ? wire_get_string(answer, "trouble", NULL)
-                                 : "its keeper does not run: start gantry-keeper.service";
     if (trouble && has_guests)
         alarms_raise(agent->alarms, EVENT_ERROR, "ha", agent->node,
                      "guests under high availability can't run on %s: %s", agent->node,

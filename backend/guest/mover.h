@@ -79,6 +79,13 @@ typedef struct GuestMover {
     gboolean (*define)(const struct GuestSettings *settings, const char *native,
                        const char *definition, gboolean autostart, GError **error);
 
+    /* Adds what this node lacks to start a guest of that definition, beside its own disks
+     * (g_strdup): media, directories, bridges. */
+    void (*lacks)(const char *definition, GPtrArray *missing);
+    /* Adds the paths of the small files that hold its state beside its disks (g_strdup): UEFI
+     * variables, a TPM. They need not exist yet. */
+    void (*state_files)(const char *definition, GPtrArray *paths);
+
     /* FALSE when its library does not answer. */
     gboolean (*look)(const struct GuestSettings *settings, const char *native,
                      GuestPresence *presence, GError **error);

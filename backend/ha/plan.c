@@ -11,18 +11,30 @@ typedef struct {
     guint64 promised[LEASE_NODES_MAX];
 } Room;
 
-/* The node with the most memory left; LEASE_NODES_MAX: none takes it. A guest for which there
- * is no room is given away all the same: the kernel may find some, and else its node says so.
- */
+guint32 ha_guest_options(const HaView *view, const HaGuest *guest)
+{
+    guint32 nodes = 0;
+    for (guint node = 0; node < view->node_count; node++)
+        if (node != guest->node && node != guest->to && view->nodes[node].takes &&
+            (guest->wanted || view->nodes[node].takes_stopped))
+            nodes |= 1U << node;
+    return nodes & guest->possible;
+}
+
+/* The node with the most memory left, and one on which it has not failed if there is any;
+ * LEASE_NODES_MAX: none takes it. A guest for which there is no room is given away all the
+ * same: the kernel may find some, and else its node says so. */
 static guint choose_node(const Room *room, const HaGuest *guest)
 {
     const HaView *view = room->view;
+    guint32 options = ha_guest_options(view, guest);
     guint best = LEASE_NODES_MAX;
     gint64 most = G_MININT64;
+    if (options & ~guest->tried)
+        options &= ~guest->tried;
     for (guint node = 0; node < view->node_count; node++) {
-        gint64 left = (gint64)view->nodes[node].free - (gint64)room->promised[node];
-        if (node == guest->node || node == guest->to || !view->nodes[node].takes ||
-            !(guest->possible & 1U << node) || left <= most)
+        gint64 left = view->nodes[node].free - (gint64)room->promised[node];
+        if (!(options & 1U << node) || left <= most)
             continue;
         best = node;
         most = left;
@@ -30,9 +42,10 @@ static guint choose_node(const Room *room, const HaGuest *guest)
     return best;
 }
 
-gboolean ha_guest_has_failed(const HaGuest *guest)
+gboolean ha_guest_has_failed(const HaView *view, const HaGuest *guest)
 {
-    return guest->failures > guest->restarts && guest->moved >= guest->moves;
+    return guest->failures > guest->restarts &&
+           (guest->moved >= guest->moves || !(ha_guest_options(view, guest) & ~guest->tried));
 }
 
 /* So long a node that was given its first guest may take to get a lease. */
@@ -60,7 +73,7 @@ static gboolean place(Room *room, const HaGuest *guest, HaAct *act)
     guint node = choose_node(room, guest);
     if (node == LEASE_NODES_MAX)
         return FALSE;
-    room->promised[node] += guest->memory;
+    room->promised[node] += guest->wanted ? guest->memory : 0;
     act->kind = HA_PLACE;
     act->node = node;
     return TRUE;
@@ -92,20 +105,21 @@ static gboolean plan_own(Room *room, const HaGuest *guest, HaAct *act)
     const HaView *view = room->view;
     HaAway away = view->nodes[view->own].away;
     if (!view->leased)
-        return FALSE;
+        return view->unable && !guest->runs && !guest->lingers && place(room, guest, act);
     act->kind = guest->claimed || ha_has_fault(HA_FAULT_NO_CLAIM) ? HA_START : HA_CLAIM;
     act->node = view->own;
     if (act->kind == HA_CLAIM)
         return TRUE;
     if (away == HA_LEAVES && guest->wanted && ha_has_fault(HA_FAULT_EARLY_GIFT))
         return place(room, guest, act);
-    if (guest->runs || !guest->wanted || away == HA_RETURNS)
+    if (guest->runs || guest->lingers || !(guest->wanted || guest->undefined) ||
+        away == HA_RETURNS)
         return FALSE;
     if (away == HA_LEAVES)
         return place(room, guest, act);
     if (guest->failures <= guest->restarts)
-        return TRUE;
-    return !ha_guest_has_failed(guest) && place(room, guest, act);
+        return !guest->waits;
+    return !ha_guest_has_failed(view, guest) && place(room, guest, act);
 }
 
 static gboolean plan_guest(Room *room, const HaGuest *guest, HaAct *act)
@@ -117,7 +131,7 @@ static gboolean plan_guest(Room *room, const HaGuest *guest, HaAct *act)
         return plan_end_of_move(view, guest, act);
     if (guest->node == view->own)
         return plan_own(room, guest, act);
-    return view->manages && guest->wanted && is_lost(view, guest) && place(room, guest, act);
+    return view->manages && is_lost(view, guest) && place(room, guest, act);
 }
 
 static int compare_urgency(const void *a, const void *b, void *guests)

@@ -32,9 +32,10 @@ typedef enum {
 
 typedef struct {
     HaAway away;
-    gboolean takes; /* it is up, quorate, and takes guests */
-    gint64 out_at;  /* lease_out_at() */
-    guint64 free;   /* bytes of memory */
+    gboolean takes;         /* it is up, quorate, and takes guests */
+    gboolean takes_stopped; /* also those that are not to run; version 0.1.0 does not */
+    gint64 out_at;          /* lease_out_at() */
+    gint64 free; /* bytes of memory; less than 0: its guests may use more than it has */
 } HaNode;
 
 /* The caller fills `to` always: node 0 is one. */
@@ -46,30 +47,36 @@ typedef struct {
     int priority;     /* the higher one goes first */
     guint64 memory;   /* bytes */
     guint32 possible; /* bits of the nodes that could run it */
+    guint32 tried;    /* and of those on which it failed to start since it ran last */
     /* of the node's own guests */
     gboolean claimed; /* under the present lease */
     gboolean runs;
-    gboolean gone;   /* it moves, and was given up here */
-    gboolean moving; /* the task that moves it, here, is not over */
-    gboolean busy;   /* an act for it is under way */
-    guint failures;  /* to start here, */
-    guint restarts;  /* and how many of them are borne */
-    guint moved;     /* to other nodes since it ran last, */
-    guint moves;     /* and how often that may be */
+    gboolean lingers;   /* it does not run, and still has processes */
+    gboolean undefined; /* it was given to this node, which has not defined it yet */
+    gboolean waits;     /* for the pause after a failure to end */
+    gboolean gone;      /* it moves, and was given up here */
+    gboolean moving;    /* the task that moves it, here, is not over */
+    gboolean busy;      /* an act for it is under way */
+    guint failures;     /* to start here, */
+    guint restarts;     /* and how many of them are borne */
+    guint moved;        /* to other nodes after such failures, */
+    guint moves;        /* and how often that may be */
 } HaGuest;
 
 typedef struct {
     guint own;
     gboolean manages; /* this node gives the guests of lost nodes to others */
     gboolean leased;
+    gboolean
+        unable; /* to get a lease, for want of a watchdog, and nothing is left of the last */
     guint node_count, guest_count;
     HaNode nodes[LEASE_NODES_MAX];
     const HaGuest *guests;
 } HaView;
 
 typedef enum {
-    HA_CLAIM, /* say in the store that this node runs it under its present lease */
-    HA_START,
+    HA_CLAIM,  /* say in the store that this node runs it under its present lease */
+    HA_START,  /* define it here, and start it if it is wanted */
     HA_PLACE,  /* say in the store that it is that node's from now on */
     HA_ARRIVE, /* the same after a move: it is there already, under the claim that was made */
 } HaActKind;
@@ -82,5 +89,8 @@ typedef struct {
 /* At most one for each guest, the most urgent first; acts has room for guest_count. Returns how
  * many there are. */
 guint ha_plan(const HaView *view, HaAct *acts);
-/* It could not be started here or anywhere as often as is borne: a person has to look. */
-gboolean ha_guest_has_failed(const HaGuest *guest);
+/* Bits of the nodes that would take it if its own were lost. */
+guint32 ha_guest_options(const HaView *view, const HaGuest *guest);
+/* It could not be started here as often as is borne, and may not try another node or has none
+ * left to try. */
+gboolean ha_guest_has_failed(const HaView *view, const HaGuest *guest);

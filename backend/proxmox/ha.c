@@ -78,6 +78,15 @@ static json_t *show(const ProxmoxCall *call, GError **error)
     return guest ? make(guest) : NULL;
 }
 
+static json_t *given(const ProxmoxCall *call, const char *guest)
+{
+    json_t *params = json_pack("{s:s}", "guest", guest);
+    for (const ProxmoxParameter *p = call->row->parameters; p && p->name; p++)
+        if (p->gives && json_object_get(call->params, p->name))
+            json_object_set(params, p->gives, json_object_get(call->params, p->name));
+    return params;
+}
+
 /* The node that has the guest is asked: the others do not know it. */
 static void ask_its_node(const ProxmoxCall *call, const char *method, const char *guest,
                          GError **error)
@@ -88,10 +97,7 @@ static void ask_its_node(const ProxmoxCall *call, const char *method, const char
     for (size_t i = 0; i < json_array_size(guests); i++)
         if (is_meant(json_array_get(guests, i), guest))
             there.node = wire_get_string(json_array_get(guests, i), "node", NULL);
-    json_t *params = json_pack("{s:s}", "guest", guest);
-    for (const ProxmoxParameter *p = call->row->parameters; p && p->name; p++)
-        if (p->gives && json_object_get(call->params, p->name))
-            json_object_set(params, p->gives, json_object_get(call->params, p->name));
+    json_t *params = given(call, guest);
     if (all)
         json_decref(proxmox_ask(&there, method, params, error));
     else
@@ -105,11 +111,29 @@ static json_t *add(const ProxmoxCall *call, GError **error)
     return NULL;
 }
 
+static json_t *change(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) guest = find(call, error);
+    const char *state = wire_get_string(call->params, "state", NULL);
+    if (!guest)
+        return NULL;
+    json_t *params = given(call, wire_get_string(guest, "id", ""));
+    if (state)
+        json_object_set_new(
+            params, "state",
+            json_string(strcmp(state, "stopped") == 0 || strcmp(state, "disabled") == 0
+                            ? "stopped"
+                            : "started"));
+    json_decref(proxmox_ask(call, "ha.set", params, error));
+    return NULL;
+}
+
 static json_t *take_out(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) guest = find(call, error);
     if (guest)
-        ask_its_node(call, "ha.remove", wire_get_string(guest, "id", ""), error);
+        json_decref(proxmox_ask(call, "ha.remove",
+                                given(call, wire_get_string(guest, "id", "")), error));
     return NULL;
 }
 
@@ -131,6 +155,11 @@ static json_t *status(const ProxmoxCall *call, GError **error)
                             json_sprintf("service:%s", wire_get_string(one, "sid", "")));
         json_object_set_new(one, "type", json_string("service"));
         json_object_set(one, "node", json_object_get(json_array_get(guests, i), "node"));
+        const char *health = wire_get_string(json_array_get(guests, i), "state", "");
+        if (strcmp(health, "failed") == 0 || strcmp(health, "recovering") == 0)
+            json_object_set_new(
+                one, "state",
+                json_string(strcmp(health, "failed") == 0 ? "error" : "recovery"));
         json_object_set(one, "status", json_object_get(one, "state"));
         json_array_append_new(made, one);
     }
@@ -138,8 +167,8 @@ static json_t *status(const ProxmoxCall *call, GError **error)
 }
 
 /* A guest that is to be started again is: what is off stays off by itself. */
-#define SETTINGS                                                                               \
-    {"state", PROXMOX_STRING, .choices = "started|enabled"},                                   \
+#define SETTINGS(states)                                                                       \
+    {"state", PROXMOX_STRING, .choices = (states)},                                            \
         {"max_restart", PROXMOX_INTEGER, .min = 0, .max = 100, .gives = "restarts"},           \
     {                                                                                          \
         "max_relocate", PROXMOX_INTEGER, .min = 0, .max = 100, .gives = "moves"                \
@@ -148,8 +177,11 @@ static json_t *status(const ProxmoxCall *call, GError **error)
 static const ProxmoxParameter list_parameters[] = {{"type", PROXMOX_STRING, .choices = "vm|ct"},
                                                    PROXMOX_END};
 static const ProxmoxParameter add_parameters[] = {
-    {"sid", PROXMOX_STRING, TRUE, .min = 3, .max = 64}, SETTINGS, PROXMOX_END};
-static const ProxmoxParameter set_parameters[] = {SETTINGS, PROXMOX_END};
+    {"sid", PROXMOX_STRING, TRUE, .min = 3, .max = 64},
+    SETTINGS("started|enabled"),
+    PROXMOX_END};
+static const ProxmoxParameter set_parameters[] = {SETTINGS("started|enabled|stopped|disabled"),
+                                                  PROXMOX_END};
 static const ProxmoxParameter remove_parameters[] = {{"purge", PROXMOX_BOOLEAN}, PROXMOX_END};
 
 const ProxmoxRow proxmox_rows_ha[] = {
@@ -159,7 +191,7 @@ const ProxmoxRow proxmox_rows_ha[] = {
      .help = "puts a guest under high availability"},
     {"GET", "/cluster/ha/resources/{sid}", .answer = show,
      .help = "a guest under high availability"},
-    {"PUT", "/cluster/ha/resources/{sid}", set_parameters, .answer = add,
+    {"PUT", "/cluster/ha/resources/{sid}", set_parameters, .answer = change,
      .help = "changes how a guest is started again"},
     {"DELETE", "/cluster/ha/resources/{sid}", remove_parameters, .answer = take_out,
      .help = "takes a guest out of high availability"},

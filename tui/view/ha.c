@@ -1,5 +1,6 @@
-/* The guests under high availability: what each is to do, what it does, and where it could not
- * go. Asked of action_member(). The acts of guests work on the row of the cursor. */
+/* The guests under high availability: what each is to do, what it does, whether it is
+ * protected, and where it could not go. Asked of action_member(). The acts of guests work on
+ * the row of the cursor. */
 #include "tui/app/console_private.h"
 
 #include "backend/wire/message.h"
@@ -8,7 +9,9 @@
 
 #include <string.h>
 
-static const int widths[] = {9, 16, 12, 8, 9, 8, 0};
+enum { REASON_ROWS = 3 };
+
+static const int widths[] = {9, 14, 10, 8, 8, 8, 11, 0};
 
 typedef struct {
     List list;
@@ -79,16 +82,33 @@ static void draw_entry(const HaView *view, Screen *screen, Box line, guint index
                                  wanted,
                                  state,
                                  priority,
+                                 wire_get_string(entry, "state", ""),
                                  unfit};
-    Role role = strcmp(wanted, state) != 0 ? ROLE_ERROR : *unfit ? ROLE_WARNING : ROLE_TEXT;
+    gboolean warns = *unfit || *wire_get_string(entry, "reason", "");
+    Role role = strcmp(wanted, state) != 0 ? ROLE_ERROR : warns ? ROLE_WARNING : ROLE_TEXT;
     list_draw_cells(screen, line, widths,
                     list_draw_cursor(&view->list, screen, line.row, index), role, cells);
 }
 
+/* Of the guest at the cursor; it is too long for a column. */
+static void draw_reason(const HaView *view, Screen *screen, int row, int columns)
+{
+    const char *rest =
+        wire_get_string(json_array_get(entries_of(view), view->list.at), "reason", "");
+    for (int i = 0; i < REASON_ROWS && *rest; i++) {
+        const char *end = rest + strlen(rest);
+        if (i < REASON_ROWS - 1 && end - rest > columns)
+            end = g_strrstr_len(rest, MAX(columns, 0), " ");
+        g_autofree char *line = end ? g_strndup(rest, (gsize)(end - rest)) : g_strdup(rest);
+        draw_text(screen, row + i, 1, columns, ROLE_WARNING, line);
+        rest = end && *end ? end + 1 : "";
+    }
+}
+
 static void ha_draw(gpointer data, Screen *screen, Box box)
 {
-    static const char *const titles[] = {"Guest", "Name",     "Node",  "Wanted",
-                                         "State", "Priority", "Not on"};
+    static const char *const titles[] = {"Guest", "Name",     "Node", "Wanted",
+                                         "State", "Priority", "HA",   "Not on"};
     HaView *view = data;
     const json_t *drained = json_object_get(view->answer.value, "maintenance");
     guint count = (guint)json_array_size(entries_of(view));
@@ -107,10 +127,12 @@ static void ha_draw(gpointer data, Screen *screen, Box box)
         return;
     }
     list_draw_cells(screen, box, widths, ROLE_HEADING, ROLE_HEADING, titles);
+    end -= REASON_ROWS;
     list_settle(&view->list, count, MAX(end - box.row - 1, 1));
     box.row++;
     for (guint i = view->list.top; i < count && box.row < end; i++, box.row++)
         draw_entry(view, screen, box, i);
+    draw_reason(view, screen, end, box.columns - 2);
 }
 
 static bool ha_key(gpointer data, Key key)

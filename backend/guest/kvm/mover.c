@@ -2,7 +2,12 @@
 #include "backend/guest/kvm/events.h"
 #include "backend/guest/kvm/files.h"
 #include "backend/guest/kvm/move.h"
+#include "backend/guest/kvm/xml.h"
+#include "backend/guest/needs.h"
 #include "backend/wire/error.h"
+
+#include <net/if.h>
+#include <string.h>
 
 /* libvirt gives up a connection that is silent for so long: a busy host is, for a while. */
 enum { KEEPALIVE_INTERVAL = 5, KEEPALIVE_COUNT = 24 };
@@ -86,6 +91,38 @@ static gboolean define(const GuestSettings *settings, const char *native,
            (presence.defined || kvm_move_define(connection, definition, autostart, error));
 }
 
+static void lacks(const char *definition, GPtrArray *missing)
+{
+    g_autoptr(KvmXml) xml = kvm_xml_parse(definition, strlen(definition), NULL);
+    const xmlNode *devices = xml ? kvm_xml_child(kvm_xml_root(xml), "devices") : NULL;
+    for (const xmlNode *disk = kvm_xml_child(devices, "disk"); disk;
+         disk = kvm_xml_next(disk)) {
+        const xmlNode *source = kvm_xml_child(disk, "source");
+        const char *file = kvm_xml_attribute(source, "file");
+        const char *policy = kvm_xml_attribute(source, "startupPolicy");
+        if (file && g_strcmp0(policy, "optional") != 0 && !guest_needs_reaches(NULL, file))
+            g_ptr_array_add(missing, g_strdup(file));
+    }
+    for (const xmlNode *nic = kvm_xml_child(devices, "interface"); nic;
+         nic = kvm_xml_next(nic)) {
+        const char *bridge = kvm_xml_attribute(kvm_xml_child(nic, "source"), "bridge");
+        if (bridge && !if_nametoindex(bridge))
+            g_ptr_array_add(missing, g_strconcat("the bridge ", bridge, NULL));
+    }
+}
+
+static void state_files(const char *definition, GPtrArray *paths)
+{
+    g_autoptr(KvmXml) xml = kvm_xml_parse(definition, strlen(definition), NULL);
+    const char *name = xml ? kvm_xml_text(kvm_xml_child(kvm_xml_root(xml), "name")) : NULL;
+    char *variables = name ? kvm_xml_nvram(xml, name) : NULL;
+    char *tpm = name ? kvm_xml_tpm(xml) : NULL;
+    if (variables)
+        g_ptr_array_add(paths, variables);
+    if (tpm)
+        g_ptr_array_add(paths, tpm);
+}
+
 static gboolean look(const GuestSettings *settings, const char *native, GuestPresence *presence,
                      GError **error)
 {
@@ -125,6 +162,8 @@ const GuestMover guest_mover_kvm = {
     .complete = complete,
     .placed = placed,
     .define = define,
+    .lacks = lacks,
+    .state_files = state_files,
     .look = look,
     .abort = give_up,
     .resume = resume,

@@ -11,6 +11,18 @@ static const WireParameter add_parameters[] = {
      .help = "how many times to try another node after that; default: 1"},
     END_OF_PARAMETERS};
 
+static const WireParameter set_parameters[] = {
+    GUEST,
+    {"state", WIRE_TYPE_STRING, false, .choices = "started|stopped",
+     .help = "whether it is to run; stopped shuts it down"},
+    {"priority", WIRE_TYPE_INTEGER, false, -1000, 1000,
+     .help = "after a node fails, higher priorities start first"},
+    {"restarts", WIRE_TYPE_INTEGER, false, 0, 100,
+     .help = "how many times to retry a failed start on the same node"},
+    {"moves", WIRE_TYPE_INTEGER, false, 0, 100,
+     .help = "how many times to try another node after that"},
+    END_OF_PARAMETERS};
+
 static const WireParameter guest_parameters[] = {GUEST, END_OF_PARAMETERS};
 
 static const WireParameter move_parameters[] = {GUEST,
@@ -35,13 +47,19 @@ static const WireParameter start_parameters[] = {{"number", WIRE_TYPE_INTEGER, t
                                                  END_OF_PARAMETERS};
 
 const WireMethod wire_methods_ha[] = {
-    READ_STORE("ha.list", NULL, "the guests under high availability, of all nodes",
-               "guests; maintenance: node, since and by, for each node in maintenance mode; "
-               "leaves: this node, while it hands its guests over"),
+    READ_STORE(
+        "ha.list", NULL, "the guests under high availability, of all nodes",
+        "guests, each with its state (protected, unprotected, recovering, failed or unknown) "
+        "and the reason; maintenance: node, since and by, for each node in maintenance mode; "
+        "leaves: this node, while it hands its guests over"),
     STORED_COMMAND(
         "ha.add", ADMIN, add_parameters,
         "puts a guest under high availability: when its node is lost it starts on another",
         "warning, if some other nodes could not start the guest"),
+    STORED_COMMAND(
+        "ha.set", ADMIN, set_parameters,
+        "changes a guest's high-availability settings, and retries one that has failed",
+        "an empty object"),
     STORED_COMMAND("ha.remove", ADMIN, guest_parameters,
                    "takes a guest out of high availability; it goes on running",
                    "an empty object"),

@@ -1,0 +1,329 @@
+/* Which of this node's guests are the cluster's guests under high availability.
+ *
+ * A VM is known by its UUID. A container's native identifier is a path, which containers of
+ * different nodes may share: there the guest's identity is its number. A node that was lost
+ * learns that the number has moved on before it has looked at its containers, so the roll
+ * remembers under which number it held each. Any other container at that path is a namesake:
+ * it is left alone, and the guest is not placed beside it. */
+#include "agent/cluster/cluster.h"
+#include "agent/cluster/document.h"
+#include "agent/core/alarms.h"
+#include "agent/guest/documents.h"
+#include "agent/ha/leftover.h"
+#include "agent/ha/manager_private.h"
+#include "backend/wire/error.h"
+
+#include <string.h>
+
+enum { /* s */ AGAIN = 5, STRAY_AFTER = 1, STRAY_ALARM = 3600 };
+
+/* ---- the owners ---- */
+
+static void owner_free(gpointer data)
+{
+    HaOwner *owner = data;
+    g_free(owner->native);
+    g_free(owner->node);
+    g_free(owner->from);
+    g_free(owner);
+}
+
+void ha_owners_read(HaManager *manager, int number)
+{
+    HaOwner *owner = g_hash_table_lookup(manager->owners, GINT_TO_POINTER(number));
+    GPtrArray *same = owner ? g_hash_table_lookup(manager->natives, owner->native) : NULL;
+    if (same && g_ptr_array_remove(same, owner) && same->len == 0)
+        g_hash_table_remove(manager->natives, owner->native);
+    g_hash_table_remove(manager->owners, GINT_TO_POINTER(number));
+    g_autofree char *path = g_strdup_printf(GUEST_DOCUMENTS_FOLDER "/%d", number);
+    g_autoptr(json_t) object = document_read(manager->agent->store, path, NULL);
+    const char *native = wire_get_string(object, "native", NULL);
+    if (!native)
+        return;
+    owner = g_new(HaOwner, 1);
+    *owner = (HaOwner){number, g_strdup(native), g_strdup(wire_get_string(object, "node", "")),
+                       g_strdup(wire_get_string(object, "from", "")), GUEST_STATE_UNKNOWN};
+    (void)guest_state_from_name(wire_get_string(object, "state", ""), &owner->state);
+    g_hash_table_insert(manager->owners, GINT_TO_POINTER(number), owner);
+    same = g_hash_table_lookup(manager->natives, native);
+    if (!same)
+        g_hash_table_insert(manager->natives, g_strdup(native), same = g_ptr_array_new());
+    g_ptr_array_add(same, owner);
+}
+
+static gboolean load(const StoreDocument *document, gpointer user)
+{
+    int number = guest_documents_number_of(document->path);
+    if (number && strchr(document->path, '/') == strrchr(document->path, '/'))
+        ha_owners_read(user, number);
+    return TRUE;
+}
+
+void ha_owners_init(HaManager *manager)
+{
+    manager->owners = g_hash_table_new_full(NULL, NULL, NULL, owner_free);
+    manager->natives = g_hash_table_new_full(g_str_hash, g_str_equal, g_free,
+                                             (GDestroyNotify)g_ptr_array_unref);
+    store_each(manager->agent->store, GUEST_DOCUMENTS_FOLDER, load, manager);
+}
+
+void ha_owners_clear(HaManager *manager)
+{
+    g_hash_table_unref(manager->natives);
+    g_hash_table_unref(manager->owners);
+}
+
+const HaOwner *ha_entry_owner(const HaEntry *entry)
+{
+    return g_hash_table_lookup(entry->manager->owners,
+                               GINT_TO_POINTER(entry->document->number));
+}
+
+/* ---- namesakes ---- */
+
+static gboolean is_unique(const HaEntry *entry)
+{
+    return guest_driver_of(entry->document->kind)->native_is_unique;
+}
+
+const HaOwner *ha_entry_namesake(const HaEntry *entry, const char *node)
+{
+    const GPtrArray *same =
+        g_hash_table_lookup(entry->manager->natives, entry->document->native);
+    for (guint i = 0; same && !is_unique(entry) && i < same->len; i++) {
+        const HaOwner *owner = same->pdata[i];
+        const HaEntry *other = ha_manager_entry(entry->manager, owner->number);
+        if (owner->number != entry->document->number &&
+            (g_str_equal(owner->node, node) ||
+             (other && g_str_equal(other->document->to, node))))
+            return owner;
+    }
+    return NULL;
+}
+
+gboolean ha_entry_is_shadowed(const HaEntry *entry)
+{
+    const Agent *agent = entry->manager->agent;
+    if (entry->copy.is_held || is_unique(entry))
+        return FALSE;
+    const Guest *guest = guest_table_find_native(agent->guests, entry->document->native);
+    return (guest && guest->number != entry->document->number) ||
+           ha_entry_namesake(entry, agent->node);
+}
+
+gboolean ha_manager_lets_define(const HaManager *manager, int number, GError **error)
+{
+    const HaEntry *entry = ha_manager_entry(manager, number);
+    if (!entry || !ha_entry_is_shadowed(entry))
+        return TRUE;
+    return wire_fail(error, WIRE_ERROR_STATE,
+                     "%s can't start on %s, which has another guest named %s: rename that one",
+                     entry->document->id, manager->agent->node, entry->document->name);
+}
+
+static char *held_line(const HaEntry *entry)
+{
+    return g_strdup_printf("held %d %s", entry->document->number, entry->document->native);
+}
+
+void ha_identity_recall(HaEntry *entry)
+{
+    g_autofree char *line = held_line(entry);
+    entry->copy.is_held = ha_roll_holds(entry->manager->roll, line);
+}
+
+static void set_held(HaEntry *entry, gboolean is_held)
+{
+    entry->manager->is_other |= entry->copy.is_held != is_held;
+    entry->copy.is_held = is_held;
+}
+
+/* Version 0.1.0 kept no record: the guest was taken from here, and this is its definition. */
+static gboolean was_taken_from_here(const HaEntry *entry, const GuestSummary *summary)
+{
+    const Agent *agent = entry->manager->agent;
+    const HaOwner *owner = ha_entry_owner(entry);
+    g_autofree char *node = NULL;
+    g_autofree char *text =
+        owner && g_str_equal(owner->from, agent->node)
+            ? guest_table_definition(agent->guests, entry->document->id, &node)
+            : NULL;
+    return text && guest_definition_hash(text, strlen(text)) == summary->definition;
+}
+
+/* The end of a migration that failed may have dropped the number. */
+static void expect(const HaEntry *entry)
+{
+    const HaGuestDocument *document = entry->document;
+    guest_table_expect_move(entry->manager->agent->guests, document->kind, document->number,
+                            document->native, document->name);
+}
+
+gboolean ha_manager_takes_leftover(HaManager *manager, const GuestSummary *summary)
+{
+    g_autoptr(GList) entries = manager ? g_hash_table_get_values(manager->entries) : NULL;
+    for (const GList *item = entries; item; item = item->next) {
+        HaEntry *entry = item->data;
+        if (!g_str_equal(entry->document->native, summary->native) ||
+            ha_entry_is_shadowed(entry))
+            continue;
+        if (ha_entry_is_ours(entry)) {
+            expect(entry);
+            return FALSE;
+        }
+        if (!is_unique(entry) && !entry->copy.is_held && !was_taken_from_here(entry, summary))
+            continue;
+        set_held(entry, TRUE);
+        entry->copy.is_leftover = !guest_state_is_active(summary->state);
+        return entry->copy.is_leftover;
+    }
+    return FALSE;
+}
+
+/* ---- what is here of another node's guest ---- */
+
+static void on_removed(int number, gboolean is_gone, gpointer user)
+{
+    HaEntry *entry = ha_manager_entry(user, number);
+    if (!entry)
+        return;
+    entry->copy.is_leftover &= !is_gone;
+    entry->copy.removal = ha_clock_now() + (is_gone ? 1 : AGAIN) * G_TIME_SPAN_SECOND;
+}
+
+gboolean ha_entry_is_stray(const HaEntry *entry)
+{
+    return entry->copy.astray && !ha_entry_is_ours(entry) &&
+           ha_clock_now() > entry->copy.astray + STRAY_AFTER * G_TIME_SPAN_SECOND;
+}
+
+/* Not while a migration clears up, nor where a person may have started it in place of a node
+ * that is gone (gate.h). */
+static gboolean runs_astray(const HaEntry *entry, const Guest *guest)
+{
+    const Agent *agent = entry->manager->agent;
+    const HaGuestDocument *document = entry->document;
+    gboolean runs = guest && guest_is_settled(guest)
+                        ? ha_guest_is_active(guest)
+                        : (entry->copy.is_held || is_unique(entry)) && ha_entry_lingers(entry);
+    return runs && !guest_table_is_busy(agent->guests, document->id) &&
+           cluster_part_conf(agent->cluster) &&
+           !g_hash_table_contains(cluster_part_lost(agent->cluster), document->node) &&
+           !cluster_part_has_left(agent->cluster, document->node);
+}
+
+/* The keeper kills it, too, unless it is of version 0.1.0. */
+static void stop_stray(HaEntry *entry, const Guest *guest)
+{
+    Agent *agent = entry->manager->agent;
+    const HaGuestDocument *document = entry->document;
+    g_autofree char *key = g_strdup_printf("ha/stray/%d", document->number);
+    gint64 now = ha_clock_now();
+    if (entry->copy.stopped && now > entry->copy.stopped + STRAY_ALARM * G_TIME_SPAN_SECOND) {
+        entry->copy.stopped = 0;
+        alarms_clear(agent->alarms, key);
+    }
+    if (!ha_entry_is_stray(entry) ||
+        (entry->copy.stopped && now < entry->copy.stopped + AGAIN * G_TIME_SPAN_SECOND))
+        return;
+    entry->copy.stopped = now;
+    alarms_raise(
+        agent->alarms, EVENT_ERROR, key, document->id,
+        "%s %s ran on %s although it belongs to %s, and is stopped on %s. If it ran on "
+        "both, its disks may be damaged: check its file systems",
+        document->id, document->name, agent->node, document->node, agent->node);
+    ha_manager_ask_soon(entry->manager);
+    if (guest)
+        request_call(agent, "ha", "guest.stop", json_pack("{s:s}", "guest", guest->id), NULL,
+                     NULL);
+}
+
+static void review_other(HaEntry *entry, gboolean current)
+{
+    HaManager *manager = entry->manager;
+    const Guest *guest = ha_entry_guest(entry);
+    if (guest)
+        set_held(entry, TRUE);
+    else if (!entry->copy.is_leftover && guest_table_is_complete(manager->agent->guests))
+        set_held(entry, FALSE);
+    if (!current || !runs_astray(entry, guest))
+        entry->copy.astray = 0;
+    else if (!entry->copy.astray)
+        entry->copy.astray = ha_clock_now();
+    /* A number whose last state is still being written would not be freed. */
+    if (ha_guest_is_active(guest) && entry->copy.removal != G_MAXINT64)
+        entry->copy.removal = ha_clock_now() + GUEST_SETTLE_MS * G_TIME_SPAN_MILLISECOND;
+    if (current && (guest ? !ha_guest_is_active(guest) : entry->copy.is_leftover) &&
+        ha_clock_now() >= entry->copy.removal) {
+        entry->copy.removal = G_MAXINT64;
+        ha_leftover_remove(manager->agent, entry->document, on_removed, manager);
+    }
+}
+
+static void review_own(HaEntry *entry, gboolean current)
+{
+    GuestTable *guests = entry->manager->agent->guests;
+    const HaGuestDocument *document = entry->document;
+    entry->copy.astray = 0;
+    entry->copy.is_leftover = FALSE;
+    if (ha_entry_is_shadowed(entry))
+        return;
+    set_held(entry, TRUE);
+    if (current && ha_entry_is_here(entry) && !*document->to && ha_entry_owner(entry) &&
+        !guest_table_is_busy(guests, document->id)) {
+        expect(entry);
+        guest_table_take(guests, document->id);
+    }
+}
+
+static gboolean is_managed(const HaManager *manager, const char *native)
+{
+    const GPtrArray *same = g_hash_table_lookup(manager->natives, native);
+    for (guint i = 0; same && i < same->len; i++)
+        if (ha_manager_entry(manager, ((const HaOwner *)same->pdata[i])->number))
+            return TRUE;
+    return FALSE;
+}
+
+static void write_roll(HaManager *manager)
+{
+    g_autoptr(GPtrArray) lines = g_ptr_array_new();
+    g_autoptr(GPtrArray) made = g_ptr_array_new_with_free_func(g_free);
+    GHashTableIter iterator;
+    gpointer value;
+    g_hash_table_iter_init(&iterator, manager->entries);
+    while (g_hash_table_iter_next(&iterator, NULL, &value)) {
+        const HaEntry *entry = value;
+        if (!ha_entry_is_shadowed(entry))
+            g_ptr_array_add(lines, entry->document->native);
+        if (entry->copy.is_held && !is_unique(entry))
+            g_ptr_array_add(made, held_line(entry));
+    }
+    /* A guest may have failed over and left high availability while this node was off. Its old
+     * definition here must not start. */
+    g_auto(GStrv) before = ha_roll_list(manager->roll);
+    for (char **native = before; *native; native++)
+        if (guest_table_may_have_copy(manager->agent->guests, *native) &&
+            !is_managed(manager, *native))
+            g_ptr_array_add(lines, *native);
+    g_ptr_array_extend(lines, made, NULL, NULL);
+    ha_roll_set(manager->roll, lines);
+    manager->is_other = FALSE;
+}
+
+void ha_identity_review(HaManager *manager)
+{
+    gboolean current = ha_manager_is_current(manager);
+    g_autoptr(GList) entries = g_hash_table_get_values(manager->entries);
+    for (const GList *item = entries; item; item = item->next) {
+        HaEntry *entry = item->data;
+        if (ha_entry_is_ours(entry))
+            review_own(entry, current);
+        else
+            review_other(entry, current);
+        if (entry->copy.astray || entry->copy.stopped)
+            stop_stray(entry, ha_entry_guest(entry));
+    }
+    if (current && manager->is_other)
+        write_roll(manager);
+}

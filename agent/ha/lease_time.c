@@ -1,0 +1,124 @@
+#include "agent/ha/lease_time.h"
+
+#include "agent/cluster/settings.h"
+#include "agent/core/alarms.h"
+#include "backend/wire/message.h"
+
+enum { DEADLINE = 20000 /* ms */, PATIENCE = 10 /* s, for a change to take effect */ };
+
+struct HaLeaseTime {
+    Agent *agent;
+    gint64 stored, writing; /* seconds; writing is 0 while nothing is under way */
+    gboolean has_file;
+    gint64 retry;   /* no write before then, monotonic */
+    gint64 differs; /* the lease is not as wanted since then; 0: it is */
+};
+
+static gint64 wanted(const HaLeaseTime *time)
+{
+    gint64 setting = cluster_settings_integer(time->agent->store, "ha_lease");
+    return setting ? setting : time->agent->config->ha_lease;
+}
+
+/* Nodes of version 0.1.0 go on asking for the lease of gantryd.yaml. */
+static gint64 allowed(const HaLeaseTime *time)
+{
+    gint64 seconds = wanted(time);
+    return MAX(seconds, time->agent->config->ha_lease);
+}
+
+json_t *ha_lease_time_json(const HaLeaseTime *time)
+{
+    gint64 seconds = allowed(time);
+    return json_pack("{s:I,s:I,s:I,s:I}", "wanted", (json_int_t)wanted(time), "usual",
+                     (json_int_t)time->agent->config->ha_lease, "allowed",
+                     (json_int_t)MIN(seconds, time->stored), "before",
+                     (json_int_t)time->stored);
+}
+
+static gpointer run(gpointer text, GError **error)
+{
+    (void)g_file_set_contents_full(HA_LEASE_FILE, text, -1,
+                                   G_FILE_SET_CONTENTS_CONSISTENT | G_FILE_SET_CONTENTS_DURABLE,
+                                   0600, error);
+    return NULL;
+}
+
+static void on_written(gpointer result, const GError *error, gpointer user)
+{
+    HaLeaseTime *time = user;
+    if (error) {
+        g_warning("the length of leases can't be written: %s", error->message);
+        time->retry = g_get_monotonic_time() + DEADLINE * G_TIME_SPAN_MILLISECOND;
+    } else {
+        time->stored = time->writing;
+    }
+    time->has_file = !error;
+    time->writing = 0;
+}
+
+static void store(HaLeaseTime *time, gint64 seconds)
+{
+    if (time->writing || (time->has_file && seconds == time->stored) ||
+        g_get_monotonic_time() < time->retry)
+        return;
+    time->writing = seconds;
+    time->stored = MIN(time->stored, seconds);
+    worker_submit(time->agent->workers,
+                  &(WorkerJob){.key = "ha",
+                               .deadline = DEADLINE,
+                               .run = run,
+                               .data = g_strdup_printf("%d\n", (int)seconds),
+                               .free_data = g_free,
+                               .done = on_written,
+                               .user = time});
+}
+
+static void warn(HaLeaseTime *time, const json_t *answer)
+{
+    const Agent *agent = time->agent;
+    gint64 now = g_get_monotonic_time(), seconds = wanted(time);
+    gint64 held = wire_get_integer(answer, "lease", agent->config->ha_lease);
+    if (!wire_get_boolean(answer, "held", FALSE) || held == seconds) {
+        time->differs = 0;
+        alarms_clear(agent->alarms, "ha/lease");
+        return;
+    }
+    time->differs = time->differs ? time->differs : now;
+    if (now < time->differs + PATIENCE * G_TIME_SPAN_SECOND)
+        return;
+    const char *why = "another node allows no longer one. Upgrade all nodes, and set the lease "
+                      "with 'gantry cluster settings ha_lease=SECONDS'";
+    if (!json_object_get(answer, "lease"))
+        why = "its keeper is of an older version. Restart gantry-keeper.service";
+    else if (wire_get_boolean(answer, "pinned", FALSE))
+        why = "its watchdog refuses that timeout. Choose another lease";
+    alarms_raise(agent->alarms, EVENT_WARNING, "ha/lease", agent->node,
+                 "the lease of %s is %d s, not %d s: %s", agent->node, (int)held, (int)seconds,
+                 why);
+}
+
+void ha_lease_time_review(HaLeaseTime *time, const json_t *answer, gboolean has_guests)
+{
+    gint64 seconds = allowed(time), longest = wire_get_integer(answer, "longest", time->stored);
+    if (answer && (has_guests || seconds > time->stored))
+        store(time, MAX(seconds, longest));
+    warn(time, answer);
+}
+
+HaLeaseTime *ha_lease_time_new(Agent *agent)
+{
+    g_autofree char *text = NULL;
+    HaLeaseTime *time = g_new0(HaLeaseTime, 1);
+    time->agent = agent;
+    time->has_file = g_file_get_contents(HA_LEASE_FILE, &text, NULL, NULL) &&
+                     g_ascii_string_to_signed(g_strchomp(text), 10, 5, 60, &time->stored, NULL);
+    if (!time->has_file)
+        time->stored = agent->config->ha_lease;
+    return time;
+}
+
+void ha_lease_time_free(HaLeaseTime *time)
+{
+    g_free(time);
+}
