@@ -21,12 +21,14 @@ static const struct {
     const char *name;
     guint fault;
 } faults[] = {
-    {"long-lease", HA_FAULT_LONG_LEASE},   {"minority", HA_FAULT_MINORITY},
-    {"feed-always", HA_FAULT_FEED_ALWAYS}, {"impatient", HA_FAULT_IMPATIENT},
-    {"not-quiet", HA_FAULT_NOT_QUIET},     {"old-proof", HA_FAULT_OLD_PROOF},
-    {"no-claim", HA_FAULT_NO_CLAIM},       {"any-session", HA_FAULT_ANY_SESSION},
-    {"one-end", HA_FAULT_ONE_END},         {"same-sessions", HA_FAULT_SAME_SESSIONS},
-    {"early-gift", HA_FAULT_EARLY_GIFT},   {"no-return", HA_FAULT_NO_RETURN},
+    {"long-lease", HA_FAULT_LONG_LEASE},     {"minority", HA_FAULT_MINORITY},
+    {"feed-always", HA_FAULT_FEED_ALWAYS},   {"impatient", HA_FAULT_IMPATIENT},
+    {"not-quiet", HA_FAULT_NOT_QUIET},       {"old-proof", HA_FAULT_OLD_PROOF},
+    {"no-claim", HA_FAULT_NO_CLAIM},         {"any-session", HA_FAULT_ANY_SESSION},
+    {"one-end", HA_FAULT_ONE_END},           {"same-sessions", HA_FAULT_SAME_SESSIONS},
+    {"early-gift", HA_FAULT_EARLY_GIFT},     {"no-return", HA_FAULT_NO_RETURN},
+    {"stretch", HA_FAULT_STRETCH},           {"short-memory", HA_FAULT_SHORT_MEMORY},
+    {"early-disarm", HA_FAULT_EARLY_DISARM}, {"no-flush", HA_FAULT_NO_FLUSH},
 };
 
 #ifdef HA_MUTANTS

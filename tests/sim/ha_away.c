@@ -73,7 +73,7 @@ static gboolean waits_for_lease(const Machine *machine, guint node)
         const Place *place = &machine->guests[guest];
         if (place->claim.node == LEASE_NODES_MAX)
             return TRUE;
-        if (place->claim.node == node && place->claim.wanted &&
+        if (place->claim.node == node &&
             (machine->lease.phase != LEASE_HELD || place->session != machine->lease.session))
             return TRUE;
     }

@@ -34,12 +34,16 @@ static guint node_at(guint32 members, guint place)
     return LEASE_NODES_MAX;
 }
 
-static guint count_running(const Machine *machine)
+/* What keeps the watchdog armed after a lease has run out. */
+static gboolean has_remains(const Machine *machine)
 {
-    guint count = 0;
-    for (guint guest = 0; guest < HA_GUESTS; guest++)
-        count += machine->guests[guest].runs ? 1 : 0;
-    return count;
+    for (guint guest = 0; guest < HA_GUESTS; guest++) {
+        const Place *place = &machine->guests[guest];
+        if ((place->runs && !(place->stuck && ha_has_fault(HA_FAULT_EARLY_DISARM))) ||
+            (place->dirty && !ha_has_fault(HA_FAULT_NO_FLUSH)))
+            return TRUE;
+    }
+    return FALSE;
 }
 
 /* ---- the keeper ---- */
@@ -96,6 +100,9 @@ static void step(HaWorld *world, guint node, LeaseEvent event)
     for (guint place = 0; acts.ask && place < machine->lease.voters.count; place++)
         if (place != machine->lease.voters.own)
             send_message(world, node, node_at(machine->members, place), &acts.question);
+    /* Version 0.1.0 does not say what it allows. */
+    if (machine->is_old)
+        acts.answer.time = 0;
     if (acts.reply)
         send_message(world, node, node_at(machine->members, acts.to), &acts.answer);
     if (acts.feed)
@@ -104,7 +111,9 @@ static void step(HaWorld *world, guint node, LeaseEvent event)
         end_guests(world, node);
     if (machine->lease.phase == LEASE_REST)
         machine->is_armed = FALSE;
-    machine->record.is_held = machine->lease.phase == LEASE_HELD;
+    machine->record.is_held =
+        machine->lease.phase == LEASE_HELD || machine->lease.phase == LEASE_ENDING;
+    machine->record.time = machine->lease.time;
     machine->record.session = machine->lease.session;
     machine->record.begin = machine->lease.begin;
     gint64 next = lease_next(&machine->lease);
@@ -125,19 +134,22 @@ void ha_node_start_keeper(HaWorld *world, guint node)
                           place_of(machine->members, node)};
     machine->keeper_runs = TRUE;
     machine->due = 0;
-    lease_init(&machine->lease, &voters, random_next(&world->random), world->lease,
-               world->lease, clock_of(world, machine));
+    machine->is_old = machine->is_old && !random_once_in(&world->random, 4);
+    lease_init(&machine->lease, &voters, random_next(&world->random), &machine->times,
+               machine->stored, clock_of(world, machine));
+    machine->lease.is_pinned = machine->is_old;
     if (machine->record.session)
         machine->lease.session = machine->record.session;
-    if (count_running(machine) > 0)
-        lease_resume(&machine->lease, machine->record.session, machine->record.begin);
+    if (machine->record.is_held)
+        lease_resume(&machine->lease, machine->record.session, machine->record.begin,
+                     machine->record.time);
     step(world, node, (LeaseEvent){.kind = LEASE_TICK});
 }
 
 static void tick_keeper(HaWorld *world, guint node)
 {
     Machine *machine = &world->nodes[node];
-    gboolean over = machine->lease.phase == LEASE_ENDING && count_running(machine) == 0;
+    gboolean over = machine->lease.phase == LEASE_ENDING && !has_remains(machine);
     step(world, node, (LeaseEvent){.kind = over ? LEASE_ENDED : LEASE_TICK});
 }
 
@@ -169,6 +181,18 @@ static void follow_members(HaWorld *world, guint node)
     lease_set_voters(&machine->lease, &voters, places, clock_of(world, machine));
 }
 
+/* As agent/ha/lease_time.c; a write reaches the disk between two turns. */
+static void follow_setting(HaWorld *world, guint node)
+{
+    Machine *machine = &world->nodes[node];
+    gint64 now = clock_of(world, machine), allowed = MAX(world->setting, world->usual);
+    if (machine->is_old || !machine->keeper_runs)
+        return;
+    machine->times = (LeaseTimes){world->setting, world->usual, MIN(allowed, machine->stored)};
+    lease_set_times(&machine->lease, &machine->times, now);
+    machine->stored = MAX(allowed, lease_longest(&machine->lease, now));
+}
+
 static void know(const HaWorld *world, guint node, guint guest, const Claim *claim)
 {
     Machine *machine = &((HaWorld *)(gintptr)world)->nodes[node];
@@ -185,6 +209,7 @@ static void read_store(HaWorld *world, guint node)
 {
     Machine *machine = &world->nodes[node];
     follow_members(world, node);
+    follow_setting(world, node);
     ha_away_read(world, node);
     for (guint guest = 0; guest < HA_GUESTS; guest++) {
         Place *place = &machine->guests[guest];
@@ -258,15 +283,17 @@ static gboolean fill_view(HaWorld *world, guint node, HaView *view, HaGuest *gue
     *view = (HaView){.own = machine->lease.voters.own,
                      .manages = ha_world_is_quorate(world, node),
                      .leased = machine->keeper_runs && lease_is_held(&machine->lease, now),
+                     .unable = machine->lacks_watchdog && machine->keeper_runs,
                      .node_count = machine->lease.voters.count,
                      .guest_count = HA_GUESTS,
                      .guests = guests};
     for (guint place = 0; place < view->node_count; place++) {
         guint other = node_at(machine->members, place);
         view->nodes[place].away = machine->away[other];
-        view->nodes[place].takes = machine->away[other] == HA_STAYS &&
-                                   ha_world_hears(world, node, other) &&
-                                   world->nodes[other].state == MACHINE_ON;
+        view->nodes[place].takes =
+            machine->away[other] == HA_STAYS && ha_world_hears(world, node, other) &&
+            world->nodes[other].state == MACHINE_ON && !world->nodes[other].lacks_watchdog;
+        view->nodes[place].takes_stopped = !world->nodes[other].is_old;
         view->nodes[place].out_at = lease_out_at(&machine->lease, place);
         view->nodes[place].free = 1 + random_below(&world->random, 1000);
     }
@@ -289,9 +316,9 @@ static gboolean fill_view(HaWorld *world, guint node, HaView *view, HaGuest *gue
                       .moved = place->moved,
                       .moves = 1000};
         needs = needs || place->runs || guests[guest].to == view->own ||
-                (place->claim.wanted && guests[guest].node == view->own);
+                guests[guest].node == view->own;
     }
-    return needs;
+    return needs && !machine->lacks_watchdog;
 }
 
 static guint32 bit_of(guint place)
@@ -304,8 +331,7 @@ static void tell_keeper(HaWorld *world, guint node, gboolean needs, const HaGues
     guint32 nodes = 0;
     const Machine *machine = &world->nodes[node];
     for (guint guest = 0; guest < HA_GUESTS; guest++)
-        if (guests[guest].wanted)
-            nodes |= bit_of(guests[guest].node) | bit_of(guests[guest].to);
+        nodes |= bit_of(guests[guest].node) | bit_of(guests[guest].to);
     if (!machine->keeper_runs)
         return;
     step(world, node, (LeaseEvent){.kind = LEASE_NEED, .need = needs});
@@ -432,8 +458,17 @@ static void launch(HaWorld *world, const Event *event, guint session)
 static void end_process(HaWorld *world, const Event *event)
 {
     Place *place = &world->nodes[event->node].guests[event->guest];
-    if (place->serial == event->serial)
-        place->runs = FALSE;
+    if (place->serial != event->serial || !place->runs)
+        return;
+    place->runs = FALSE;
+    if (world->nodes[event->node].lease.phase != LEASE_ENDING)
+        return;
+    /* The storage may be cut off, too. */
+    guint most = !world->is_calm && random_once_in(&world->random, 8) ? 30000 : 100;
+    Event flush = *event;
+    flush.kind = HAPPENS_FLUSH;
+    place->dirty = TRUE;
+    ha_world_add(world, random_below(&world->random, (guint)LEASE_MS(most)), flush);
 }
 
 /* ---- the machine ---- */
@@ -463,6 +498,9 @@ void ha_node_boot(HaWorld *world, guint node)
     Machine *machine = &world->nodes[node];
     machine->state = MACHINE_ON;
     machine->agent_hangs = FALSE;
+    /* What it has on its disk of the cluster's setting may be old. */
+    machine->times =
+        (LeaseTimes){world->usual, world->usual, MIN(world->usual, machine->stored)};
     machine->offset = random_below(&world->random, 1000) * LEASE_S(1);
     ha_node_start_keeper(world, node);
     ha_world_add(world, random_below(&world->random, (guint)LEASE_MS(AGENT_EVERY)),
@@ -504,6 +542,9 @@ void ha_node_handle(HaWorld *world, Event *event)
     case HAPPENS_SAY:
     case HAPPENS_DOWN:
         ha_away_handle(world, event);
+        break;
+    case HAPPENS_FLUSH:
+        place->dirty = FALSE;
         break;
     case HAPPENS_DEATH:
         end_process(world, event);

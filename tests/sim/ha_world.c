@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { FAULT_KINDS = 18 };
+enum { FAULT_KINDS = 21 };
 
 guint ha_world_count(guint32 nodes)
 {
@@ -99,10 +99,12 @@ void ha_world_begin_process(HaWorld *world, guint node, guint guest)
 {
     ha_world_note(world, "starts", node, guest);
     for (guint other = 0; other < world->node_count; other++) {
-        if (other == node || !world->nodes[other].guests[guest].runs || world->failure)
+        const Place *place = &world->nodes[other].guests[guest];
+        if (other == node || !(place->runs || place->dirty) || world->failure)
             continue;
         world->is_wrong = TRUE;
-        world->failure = g_strdup_printf("guest %u runs on node%u and on node%u", guest,
+        world->failure = g_strdup_printf("guest %u %s on node%u and runs on node%u", guest,
+                                         place->runs ? "runs" : "has writes in the cache",
                                          other + 1, node + 1);
     }
 }
@@ -224,6 +226,20 @@ static void hang_agents(HaWorld *world)
         world->nodes[node].agent_hangs = (some & 3U << node) == 3U << node;
 }
 
+/* The power fails for a moment in all of the room but one machine, and its switch stays off. */
+static void lose_others(HaWorld *world, guint node)
+{
+    for (guint other = 0; other < world->node_count; other++) {
+        world->cut[other] = other == node ? G_MAXUINT32 : 1U << node;
+        if (other == node)
+            continue;
+        ha_node_lose_power(world, other);
+        ha_world_add(
+            world, LEASE_S(1),
+            (Event){.kind = HAPPENS_POWER, .node = other, .boot = world->nodes[other].boot});
+    }
+}
+
 static void go_wrong(HaWorld *world)
 {
     guint node = random_below(&world->random, world->node_count);
@@ -264,6 +280,14 @@ static void go_wrong(HaWorld *world)
     case 14:
     case 15:
         ha_away_begin(world, node, kind == 14 ? HA_RETURNS : HA_LEAVES);
+        break;
+    case 16:
+    case 17:
+        world->setting = LEASE_S(
+            random_once_in(&world->random, 2) ? 5 : 5 + random_below(&world->random, 20));
+        break;
+    case 18:
+        lose_others(world, node);
         break;
     default:
         for (guint i = 0; i < HA_GUESTS; i++)
@@ -315,6 +339,8 @@ static void handle(HaWorld *world, Event *event)
         if (machine->is_armed && world->now >= machine->deadline)
             ha_node_lose_power(world, event->node);
     } else if (event->kind == HAPPENS_POWER) {
+        if (machine->state != MACHINE_OFF)
+            return;
         ha_world_note(world, "boots", event->node, HA_GUESTS);
         ha_node_boot(world, event->node);
     } else if (event->kind == HAPPENS_THAW) {
@@ -346,6 +372,7 @@ static void heal(HaWorld *world)
     world->is_calm = TRUE;
     world->is_slow = FALSE;
     world->lossy = 0;
+    world->lease = MAX(world->setting, world->usual);
     memset(world->cut, 0, sizeof world->cut);
     for (guint node = 0; node < world->node_count; node++) {
         world->nodes[node].agent_hangs = FALSE;
@@ -354,11 +381,22 @@ static void heal(HaWorld *world)
     }
 }
 
-/* One that is wanted and runs nowhere that matters; HA_GUESTS: there is none. */
+static gboolean takes_stopped(const HaWorld *world, guint lost)
+{
+    for (guint node = 0; node < world->node_count; node++)
+        if (node != lost && world->members & 1U << node && !world->nodes[node].is_old &&
+            !world->nodes[node].lacks_watchdog)
+            return TRUE;
+    return FALSE;
+}
+
+/* One that is wanted and runs nowhere that matters, or is stopped and left on the lost node;
+ * HA_GUESTS: there is none. */
 static guint find_missing(const HaWorld *world, guint lost)
 {
     for (guint guest = 0; guest < HA_GUESTS; guest++) {
-        gboolean runs = !world->claims[guest].wanted;
+        const Claim *claim = &world->claims[guest];
+        gboolean runs = !claim->wanted && (claim->node != lost || !takes_stopped(world, lost));
         for (guint node = 0; node < world->node_count; node++)
             runs = runs || (node != lost && world->nodes[node].guests[guest].runs);
         if (!runs)
@@ -436,6 +474,9 @@ HaWorld *ha_world_new(guint64 seed, guint nodes, gboolean is_traced)
     world->now = LEASE_S(100);
     world->node_count = nodes > 3 ? 3 + random_below(&world->random, nodes - 2) : 3;
     world->lease = LEASE_SHORTEST + random_below(&world->random, 6) * LEASE_S(1);
+    world->usual = world->setting = world->lease;
+    gboolean is_mixed = random_once_in(&world->random, 3);
+    world->nodes[0].lacks_watchdog = random_once_in(&world->random, 6);
     guint homes = 1 + random_below(&world->random, world->node_count); /* of guests, at first */
     world->members = world->node_count == 32 ? G_MAXUINT32 : (1U << world->node_count) - 1;
     world->version = 1;
@@ -448,6 +489,8 @@ HaWorld *ha_world_new(guint64 seed, guint nodes, gboolean is_traced)
         Machine *machine = &world->nodes[node];
         /* Clocks are wrong by up to one second in a thousand. */
         machine->rate = 1 + ((double)random_below(&world->random, 2001) - 1000) / 1e6;
+        machine->is_old = is_mixed && random_once_in(&world->random, 2);
+        machine->stored = world->usual;
         machine->version = 1;
         machine->members = world->members;
         for (guint guest = 0; guest < HA_GUESTS; guest++)

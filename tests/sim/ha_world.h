@@ -9,16 +9,18 @@
  * What happens to nodes: power off, freeze of the whole machine, a keeper that is stopped,
  * killed and started again, processes that do not die, a hung agent, guests that do not start.
  * People start, stop and move guests in between, restart and shut down machines, which say so,
- * and nodes join and leave.
+ * and nodes join and leave. The lease is made longer and shorter. Some keepers are of version
+ * 0.1.0 until they are restarted, a node may have no watchdog, and guests that are killed leave
+ * writes in the cache, which may take long or never get out.
  *
  * What must hold:
  *   - no guest has processes on two nodes, at no moment. A machine that is frozen counts, as it
- *     may wake up;
+ *     may wake up, and so do writes that are still in its cache;
  *   - when everything works again, every guest that is wanted runs;
  *   - then a machine that restarts and says so keeps its guests, and one that is shut down has
  *     given them away when it is off;
  *   - after that, when one node dies or is cut off, its guests run elsewhere within
- *     HA_WORLD_BOUND of it, by the lease's length.
+ *     HA_WORLD_BOUND of it, by the lease's length, and its stopped guests are other nodes'.
  */
 #pragma once
 
@@ -38,6 +40,7 @@ typedef enum {
     HAPPENS_WRITTEN, /* its answer comes back */
     HAPPENS_LAUNCH,  /* a guest's process begins, if the keeper lets it */
     HAPPENS_DEATH,   /* a guest's process has ended */
+    HAPPENS_FLUSH,   /* what it left in the cache is written */
     HAPPENS_GIVE_UP, /* a guest that moves ends where it was, */
     HAPPENS_COMMIT,  /* and begins where it goes to */
     HAPPENS_OVER,    /* one of the two tasks has ended */
@@ -72,6 +75,7 @@ typedef struct {
 
 typedef struct {
     gboolean runs, stuck; /* stuck: its process does not die of SIGKILL */
+    gboolean dirty;       /* it was killed, and its writes are still in the cache */
     gboolean busy, moving, gone;
     guint session; /* under which it was claimed; 0: it was not */
     guint serial;  /* of the process */
@@ -86,6 +90,9 @@ typedef struct {
     double rate; /* of its clock */
     gint64 offset;
     gboolean member, keeper_runs, agent_hangs;
+    gboolean is_old, lacks_watchdog;
+    LeaseTimes times;             /* as its keeper was told */
+    gint64 stored;                /* on its disk: agent/ha/lease_time.h */
     gboolean goes_down;           /* on purpose: the mark in memory that it said so */
     HaAway away[LEASE_NODES_MAX]; /* as this node read it */
     guint64 version;              /* of the list of voters that it has */
@@ -95,7 +102,7 @@ typedef struct {
     struct {
         gboolean is_held;
         guint session;
-        gint64 begin;
+        gint64 begin, time;
     } record;          /* outlives the keeper */
     gboolean is_armed; /* the watchdog */
     gint64 deadline;
@@ -105,7 +112,9 @@ typedef struct {
 typedef struct {
     guint64 seed, events, order;
     Random random;
-    gint64 now, lease;
+    gint64 now;
+    gint64 usual, setting; /* the lease of gantryd.yaml, and the cluster's */
+    gint64 lease;          /* in the calm, the longest that a node holds */
     guint node_count;
     Machine nodes[LEASE_NODES_MAX];
     guint32 cut[LEASE_NODES_MAX]; /* bits of the nodes that do not hear it */

@@ -27,7 +27,7 @@ ha_sim_faults = executable('ha-faults', ha_sim_sources, ha_sources, c_args: '-DH
 test('ha', ha_sim, args: ['--events', '100000', '--nodes', '5'], suite: ['unit', 'sim'], timeout: 300)
 test('ha-million', ha_sim, args: ['--events', '1000000', '--seed', '1000'], suite: 'sim', timeout: 600)
 foreach fault : ['long-lease', 'minority', 'feed-always', 'impatient', 'not-quiet', 'old-proof', 'no-claim', 'any-session', 'one-end', 'same-sessions',
-               'early-gift', 'no-return']
+               'early-gift', 'no-return', 'stretch', 'short-memory', 'early-disarm', 'no-flush']
   test('ha-' + fault, ha_sim_faults, args: ['--fault', fault, '--events', '40000000', '--nodes', '5'],
     suite: 'sim', timeout: 600)
 endforeach
