@@ -1,0 +1,89 @@
+#!/usr/bin/env python3
+"""test_ha_states.py - a guest under high availability that is down says why, is tried again with
+pauses, and there is a way on whatever becomes of its node."""
+import json
+
+import lib
+from ha_site import NODES, Site
+from lib import becomes, check, eventually, holds, same, until
+
+
+def starts(site, node):
+    return [task for task in site.call(node, "task.list")["tasks"] if task["method"] == "ha.start"]
+
+
+def configure(lab, site, node, line):
+    """Adds a line to the configuration of box, and waits until the cluster has it."""
+    other = next(one for one in NODES if one != node)
+    lab.sh('echo "$1" >>/var/lib/lxc/box/config', line, node=node)
+    until(lambda: line in json.dumps(site.call(other, "guest.definition", guest="box")), "the cluster has it")
+
+
+def settings(lab, site):
+    site.run("node2", f"guest create ct box {site.container} --start")
+    site.run("node2", "ha add box")
+    site.run("node1", "ha set box --priority 7 --restarts 0")
+    lab.run("pvesh", "set", "/cluster/ha/resources/" + site.row("box")["id"].replace("/", ":"), "--max_relocate", "3")
+    becomes("ha set and Proxmox's API change settings", [7, 0, 3],
+            lambda: [site.row("box")[key] for key in ("priority", "restarts", "moves")])
+    site.run("node1", "ha set box --state stopped")
+    becomes("ha set stops it", "", lambda: site.init_of("box", "node2"))
+    for node, words in (("node2", "ha remove"), ("node3", "two nodes")):
+        holds(f"{node} does not leave the cluster, and says why", words,
+              site.attempt(node, f"cluster leave --confirm {node}").stderr)
+
+
+def crashes(lab, site):
+    configure(lab, site, "node2", "lxc.init.cmd = /bin/sleep 1")
+    site.run("node1", "ha set box --state started")
+    site.alarm_comes("a container that keeps ending is an alarm", "node2", "keeps ending")
+    check("after a few starts", len(starts(site, "node2")) <= 5, starts(site, "node2"))
+    lib.succeeds("it can be stopped between two of them", site.attempt("node2", "guest stop box"))
+    site.state_becomes("and then stays so", "box", "protected")
+    same("as it is not to run", False, site.row("box")["wanted"])
+
+
+def retries(lab, site):
+    configure(lab, site, "node2", "lxc.init.cmd = /sbin/init")
+    configure(lab, site, "node2", "lxc.hook.pre-start = /bin/false")
+    before = len(starts(site, "node2"))
+    site.run("node1", "ha set box --state started")
+    site.state_becomes("one that starts nowhere has failed", "box", "failed", "did not start")
+    same("after one try on each node", [1, before + 1, 1], [len(starts(site, node)) for node in NODES])
+    site.alarm_comes("which is an alarm", site.row("box")["node"], "box has failed")
+    holds("ha ls says why", "did not start", site.run("node1", "ha ls"))
+
+
+def stopped_on_lost_node(lab, site):
+    lab.sh("sed -i /bin.false/d /var/lib/lxc/box/config", node=(home := site.row("box")["node"]))
+    asker = next(node for node in NODES if node != home)
+    site.run(asker, "ha set box")
+    site.state_becomes("ha set tries it again", "box", "protected")
+    site.run(asker, f"guest create ct large {site.container} --memory 20G --start")
+    site.run(home, "guest stop box")
+    until(lambda: not site.row("box", asker)["wanted"], "it is not to run")
+    site.run(home, "guest create ct local " + site.container.replace("common", "local") + " --start")
+    site.run(home, "ha add local")
+    site.state_becomes("a guest on local storage is unprotected", "local", "unprotected", "does not reach", asker)
+    lab("fault", "off", home)
+    until(lambda: site.row("box", asker)["node"] != home, "box is given away")
+    there = site.row("box", asker)["node"]
+    check("the memory of guests without high availability counts", there != asker, there)
+    becomes("a stopped guest of a lost node is moved, and stays stopped", "STOPPED",
+            lambda: lab.lxc_state("box", node=there))
+    check("it starts there", eventually(lambda: site.attempt(there, "guest start box").returncode == 0))
+    site.state_becomes("one that can't move has failed", "local", "failed", f"{home} is not seen", asker)
+    lib.succeeds("it can be taken out of high availability without its node", site.attempt(asker, "ha remove local"))
+    site.run(asker, f"cluster remove {home} --confirm {home}")
+    site.state_becomes("two nodes protect nobody, and say so", "box", "unprotected", "two nodes", asker)
+
+
+def test(lab):
+    site = Site(lab)
+    settings(lab, site)
+    crashes(lab, site)
+    retries(lab, site)
+    stopped_on_lost_node(lab, site)
+
+
+lib.run(test, nodes=3, cluster=True)
