@@ -201,6 +201,7 @@ static void save(HaEntry *entry, const json_t *guest)
     g_autoptr(json_t) saved =
         json_pack("{s:s,s:s,s:s,s:O}", "native", entry->document->native, "node", agent->node,
                   "stamp", entry->firmware.stamp, "files", files);
+    document_keep_unknown(agent->store, path, saved, "");
     StoreTransaction *transaction = document_replace(agent->store, path, saved);
     store_transaction_require(transaction, owner, entry->document->revision);
     Saving *saving = g_new(Saving, 1);

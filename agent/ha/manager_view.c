@@ -74,6 +74,8 @@ void ha_status_publish(HaManager *manager)
     g_autoptr(json_t) before = document_read(store, path, NULL);
     g_autoptr(json_t) status = json_pack("{s:s*,s:I}", "trouble", ha_manager_trouble(manager),
                                          "memory", (json_int_t)other_memory(manager));
+    if (status)
+        document_keep_unknown(store, path, status, "trouble memory");
     if (!status || json_equal(status, before))
         return;
     manager->is_publishing = TRUE;
