@@ -21,7 +21,7 @@ class Site:
     def run(self, node, line):
         return self.lab("gantry", "-H", node, *shlex.split(line))
 
-    def call(self, node, method, **params):
+    def call(self, node, method, /, **params):
         """By a session that is opened again after the agent or the node has been restarted."""
         try:
             return self.sessions[node].call(method, **params)
