@@ -6,6 +6,7 @@
 #include "agent/cluster/recover.h"
 #include "agent/cluster/request.h"
 #include "agent/cluster/store.h"
+#include "agent/ha/manager.h"
 #include "agent/rpc/handlers.h"
 #include "agent/task/board.h"
 #include "backend/net/link.h"
@@ -263,7 +264,8 @@ static void serve_leave(Request *request)
     gboolean alone = wire_get_boolean(request->params, "alone", FALSE);
     if (needs_cluster(request, &error) &&
         needs_confirm(request, request->agent->node, &error) && !alone &&
-        cluster_needs_quorum(request, &error))
+        cluster_needs_quorum(request, &error) &&
+        ha_manager_lets_leave(request->agent->ha, &error))
         (void)rest_is_quorate(request, &error);
     if (error || alone)
         submit_leave(request, error);

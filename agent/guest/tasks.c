@@ -256,6 +256,32 @@ static void end_rename(Agent *agent, const TaskInfo *info)
         guest_table_expect(agent->guests, info->object, info->native);
 }
 
+/* One that high availability keeps restarting can be stopped between two starts, too. */
+static gboolean check_stop(TaskStart *start, GError **error)
+{
+    if (!ha_manager_wants(start->agent->ha, start->guest))
+        return check_act(start, error);
+    json_object_set_new(start->params, "managed", json_true());
+    return guest_answers(start->guest, error);
+}
+
+static gboolean run_stop(const TaskRequest *request, const Job *job, json_t **result,
+                         GError **error)
+{
+    GuestSettings settings;
+    GuestPresence here;
+    if (run_act(request, job, result, error))
+        return TRUE;
+    g_autoptr(GPtrArray) paths = guest_task_settings_read(request->settings, &settings);
+    if (!wire_get_boolean(request->params, "managed", FALSE) ||
+        !guest_driver_of_id(request->object)
+             ->mover->look(&settings, request->native, &here, NULL) ||
+        here.active)
+        return FALSE;
+    g_clear_error(error);
+    return TRUE;
+}
+
 static void note_start(Agent *agent, const TaskInfo *info)
 {
     ha_manager_note_wish(agent->ha, info, TRUE);
@@ -266,7 +292,7 @@ static void note_stop(Agent *agent, const TaskInfo *info)
     ha_manager_note_wish(agent->ha, info, FALSE);
 }
 
-static const char *const patient[] = {"guest.shutdown", "guest.reboot", NULL};
+static const char *const patient[] = {"guest.shutdown", "guest.reboot", "ha.start", NULL};
 
 #define ACT(name, its_lane, ...)                                                               \
     {                                                                                          \
@@ -338,14 +364,21 @@ const TaskKind guest_task_kinds[] = {
      .ended = end_rename},
     ACT("reset", POWER, .power = TRUE),
     ACT("resume", POWER, .power = TRUE, .helps = TRUE),
-    ACT("save", BULK, ),
+    ACT("save", BULK, .changed = note_stop),
     ACT("rollback", BULK, ),
     ACT("sendkey", POWER, .power = TRUE),
     ACT("shutdown", PATIENT, .power = TRUE, .helps = TRUE, .changed = note_stop),
     ACT("snapshot", BULK, ),
     ACT("snapshot_delete", BULK, .helps = TRUE),
     ACT("start", POWER, .power = TRUE, .changed = note_start),
-    ACT("stop", POWER, .power = TRUE, .helps = TRUE, .overrules = patient,
-        .changed = note_stop),
+    {.method = "guest.stop",
+     .lane = TASK_LANE_POWER,
+     .power = TRUE,
+     .helps = TRUE,
+     .overrules = patient,
+     .check = check_stop,
+     .run = run_stop,
+     .recover = recover_act,
+     .changed = note_stop},
     {.method = NULL},
 };

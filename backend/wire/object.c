@@ -61,6 +61,8 @@ static const ObjectField guest_fields[] = {
     {"mem_max", "integer", "bytes", "memory it may use"},
     {"tags", "strings", NULL, "tags, sorted"},
     {"pool", "string", NULL, "the pool that it is in"},
+    {"ha", "string", NULL,
+     "under high availability: protected, unprotected, recovering, failed or unknown"},
     {"autostart", "boolean", NULL, "starts with the node"},
     {"persistent", "boolean", NULL, "has a saved definition"},
     {"pending", "boolean", NULL, "the saved definition differs from the live one"},

@@ -58,6 +58,9 @@ if build_agent
   foreach name : ['view', 'lost', 'send']
     ring += '-Wl,--wrap=membership_' + name
   endforeach
+  # The keeper's watchdog, with a driver of the test's own.
+  unit_tests += [['ha', [wire, ha, peer, declare_dependency(link_args: '-Wl,--wrap=ioctl',
+    sources: '../../agent/ha/keeper_watchdog.c')]]]
   unit_tests += [['cluster_store', [agent, declare_dependency(link_args: ring)]]]
 endif
 foreach test : unit_tests

@@ -19,13 +19,19 @@ static const CommandColumn node_columns[] = {{"id", "NODE", AS_TEXT},
                                              {"agent", "AGENT", AS_TEXT},
                                              END};
 
-static const CommandColumn guest_columns[] = {
-    {"id", "ID", AS_TEXT},         {"name", "NAME", AS_TEXT},
-    {"node", "NODE", AS_TEXT},     {"state", "STATE", AS_TEXT},
-    {"cpu", "CPU%", AS_PERCENT},   {"vcpus", "VCPU", AS_TEXT},
-    {"mem_used", "MEM", AS_BYTES}, {"mem_max", "OF", AS_BYTES},
-    {"started", "UP", AS_SINCE},   {"addresses", "ADDRESS", AS_TEXT},
-    {"tags", "TAGS", AS_TEXT},     END};
+static const CommandColumn guest_columns[] = {{"id", "ID", AS_TEXT},
+                                              {"name", "NAME", AS_TEXT},
+                                              {"node", "NODE", AS_TEXT},
+                                              {"state", "STATE", AS_TEXT},
+                                              {"cpu", "CPU%", AS_PERCENT},
+                                              {"vcpus", "VCPU", AS_TEXT},
+                                              {"mem_used", "MEM", AS_BYTES},
+                                              {"mem_max", "OF", AS_BYTES},
+                                              {"started", "UP", AS_SINCE},
+                                              {"addresses", "ADDRESS", AS_TEXT},
+                                              {"tags", "TAGS", AS_TEXT},
+                                              {"ha", "HA", AS_TEXT},
+                                              END};
 
 static const CommandColumn snapshot_columns[] = {{"name", "SNAPSHOT", AS_TEXT},
                                                  {"created", "TAKEN", AS_WHEN},
@@ -47,9 +53,14 @@ static const CommandColumn cluster_guest_columns[] = {
     {"id", "ID", AS_TEXT},       {"name", "NAME", AS_TEXT}, {"node", "NODE", AS_TEXT},
     {"state", "STATE", AS_TEXT}, {"tags", "TAGS", AS_TEXT}, END};
 
-static const CommandColumn ha_columns[] = {
-    {"id", "ID", AS_TEXT},        {"name", "NAME", AS_TEXT},         {"node", "NODE", AS_TEXT},
-    {"wanted", "TO RUN", AS_YES}, {"priority", "PRIORITY", AS_TEXT}, END};
+static const CommandColumn ha_columns[] = {{"id", "ID", AS_TEXT},
+                                           {"name", "NAME", AS_TEXT},
+                                           {"node", "NODE", AS_TEXT},
+                                           {"wanted", "TO RUN", AS_YES},
+                                           {"priority", "PRIORITY", AS_TEXT},
+                                           {"state", "STATE", AS_TEXT},
+                                           {"reason", "WHY", AS_TEXT},
+                                           END};
 
 static const CommandColumn cluster_node_columns[] = {{"name", "NODE", AS_TEXT},
                                                      {"number", "ID", AS_TEXT},

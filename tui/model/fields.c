@@ -180,6 +180,7 @@ static const ModelField guest_fields[] = {
     FIELD(ModelGuest, "reason", "Reason", STRING, TEXT, 12, reason),
     WORD("kind", "Kind", 4, guest_kind),
     FIELD(ModelGuest, "pool", "Pool", STRING, TEXT, 10, pool),
+    FIELD(ModelGuest, "ha", "HA", STRING, TEXT, 11, ha),
     FIELD(ModelGuest, "task", "Task", STRING, TEXT, 12, task),
     FIELD(ModelGuest, "autostart", "auto", FLAG, YES, 4, autostart),
     FIELD(ModelGuest, "persistent", "kept", FLAG, YES, 4, persistent),

@@ -40,7 +40,7 @@ typedef struct {
     gint64 stale_since;
     float cpu, cpu_hour, cpu_peak, mem_max, mem_used, mem_rss;
     float disk_read, disk_write, disk_ops, net_in, net_out;
-    char *name, *reason, *tags, *pool, *addresses, *task;
+    char *name, *reason, *tags, *pool, *addresses, *task, *ha;
     char *native; /* what libvirt or LXC know it by */
 } ModelGuest;
 

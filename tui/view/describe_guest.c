@@ -448,6 +448,8 @@ void describe_guest_facts(Page *page, const ModelGuest *guest, const json_t *sho
                    json_array_size(json_object_get(detail, "snapshots")));
     if (guest->tags && *guest->tags)
         page_fact(page, "Tags", guest->tags);
+    if (guest->ha)
+        page_fact(page, "HA", guest->ha);
     if (guest->pool)
         page_fact(page, "Pool", guest->pool);
     put_known(page, "Description",

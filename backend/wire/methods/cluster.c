@@ -128,6 +128,9 @@ static const WireParameter settings_parameters[] = {
     {"ha_shutdown", WIRE_TYPE_STRING, false, .choices = "conditional|freeze|failover",
      .help = "what high-availability guests do when their node shuts down: wait for it "
              "(freeze), start elsewhere (failover), or wait only if it reboots (conditional)"},
+    {"ha_lease", WIRE_TYPE_INTEGER, false, 0, 60,
+     .help = "seconds, from 5, that a node may be cut off before its high-availability guests "
+             "start elsewhere; 0: ha.lease of gantryd.yaml"},
     {"unset", WIRE_TYPE_STRINGS, false, 1, 16, .help = "settings to reset to their defaults"},
     REVISION,
     END_OF_PARAMETERS};
