@@ -2,6 +2,7 @@
  * called. */
 #include "agent/cluster/addresses.h"
 #include "agent/cluster/cluster.h"
+#include "agent/cluster/nodes.h"
 #include "agent/cluster/request.h"
 #include "agent/rpc/handlers.h"
 #include "backend/corosync/quorum_device.h"
@@ -136,14 +137,32 @@ static gboolean all_reachable(const Request *request, const char *key, GError **
     return TRUE;
 }
 
+/* Before 0.2.0 an agent checks only an address that changes, and takes none back that it lacks.
+ */
+static gboolean all_can_restore_link(const Request *request, GError **error)
+{
+    g_autoptr(GPtrArray) nodes = corosync_conf_nodes(cluster_conf_of(request));
+    for (guint i = 0; i < nodes->len; i++) {
+        const char *name = ((const CorosyncNode *)nodes->pdata[i])->name;
+        g_autoptr(json_t) node = name ? cluster_nodes_find(request->agent->store, name) : NULL;
+        if (g_str_equal(wire_get_string(node, "agent", ""), "0.1.0"))
+            return wire_fail(
+                error, WIRE_ERROR_STATE,
+                "%s runs Gantry 0.1.0, which cannot bring the link back if the change "
+                "fails: upgrade that node first",
+                name);
+    }
+    return TRUE;
+}
+
 static void serve_address(Request *request)
 {
     GError *error = NULL;
     const char *name = cluster_asked(request, "node");
     const char *address = cluster_asked(request, "address");
     guint link = (guint)wire_get_integer(request->params, "link", 0);
-    if (cluster_needs_quorum(request, &error) && needs_spare_link(request, link, &error) &&
-        others_carry(request, link, &error)) {
+    if (cluster_needs_quorum(request, &error) && all_can_restore_link(request, &error) &&
+        needs_spare_link(request, link, &error) && others_carry(request, link, &error)) {
         g_autoptr(CorosyncNode) node = corosync_conf_node(cluster_conf_of(request), name);
         if (!node)
             wire_error_set_field(&error, WIRE_ERROR_NOT_FOUND, "node",

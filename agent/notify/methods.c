@@ -87,6 +87,7 @@ static StoreTransaction *build_new(const Store *store, gpointer user, GError **e
     g_autoptr(json_t) content =
         json_pack("{s:s,s:s,s:O*}", "to", to, "severity",
                   wire_get_string(request->params, "severity", "error"), "format", format);
+    document_keep_unknown(store, path, content, "format");
     return document_replace(store, path, content);
 }
 

@@ -46,9 +46,17 @@ typedef enum {
     DATABASE_UNUSABLE
 } DatabaseHealth;
 
+/* For a version that was released in two forms: it brings a file to the one that the table of
+ * migrations makes, before any of these, and after the same copy. */
+typedef struct {
+    const char *needed; /* a query for a number, 0 when the file is as it should be */
+    const char *script;
+} DatabaseRepair;
+
 typedef struct {
     const char *path;              /* its directory must exist; created with mode 0600 */
     const char *const *migrations; /* SQL scripts, NULL-terminated; must outlive it */
+    const DatabaseRepair *repair;  /* may be NULL; must outlive it */
     guint64 size_max;              /* bytes the file may take; 0: SQLite's own limit */
 } DatabaseSettings;
 

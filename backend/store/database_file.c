@@ -128,7 +128,7 @@ static gboolean sync_path(const char *path)
     return synced;
 }
 
-/* The way back to the release that wrote it. Under its name a copy is whole and on disk. */
+/* In case the migration goes wrong. Under its name a copy is whole and on disk. */
 static gboolean copy_before_migration(sqlite3 *handle, const char *path, gint64 version,
                                       GError **error)
 {
@@ -150,23 +150,33 @@ static gboolean copy_before_migration(sqlite3 *handle, const char *path, gint64 
     return FALSE;
 }
 
+static gboolean change_schema(sqlite3 *handle, const char *sql, gint64 version, GError **error)
+{
+    g_autofree char *script = g_strdup_printf(
+        "BEGIN IMMEDIATE; %s; PRAGMA user_version = %d; COMMIT", sql, (int)version);
+    if (database_run(handle, script, error))
+        return TRUE;
+    if (!sqlite3_get_autocommit(handle))
+        (void)sqlite3_exec(handle, "ROLLBACK", NULL, NULL, NULL);
+    return FALSE;
+}
+
 static gboolean migrate(sqlite3 *handle, const DatabaseSettings *settings, gint64 version,
                         GError **error)
 {
     const char *const *migrations = settings->migrations;
-    if (version > 0 && migrations[version] &&
+    const DatabaseRepair *repair = settings->repair;
+    gint64 repairs = 0;
+    if (repair && !query_integer(handle, repair->needed, &repairs, error))
+        return FALSE;
+    if (version > 0 && (repairs || migrations[version]) &&
         !copy_before_migration(handle, settings->path, version, error))
         return FALSE;
-    for (; migrations[version]; version++) {
-        g_autofree char *script =
-            g_strdup_printf("BEGIN IMMEDIATE; %s; PRAGMA user_version = %d; COMMIT",
-                            migrations[version], (int)version + 1);
-        if (database_run(handle, script, error))
-            continue;
-        if (!sqlite3_get_autocommit(handle))
-            (void)sqlite3_exec(handle, "ROLLBACK", NULL, NULL, NULL);
+    if (repair && repairs && !change_schema(handle, repair->script, version, error))
         return FALSE;
-    }
+    for (; migrations[version]; version++)
+        if (!change_schema(handle, migrations[version], version + 1, error))
+            return FALSE;
     return TRUE;
 }
 
@@ -183,13 +193,11 @@ static gboolean check_schema(DatabaseFile *file, const DatabaseSettings *setting
     }
     if (*version > known || *version < 0) {
         file->permanent = TRUE;
-        wire_error_set(
-            error, WIRE_ERROR_STORAGE,
-            "%s has schema version %" G_GINT64_FORMAT
-            ", this gantryd knows up to %" G_GINT64_FORMAT
-            ": it is not written; install the version of gantryd that wrote it, or go "
-            "back to the copy %s.v%" G_GINT64_FORMAT " from before the upgrade",
-            settings->path, *version, known, settings->path, known);
+        wire_error_set(error, WIRE_ERROR_STORAGE,
+                       "%s has schema version %" G_GINT64_FORMAT
+                       ", this gantryd knows up to %" G_GINT64_FORMAT
+                       ": it is not written; install the version of gantryd that wrote it",
+                       settings->path, *version, known);
         return FALSE;
     }
     if (*version == 0 && tables > 0) {

@@ -5,8 +5,7 @@
 
 #include <string.h>
 
-/* A released row is never edited: files that it made are out there. Version 2 was released in
- * two forms, with its last table called `former` or `alone`; the third row takes both. */
+/* A released row is never edited: files that it made are out there. */
 const char *const store_migrations[] = {
     "CREATE TABLE document (path TEXT PRIMARY KEY NOT NULL, revision INTEGER NOT NULL,"
     "  content BLOB NOT NULL) STRICT;"
@@ -23,14 +22,14 @@ const char *const store_migrations[] = {
     "  applied INTEGER NOT NULL, base BLOB NOT NULL) STRICT;"
     "CREATE TABLE alone (path TEXT PRIMARY KEY NOT NULL, revision INTEGER NOT NULL,"
     "  content BLOB NOT NULL) STRICT",
-
-    "CREATE TABLE IF NOT EXISTS alone (path TEXT PRIMARY KEY NOT NULL,"
-    "  revision INTEGER NOT NULL, content BLOB NOT NULL) STRICT;"
-    "CREATE TABLE IF NOT EXISTS former (path, revision, content);"
-    "INSERT OR IGNORE INTO alone SELECT path, revision, content FROM former;"
-    "DROP TABLE former",
     NULL,
 };
+
+/* The preview's version 2 has another name for its last table. A version 3 would shut 0.1.0 out
+ * of files that it can read. */
+const DatabaseRepair store_repair = {
+    .needed = "SELECT count(*) FROM sqlite_schema WHERE name = 'former'",
+    .script = "ALTER TABLE former RENAME TO alone"};
 
 static void bind_number(sqlite3_stmt *statement, int index, guint64 value)
 {

@@ -16,6 +16,7 @@
 #include "backend/store/replica.h"
 
 extern const char *const store_migrations[];
+extern const DatabaseRepair store_repair;
 
 /* One batch of the replica's, and the documents that go with it. */
 typedef struct {

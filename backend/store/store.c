@@ -342,6 +342,7 @@ Store *store_open(const StoreSettings *settings, const StoreEvents *events, gpoi
     store_machine_stop(store);
     store->database = database_open(&(DatabaseSettings){.path = settings->path,
                                                         .migrations = store_migrations,
+                                                        .repair = &store_repair,
                                                         .size_max = settings->file_max},
                                     on_health, store);
     return store;

@@ -138,9 +138,9 @@ def open_release(lab, release):
     task = max(recorded["same"]["task ls"], key=lambda row: row["log_size"])
     same(f"{release.name}: a task's log is whole", task["log_size"],
          len(lab.command("gantry", "-H", "node1", "task", "log", task["id"]).stdout.encode()))
-    for node in NODES:
-        lib.succeeds(f"{release.name}: {node} keeps a copy of its store as it was",
-                     lab.try_run("test", "-s", "/var/lib/gantry/store.db.v2", node=node))
+    same(f"{release.name}: the nodes keep a copy of their store if they have changed its form",
+         [release.name == "preview"] * 3,
+         [lab.try_run("test", "-s", "/var/lib/gantry/store.db.v2", node=node).returncode == 0 for node in NODES])
     run_program(lab, release.name, recorded)
     commands_of_the_preview(lab, release.name)
     if "backup ls" in recorded["same"]:

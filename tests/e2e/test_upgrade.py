@@ -61,10 +61,11 @@ class Site:
         self.version = subprocess.run([self.new, "--version"], capture_output=True, text=True).stdout.split()[1]
         lab("up", "--apart", len(NODES))
         self.today = lab.run("readlink", "/opt/gantry/build")
+        self.release = f"/srv/lab/releases/{COMMITS[name]}/build"
         for node in NODES:
             lab("fault", "off", node)
             lab.sh('ln -sfn "$1" /opt/gantry/build; find /var/lib/gantry -mindepth 1 -delete;' +
-                   (AS_PREVIEW if self.preview else ""), f"/srv/lab/releases/{COMMITS[name]}/build", node=node)
+                   (AS_PREVIEW if self.preview else ""), self.release, node=node)
             lab("fault", "on", node)
         for node in NODES:
             until(lambda: self.attempt(self.old, node, "guest ls").returncode == 0, f"{node} answers")
@@ -81,21 +82,22 @@ class Site:
         with contextlib.suppress(ValueError):
             return json.loads(ended.stdout)
 
-    def upgrade(self, node):
+    def upgrade(self, node, back=False):
         """As the package does: the files, then the daemons of Gantry and no other."""
-        self.lab.sh('ln -sfn "$1" /opt/gantry/build', self.today, node=node)
+        self.lab.sh('ln -sfn "$1" /opt/gantry/build', self.release if back else self.today, node=node)
         if self.preview:
             self.lab.sh("mv /etc/rc.gantryd.today /etc/rc.gantryd; pkill -P 1 -x sleep", node=node)
         else:
             self.lab.fault("term", "keeper", node)
             self.lab.fault("term", "launcher", node)
-        same(f"{self.name}: {node} is upgraded", self.version, self.lab.agent_restart(node=node).hello["agent"])
+        same(f"{self.name}: {node} {'goes back' if back else 'is upgraded'}", self.name if back else self.version,
+             self.lab.agent_restart(node=node).hello["agent"])
         until(lambda: self.attempt(self.new, node, f"guest set box --description {node}").returncode == 0,
               "its store takes changes")
 
     def processes(self):
         """Of the guests that never migrate."""
-        return {node: self.lab.sh("pgrep -f 'guest=stay|^.lxc monitor' | sort", node=node) for node in NODES}
+        return {node: self.lab.sh("pgrep -f 'guest=[s]tay|^.lxc monitor' | sort", node=node) for node in NODES}
 
     def migrates(self, what, guest, source, target, options=""):
         program = self.old if self.lab.rpc(source).hello["agent"] != self.version else self.new
@@ -162,6 +164,8 @@ def mixed(site):
                   table.returncode == 0 and len(table.stdout.splitlines()) == 7, table)
     same(f"{site.name}: node ls has each node's version", [site.version, "0.1.0", "0.1.0"],
          [row["agent"] for row in sorted(site.run(site.new, "node3", "node ls"), key=lambda row: row["id"])])
+    holds(f"{site.name}: a change of address waits for the old nodes", "node2 runs Gantry 0.1.0, which cannot",
+          site.attempt(site.new, "node1", "cluster address node1 1 192.0.2.1 --yes").stderr)
     consoles(site)
     site.migrates("a running VM migrates from old to new", "roam", "node2", "node1")
     site.migrates("and one with its disk", "heavy", "node2", "node1", "--with-disks")
@@ -200,6 +204,9 @@ def upgrade(site):
         mixed(site)
         site.upgrade("node2")
         between_new_nodes(site)
+        if not site.preview:
+            site.upgrade("node2", back=True)
+            site.upgrade("node2")
         site.upgrade("node3")
     finally:
         load.ended.set()

@@ -454,51 +454,45 @@ static gint64 number_in(const char *path, const char *sql)
     return number;
 }
 
-static void make_version_2(Fixture *fixture, const char *table)
+static void make_store_of_preview(Fixture *fixture)
 {
-    g_autofree char *rename = g_strdup_printf("ALTER TABLE alone RENAME TO %s", table);
     put(fixture, "a", "1");
     store_close(g_steal_pointer(&fixture->store));
-    run_sql(fixture->path,
-            "INSERT INTO alone VALUES ('guest/100', 7, x'7b7d'); PRAGMA user_version=2");
-    if (!g_str_equal(table, "alone"))
-        run_sql(fixture->path, rename);
+    run_sql(fixture->path, "INSERT INTO alone VALUES ('guest/100', 7, x'7b7d');"
+                           "ALTER TABLE alone RENAME TO former; PRAGMA user_version=2");
 }
 
-static void test_both_forms_of_version_2(Fixture *fixture, gconstpointer data)
+static void test_store_of_preview(Fixture *fixture, gconstpointer data)
 {
-    static const char *const tables[] = {"former", "alone"};
     g_autofree char *copy = g_strconcat(fixture->path, ".v2", NULL);
-    for (size_t i = 0; i < G_N_ELEMENTS(tables); i++) {
-        g_autofree char *count = g_strdup_printf("SELECT count(*) FROM %s", tables[i]);
-        struct stat status;
-        make_version_2(fixture, tables[i]);
-        open_store(fixture);
-        g_assert_cmpint(fixture->health, ==, DATABASE_WRITABLE);
-        assert_document(fixture, "a", "1");
-        g_assert_cmpint(number_in(fixture->path, "SELECT revision FROM alone"), ==, 7);
-        g_assert_cmpint(number_in(copy, "PRAGMA user_version"), ==, 2);
-        g_assert_cmpint(number_in(copy, count), ==, 1);
-        g_assert_cmpint(stat(copy, &status), ==, 0);
-        g_assert_cmpuint(status.st_mode & 0777, ==, 0600);
-        run_sql(fixture->path, "DELETE FROM alone");
-    }
+    struct stat status;
+    reopen_store(fixture);
+    g_assert_false(g_file_test(copy, G_FILE_TEST_EXISTS));
+    make_store_of_preview(fixture);
+    open_store(fixture);
+    g_assert_cmpint(fixture->health, ==, DATABASE_WRITABLE);
+    assert_document(fixture, "a", "1");
+    g_assert_cmpint(number_in(fixture->path, "SELECT revision FROM alone"), ==, 7);
+    g_assert_cmpint(number_in(copy, "PRAGMA user_version"), ==, 2);
+    g_assert_cmpint(number_in(copy, "SELECT revision FROM former"), ==, 7);
+    g_assert_cmpint(stat(copy, &status), ==, 0);
+    g_assert_cmpuint(status.st_mode & 0777, ==, 0600);
 }
 
 static void test_no_migration_without_copy(Fixture *fixture, gconstpointer data)
 {
     g_autofree char *copy = g_strconcat(fixture->path, ".v2", NULL);
-    make_version_2(fixture, "alone");
+    make_store_of_preview(fixture);
     g_assert_cmpint(g_mkdir(copy, 0700), ==, 0);
     open_store(fixture);
-    g_assert_cmpint(fixture->health, ==, DATABASE_READABLE);
-    assert_document(fixture, "a", "1");
+    g_assert_cmpint(fixture->health, !=, DATABASE_WRITABLE);
     g_assert_cmpuint(put(fixture, "a", "2"), ==, 0);
     g_assert_nonnull(strstr(fixture->message, "is not upgraded before it is copied"));
-    g_assert_cmpint(number_in(fixture->path, "PRAGMA user_version"), ==, 2);
+    g_assert_cmpint(number_in(fixture->path, "SELECT revision FROM former"), ==, 7);
     g_assert_cmpint(g_rmdir(copy), ==, 0);
     WAIT_FOR(fixture->health == DATABASE_WRITABLE);
-    g_assert_cmpint(number_in(copy, "PRAGMA user_version"), ==, 2);
+    g_assert_cmpuint(put(fixture, "b", "2"), >, 0);
+    assert_document(fixture, "a", "1");
 }
 
 static void test_foreign_database(Fixture *fixture, gconstpointer data)
@@ -592,7 +586,7 @@ int main(int argc, char **argv)
     ADD("not-a-database", test_not_a_database);
     ADD("newer-schema", test_newer_schema);
     ADD("older-schema", test_older_schema);
-    ADD("both-forms-of-version-2", test_both_forms_of_version_2);
+    ADD("store-of-preview", test_store_of_preview);
     ADD("no-migration-without-copy", test_no_migration_without_copy);
     ADD("foreign-database", test_foreign_database);
     ADD("becomes-writable", test_becomes_writable);

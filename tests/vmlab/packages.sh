@@ -14,7 +14,10 @@ check "there is a container" sh -c "lxc-create -n c1 -t busybox && sed -i '/^lxc
 check "it starts" within 60 gantry -H local guest start c1
 guest=$(lxc-info -pHn c1)
 gantry -H local guest set c1 --notes "keep me" >/dev/null 2>&1
+systemctl start gantry-api
 check "the packages are upgraded" apt install --reinstall /root/packages/*.deb
+check "the API's server still runs" systemctl is-active gantry-api
+systemctl stop gantry-api
 check "the agent answers" answers
 check "the guest has run on" guest_runs
 check "the agent's package is removed" apt remove gantry-agent
