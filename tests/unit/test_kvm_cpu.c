@@ -26,6 +26,14 @@ static const struct {
 static const char *const types[] = {"kvm64",         "qemu64",    "x86-64-v2",
                                     "x86-64-v2-AES", "x86-64-v3", "x86-64-v4"};
 
+static void look_up(const char *name, void *function)
+{
+    void *found = dlsym(RTLD_DEFAULT, name);
+    if (!found)
+        g_error("this libvirt does not export %s", name);
+    memcpy(function, &found, sizeof found);
+}
+
 static gboolean runs_on(size_t host, xmlNode *domain)
 {
     enum { TYPE_HOST = 0 }; /* virCPUType */
@@ -33,12 +41,10 @@ static gboolean runs_on(size_t host, xmlNode *domain)
     int (*compare)(int arch, void *host, const char *xml, bool fail, bool validate);
     int (*arch)(const char *name);
     void (*cpu_free)(void *cpu);
-    *(void **)&parse = dlsym(RTLD_DEFAULT, "virCPUDefParseXMLString");
-    *(void **)&compare = dlsym(RTLD_DEFAULT, "virCPUCompareXML");
-    *(void **)&arch = dlsym(RTLD_DEFAULT, "virArchFromString");
-    *(void **)&cpu_free = dlsym(RTLD_DEFAULT, "virCPUDefFree");
-    if (!parse || !compare || !arch || !cpu_free)
-        g_error("this libvirt does not export its comparison of CPUs");
+    look_up("virCPUDefParseXMLString", &parse);
+    look_up("virCPUCompareXML", &compare);
+    look_up("virArchFromString", &arch);
+    look_up("virCPUDefFree", &cpu_free);
     g_autofree char *text =
         g_strdup_printf("<cpu><arch>x86_64</arch><model>%s</model><vendor>%s</vendor></cpu>",
                         hosts[host].model, hosts[host].vendor);
