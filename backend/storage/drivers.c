@@ -123,7 +123,8 @@ guint64 storage_place_limit(const StoragePlace *place)
 /* What every storage has, of whatever kind. */
 static gboolean is_common(const char *name)
 {
-    static const char *const common[] = {"storage", "kind", "content", "nodes", NULL};
+    static const char *const common[] = {"storage", "kind",      "content", "nodes",
+                                         "replace", "unchecked", NULL};
     return g_strv_contains(common, name);
 }
 
