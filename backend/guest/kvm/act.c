@@ -2,6 +2,7 @@
 #include "backend/guest/kvm/act.h"
 #include "backend/guest/kvm/events.h"
 #include "backend/guest/kvm/keys.h"
+#include "backend/guest/kvm/move.h"
 #include "backend/guest/kvm/snapshots.h"
 #include "backend/guest/kvm/xml.h"
 
@@ -49,6 +50,7 @@ static gboolean act_resume(const KvmAct *act, GError **error)
 {
     int state = 0;
     (void)virDomainGetState(act->domain, &state, NULL, 0);
+    kvm_move_reclaim_disks(act->domain); /* it may have migrated while paused */
     return check(act,
                  state == VIR_DOMAIN_PMSUSPENDED ? virDomainPMWakeup(act->domain, 0)
                                                  : virDomainResume(act->domain),

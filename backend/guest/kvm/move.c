@@ -3,6 +3,8 @@
 #include "backend/wire/message.h"
 
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 /* ---- the definition at its new place ---- */
 
@@ -134,11 +136,52 @@ void kvm_move_abort(KvmConnection *connection, const char *native)
         (void)virDomainAbortJob(domain);
 }
 
+/* Whether libvirt gives this disk to QEMU's user, and takes it back. */
+static gboolean is_relabelled(const xmlNode *disk)
+{
+    const xmlNode *label = kvm_xml_child(kvm_xml_child(disk, "source"), "seclabel");
+    for (; label; label = kvm_xml_next(label))
+        if (g_strcmp0(kvm_xml_attribute(label, "model"), "dac") == 0)
+            return FALSE;
+    return !kvm_xml_child(disk, "readonly") && !kvm_xml_child(disk, "shareable");
+}
+
+static gboolean may_write(const struct stat *status, uid_t uid, gid_t gid)
+{
+    return uid == 0 || status->st_uid == uid || (status->st_mode & S_IWOTH) ||
+           (status->st_gid == gid && (status->st_mode & S_IWGRP));
+}
+
+void kvm_move_reclaim_disks(KvmDomain *domain)
+{
+    g_autoptr(KvmXml) xml = kvm_domain_xml(domain, 0, NULL);
+    const xmlNode *root = xml ? kvm_xml_root(xml) : NULL;
+    const xmlNode *label = kvm_xml_child(root, "seclabel");
+    while (label && g_strcmp0(kvm_xml_attribute(label, "model"), "dac") != 0)
+        label = kvm_xml_next(label);
+    /* "+64055:+110" */
+    const char *owner = kvm_xml_text(kvm_xml_child(label, "imagelabel"));
+    g_auto(GStrv) ids = g_strsplit_set(owner ? owner : "", "+:", -1);
+    guint64 uid, gid;
+    if (g_strcmp0(kvm_xml_attribute(label, "relabel"), "yes") != 0 || g_strv_length(ids) != 4 ||
+        !kvm_xml_number(ids[1], &uid) || !kvm_xml_number(ids[3], &gid))
+        return;
+    const xmlNode *disk = kvm_xml_child(kvm_xml_child(root, "devices"), "disk");
+    for (; disk; disk = kvm_xml_next(disk)) {
+        const char *file = kvm_xml_attribute(kvm_xml_child(disk, "source"), "file");
+        struct stat status;
+        if (file && is_relabelled(disk) && stat(file, &status) == 0 &&
+            !may_write(&status, (uid_t)uid, (gid_t)gid))
+            (void)!chown(file, (uid_t)uid, (gid_t)gid);
+    }
+}
+
 gboolean kvm_move_resume(KvmConnection *connection, const char *native, GError **error)
 {
     g_autoptr(KvmDomain) domain = kvm_domain_find(connection, native, error);
     if (!domain)
         return FALSE;
+    kvm_move_reclaim_disks(domain);
     if (virDomainResume(domain) == 0)
         return TRUE;
     int now = VIR_DOMAIN_NOSTATE;

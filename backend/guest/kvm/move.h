@@ -68,6 +68,11 @@ gboolean kvm_move_state(KvmConnection *connection, const char *native, GuestPres
                         GError **error);
 /* Asks libvirt to give up the job that it does on it. */
 void kvm_move_abort(KvmConnection *connection, const char *native);
+/* Before a domain is resumed. The libvirt of the node that a migration has left, or has failed
+ * to reach, gives the disk files back to root unless it knows their file system as shared; and
+ * QEMU opens them anew when it goes on. So they are given to its user again. If that fails, the
+ * resume says so. */
+void kvm_move_reclaim_disks(KvmDomain *domain);
 gboolean kvm_move_resume(KvmConnection *connection, const char *native, GError **error);
 /* Ends it if it is active, and removes its definition; its disks stay. */
 gboolean kvm_move_remove(KvmConnection *connection, const char *native, GError **error);
