@@ -24,6 +24,9 @@ def adding(lab, rpc):
     lab.sh("mkdir /srv/local/usb")
     refused("nor a mount point with nothing on it", "unavailable", "--unchecked", rpc, "storage.add", storage="usb",
             kind="dir", path="/srv/local/usb", mountpoint=True)
+    succeeds("unless that is asked for",
+             gantry(lab, "storage add usb dir --path /srv/local/usb --mountpoint --unchecked"))
+    rpc.call("storage.remove", storage="usb", confirm="usb")
     rpc.call("storage.add", storage="aaa", kind="dir", path="/srv/local/new/aaa")
     for node in ("node1", "node2"):
         session = lab.rpc(node)
@@ -44,6 +47,9 @@ def defaults(lab, rpc):
                 **{**dict(storage="aaa", kind="dir", path="/srv/local/new/aaa"), **change})
     same("its limit may change", None,
          rpc.refusal("storage.add", storage="aaa", kind="dir", path="/srv/local/new/aaa/", limit=1 << 30))
+    for path in ("/srv/local/other", "/srv/local/new/aaa"):
+        same(f"with replace its path becomes {path}", None,
+             rpc.refusal("storage.add", storage="aaa", kind="dir", path=path, replace=True))
     holds("a clone's empty TPM is pointed out", "Warning: twin has a new, empty TPM",
           gantry(lab, "guest clone web twin").stderr)
 
