@@ -18,7 +18,7 @@ def mistakes(console):
     with proves("a mistake stands below its field as soon as the cursor leaves it"):
         console.go("+", "Create a guest", r"Number +\(default: the lowest free one\)")
         console.go(["Tab", "web", PAGE, PAGE, "Tab", "Tab", "Tab"], "CPU limit +0 +CPUs")
-        console.go(["Tab", "Tab", "4096", "Tab"], r"Memory +4096 .*\n.*Memory must be a size from 16")
+        console.go(["Tab", "Tab", "4K", "Tab"], r"Memory +4K .*\n.*Memory must be a size from 16")
     with proves("the summary lists it, and Enter goes back to the field"):
         to_summary(console, "CPU and memory, Memory: Memory must be")
         console.go("Enter", "the guest's memory size")
