@@ -180,7 +180,8 @@ static const WireParameter restore_parameters[] = {
      .help = "any storage for the restored disks; default: their original storage"},
     {"disks", WIRE_TYPE_STRINGS, false, 1, 64, .label = "Only the disks",
      .help = "restore only these disks of a VM, e.g. vda,vdb"},
-    {"same_macs", WIRE_TYPE_BOOLEAN, false, .label = "Same MACs",
+    /* In no form: a switch can't show that the default is neither yes nor no. */
+    {"same_macs", WIRE_TYPE_BOOLEAN, false, .label = "",
      .help = "keep the MAC addresses; default: unless a guest of the cluster has one of them"},
     {"unique", WIRE_TYPE_BOOLEAN, false, .label = "New MACs and UUID",
      .help = "make new MAC addresses and a new UUID; use when the original runs elsewhere"},
