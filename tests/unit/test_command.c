@@ -221,6 +221,7 @@ static void test_methods_have_commands(void)
         "cluster.rename", "guest.plan", /* guest migrate */
         "guest.migrate", "cluster.settings", "cluster.console", "cluster.console_set",
         "image.put",                                        /* after a file's sum is known */
+        "backup.settings",                                  /* each backup calls it */
         "ha.start",                                         /* the manager calls it */
         "guest.unused",                                     /* guest disks */
         "network.plan",                                     /* network set, add and remove */

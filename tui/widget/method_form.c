@@ -62,9 +62,10 @@ static bool is_switch(const WireParameter *row)
     return row->type == WIRE_TYPE_BOOLEAN;
 }
 
+/* An empty label keeps a parameter out of all forms. */
 static bool applies(const MethodForm *form, const Field *field)
 {
-    return wire_parameter_applies(field->row, form->chosen);
+    return *label_of(field) && wire_parameter_applies(field->row, form->chosen);
 }
 
 /* The initial text may depend on other fields: on the device that the form is about, or on the
