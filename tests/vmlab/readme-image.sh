@@ -47,7 +47,8 @@ disk() {
         $("$here/readme-lines" Install | grep '\.deb')
         apt-get autoremove --purge
         dpkg --purge gantry gantry-agent
-        apt-get clean"
+        apt-get clean
+        apt-cache gencaches"
     truncate -s 100G "$place/disk.new"
     # shellcheck disable=SC2016
     unshare --mount sh -ec '
