@@ -39,7 +39,7 @@ typedef struct {
     KeeperNet net;
     Watchdog watchdog;
     KeeperFlush flush;
-    json_t *told; /* by the agent, see keeper.h; and "cgroups", which were found */
+    json_t *told; /* by the agent, see keeper.h; and its own "cgroups" and "device" */
     GPtrArray *guests;
     Record *record;
     int listener, clients[CLIENTS];
@@ -145,17 +145,32 @@ static void step(Keeper *keeper, LeaseEvent event)
         (void)fprintf(stderr, "this node holds a lease\n");
 }
 
+/* Another device takes the place of one that is armed only when that is at rest again, also
+ * under the next keeper. */
+static gboolean check_watchdog(Keeper *keeper)
+{
+    const char *last = wire_get_string(keeper->told, "device", NULL);
+    const char *path =
+        wire_get_string(json_object_get(keeper->told, "members"), "watchdog", "/dev/watchdog");
+    if (last && keeper->watchdog.is_armed)
+        path = last;
+    gboolean works = watchdog_check(&keeper->watchdog, path, keeper->lease.times.wanted);
+    if (g_strcmp0(last, keeper->watchdog.path) != 0) {
+        json_object_set_new(keeper->told, "device", json_string(keeper->watchdog.path));
+        save(keeper);
+    }
+    return works;
+}
+
 /* A node whose watchdog does not work asks for no lease, so that the others take its guests.
  * One that holds a lease keeps it, and the watchdog, until no guest has a process here. */
 static void review_need(Keeper *keeper)
 {
-    const char *path =
-        wire_get_string(json_object_get(keeper->told, "members"), "watchdog", "/dev/watchdog");
     gboolean need = keeper->needed || keeper->has_processes;
-    if (is_idle(keeper) || !keeper->watchdog.path) {
-        gboolean works = watchdog_check(&keeper->watchdog, path, keeper->lease.times.wanted);
-        need = is_idle(keeper) ? works && keeper->needed : need;
-    }
+    if (is_idle(keeper))
+        need = check_watchdog(keeper) && keeper->needed;
+    else if (!keeper->watchdog.path)
+        (void)check_watchdog(keeper);
     step(keeper, (LeaseEvent){.kind = LEASE_NEED, .need = need});
     if (keeper->lease.phase != LEASE_ENDING)
         keeper_flush_prepare(&keeper->flush, json_object_get(keeper->told, "paths"));
@@ -332,6 +347,7 @@ static void take_news(Keeper *keeper, const json_t *question)
     gboolean times = is_news(keeper, question, "lease");
     gboolean paths = is_news(keeper, question, "paths");
     (void)is_news(keeper, question, "cgroups");
+    (void)is_news(keeper, question, "device");
     if (json_object_get(question, "members") && !json_object_get(question, "lease"))
         times |= json_object_del(keeper->told, "lease") == 0;
     if (members)
