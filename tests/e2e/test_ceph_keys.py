@@ -41,6 +41,7 @@ def from_keyring(lab, rpc):
                          lab.virsh("dumpxml", "old"), flags=re.S)
     lab.run("virsh", "define", "/dev/stdin", input=as_released)
     lib.fails("as 0.1.0 defined it, it does not start", lab.try_run("virsh", "start", "old"))
+    becomes("and stays off", "stopped", lambda: rpc.state("old"))
     done("Gantry starts it", rpc, "guest.start", guest="old", paused=True)
     definition = lab.virsh("dumpxml", "--inactive", "old")
     holds("with a secret in its definition", "usage='gantry-plain'", definition)
