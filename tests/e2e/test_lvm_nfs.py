@@ -103,8 +103,8 @@ def nfs(lab, rpc, source):
 
     lab.run("rpc.nfsd", "0")
     becomes("the storages of a server that is gone are given up", 4,
-            lambda: sum(str(one["reason"]).endswith("check its server or disk")
-                        for one in rpc.call("storage.list")["storages"] if one["type"] == "nfs"))
+            lambda: sum(str(one.get("reason")).endswith("check its server or disk")
+                        for one in rpc.call("storage.list")["storages"] if one.get("type") == "nfs"))
 
 
 def test(lab):
