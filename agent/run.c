@@ -101,10 +101,18 @@ static void keep_name(const Run *run, AgentConfig *fresh)
     fresh->node = g_strdup(run->agent.config->node);
 }
 
-static void warn_of_unknown_keys(const AgentConfig *config)
+/* A mistyped key can cost somebody their role, so the log is not enough. */
+static void warn_of_unknown_keys(const Agent *agent)
 {
-    for (guint i = 0; i < config->warnings->len; i++)
-        g_warning("%s", (const char *)config->warnings->pdata[i]);
+    const GPtrArray *warnings = agent->config->warnings;
+    for (guint i = 1; i < warnings->len; i++)
+        g_warning("%s", (const char *)warnings->pdata[i]);
+    if (warnings->len)
+        alarms_raise(agent->alarms, EVENT_WARNING, "configuration", agent->node, "%s%s",
+                     (const char *)warnings->pdata[0],
+                     warnings->len > 1 ? ", and so are others: see gantryd --check" : "");
+    else
+        alarms_clear(agent->alarms, "configuration");
 }
 
 static gboolean on_reload(gpointer user)
@@ -122,7 +130,7 @@ static gboolean on_reload(gpointer user)
         run->agent.config = fresh;
         run->agent.node = fresh->node;
         log_set_level(fresh->log_level);
-        warn_of_unknown_keys(fresh);
+        warn_of_unknown_keys(&run->agent);
         task_board_reload(run->agent.tasks);
         storage_table_reload(run->agent.storages);
         conf_agent_free(before);
@@ -301,6 +309,7 @@ static void start_parts(Run *run)
     agent->cluster = cluster_part_new(agent);
     agent->sessions = session_table_new(agent);
     agent->store = store_open(&(StoreSettings){.path = store_path}, &store_events, run);
+    warn_of_unknown_keys(agent);
 }
 
 static void stop_parts(Run *run)
@@ -345,7 +354,6 @@ int run_main(const char *config_path)
         return 2;
     }
     log_open(run.agent.config->log_level);
-    warn_of_unknown_keys(run.agent.config);
     umask(0077);
     /* For the children: why is said in backend/guest/lxc/act.h. */
     (void)g_setenv("LXC_MEMFD_REXEC", "1", TRUE);

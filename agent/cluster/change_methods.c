@@ -141,18 +141,12 @@ static gboolean all_reachable(const Request *request, const char *key, GError **
  */
 static gboolean all_can_restore_link(const Request *request, GError **error)
 {
-    g_autoptr(GPtrArray) nodes = corosync_conf_nodes(cluster_conf_of(request));
-    for (guint i = 0; i < nodes->len; i++) {
-        const char *name = ((const CorosyncNode *)nodes->pdata[i])->name;
-        g_autoptr(json_t) node = name ? cluster_nodes_find(request->agent->store, name) : NULL;
-        if (g_str_equal(wire_get_string(node, "agent", ""), "0.1.0"))
-            return wire_fail(
-                error, WIRE_ERROR_STATE,
-                "%s runs Gantry 0.1.0, which cannot bring the link back if the change "
-                "fails: upgrade that node first",
-                name);
-    }
-    return TRUE;
+    g_autofree char *old = cluster_nodes_older(request->agent->store, "0.2.0", NULL);
+    return !old ||
+           wire_fail(error, WIRE_ERROR_STATE,
+                     "%s runs Gantry 0.1.0, which cannot bring the link back if the change "
+                     "fails: upgrade that node first",
+                     old);
 }
 
 static void serve_address(Request *request)

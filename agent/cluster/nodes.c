@@ -328,3 +328,28 @@ gboolean cluster_nodes_is_preview(const Store *store, const char *name)
     return g_str_equal(wire_get_string(node, "agent", ""), "0.1.0") &&
            !json_object_get(node, "host");
 }
+
+typedef struct {
+    const Store *store;
+    const char *release, *only;
+    char *found;
+} Older;
+
+static gboolean find_older(const StoreDocument *document, gpointer user)
+{
+    Older *older = user;
+    const char *name = document->path + strlen(FOLDER "/");
+    g_autoptr(json_t) node = document_parse(document->content);
+    const char *agent = wire_get_string(node, "agent", older->release);
+    if (!json_object_get(node, "removed") && (!older->only || g_str_equal(older->only, name)) &&
+        (strverscmp(agent, older->release) < 0 || cluster_nodes_is_preview(older->store, name)))
+        older->found = g_strdup(name);
+    return !older->found;
+}
+
+char *cluster_nodes_older(const Store *store, const char *release, const char *only)
+{
+    Older older = {store, release, only, NULL};
+    store_each(store, FOLDER, find_older, &older);
+    return older.found;
+}

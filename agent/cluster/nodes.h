@@ -46,3 +46,6 @@ json_t *cluster_nodes_find(const Store *store, const char *name);
 /* Whether the node's agent is of the preview, which calls itself 0.1.0 but names no host. A
  * 0.1.0 that has never reached libvirt is taken for it too. */
 gboolean cluster_nodes_is_preview(const Store *store, const char *name);
+/* The name of a member whose agent is older than a release ("0.2.0"), or NULL. The preview is
+ * older than 0.1.0. only: no other node counts; may be NULL. The caller frees it. */
+char *cluster_nodes_older(const Store *store, const char *release, const char *only);

@@ -366,8 +366,8 @@ static void judge_store(const ClusterFacts *facts, GPtrArray *list)
             facts->node, facts->node, facts->node);
     else if (store->state == STORE_FAILING)
         add(list, EVENT_ERROR, g_strdup("cluster/store"), facts->node,
-            "%s keeps nothing of what is changed in the cluster now, the others go on without "
-            "it%s%s",
+            "%s keeps nothing of what is changed in the cluster now, and the others go on "
+            "only if they are a majority%s%s",
             facts->node, facts->store_trouble ? ": " : "",
             facts->store_trouble ? facts->store_trouble : "");
     else if (store->state == STORE_NO_MAJORITY && quorate)

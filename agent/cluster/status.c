@@ -131,6 +131,30 @@ static json_t *device_json(const ClusterFacts *facts)
     return object;
 }
 
+/* Members whose agent takes no part. They are no ClusterProblem, which is an alarm: a node
+ * raises its own, and an agent that restarts is no reason for one. */
+static void add_other_agents(json_t *list, const ClusterFacts *facts)
+{
+    gboolean hears = facts->store_part && facts->store_settled && facts->store.grouped;
+    for (guint i = 0; hears && facts->view && i < facts->view->nodes->len; i++) {
+        const MembershipNode *node = facts->view->nodes->pdata[i];
+        const ClusterStorePeer *peer = cluster_store_peer(facts->store_part, node->id);
+        if (!node->member || !node->name || g_str_equal(node->name, facts->node) ||
+            (peer && peer->state != STORE_FAILING && peer->state != STORE_DIVERGED))
+            continue;
+        g_autofree char *text =
+            peer
+                ? g_strdup_printf("the store of %s is %s: gantry -H %s cluster status says why",
+                                  node->name, store_state_name(peer->state), node->name)
+                : g_strdup_printf(
+                      "gantryd on %s does not answer: see systemctl status gantryd there",
+                      node->name);
+        json_array_append_new(list,
+                              json_pack("{s:s,s:o,s:o}", "severity", "warning", "object",
+                                        wire_string(node->name), "text", wire_string(text)));
+    }
+}
+
 static json_t *problems_json(const ClusterFacts *facts)
 {
     g_autoptr(GPtrArray) problems = cluster_problems(facts);
@@ -142,6 +166,7 @@ static json_t *problems_json(const ClusterFacts *facts)
                             problem->severity == EVENT_ERROR ? "error" : "warning", "object",
                             wire_string(problem->object), "text", wire_string(problem->text)));
     }
+    add_other_agents(list, facts);
     return list;
 }
 

@@ -19,6 +19,9 @@ static void answer_rows(Request *request, const char *name, json_t *rows, const 
 
 static void on_events(json_t *rows, const GError *error, gpointer user)
 {
+    const Request *request = user;
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        json_object_set_new(json_array_get(rows, i), "node", json_string(request->agent->node));
     answer_rows(user, "events", rows, error);
 }
 

@@ -1,4 +1,5 @@
 /* Changes of the documents of schedules. */
+#include "agent/cluster/nodes.h"
 #include "agent/notify/message.h"
 #include "agent/rpc/audit.h"
 #include "agent/schedule/calendar.h"
@@ -64,7 +65,33 @@ static void take_common(json_t *schedule, const Request *request)
 }
 
 /* What would be called must be a task that people may start, with parameters that it takes. */
-static gboolean check_call(const json_t *schedule, GError **error)
+/* Each node starts its own runs: an older one would skip them, or refuse each. */
+static gboolean all_can_run(const Store *store, const json_t *schedule,
+                            const WireMethod *method, GError **error)
+{
+    const char *node = wire_get_string(schedule, "node", "");
+    const char *only = *node && !g_str_equal(node, "all") ? node : NULL;
+    g_autofree char *preview = cluster_nodes_older(store, "0.1.0", only);
+    if (preview)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s runs the preview of Gantry, which has no schedules: upgrade it "
+                         "first, or name another node with --node",
+                         preview);
+    for (const WireParameter *p = method->parameters; p && p->name; p++) {
+        g_autofree char *old =
+            p->since && json_object_get(json_object_get(schedule, "params"), p->name)
+                ? cluster_nodes_older(store, p->since, only)
+                : NULL;
+        if (old)
+            return wire_fail_field(error, WIRE_ERROR_STATE, p->name,
+                                   "%s needs Gantry %s, and %s would refuse every run: upgrade "
+                                   "that node first",
+                                   p->name, p->since, old);
+    }
+    return TRUE;
+}
+
+static gboolean check_call(const Store *store, const json_t *schedule, GError **error)
 {
     const char *name = wire_get_string(schedule, "method", "");
     const json_t *params = json_object_get(schedule, "params");
@@ -82,7 +109,8 @@ static gboolean check_call(const json_t *schedule, GError **error)
                                  "%s is secret, and everybody may see a schedule", p->name);
             return FALSE;
         }
-    return wire_method_check(method, params, error);
+    return wire_method_check(method, params, error) &&
+           all_can_run(store, schedule, method, error);
 }
 
 StoreTransaction *schedule_build_new(const Request *request, const char *method,
@@ -102,7 +130,7 @@ StoreTransaction *schedule_build_new(const Request *request, const char *method,
         json_pack("{s:s,s:O,s:o,s:I}", "method", method, "params", params, "owner",
                   wire_string(request->user), "since", (json_int_t)now_seconds());
     take_common(schedule, request);
-    return check_call(schedule, error) ? document_replace(store, path, schedule) : NULL;
+    return check_call(store, schedule, error) ? document_replace(store, path, schedule) : NULL;
 }
 
 StoreTransaction *schedule_build_change(const Request *request, const char *method,
@@ -131,7 +159,7 @@ StoreTransaction *schedule_build_change(const Request *request, const char *meth
         else
             json_object_set(own, name, value);
     }
-    return check_call(schedule, error) ? document_replace(store, path, schedule) : NULL;
+    return check_call(store, schedule, error) ? document_replace(store, path, schedule) : NULL;
 }
 
 /* ---- is the time one? ---- */

@@ -362,12 +362,17 @@ static gboolean read_replica(sqlite3 *handle, StoreSnapshot *snapshot, GError **
 
 gboolean store_disk_read(sqlite3 *handle, StoreSnapshot *snapshot, GError **error)
 {
+    /* The preview's file is read as it is while it can't be repaired, as on a full disk. */
+    gboolean former = sqlite3_table_column_metadata(handle, NULL, "former", NULL, NULL, NULL,
+                                                    NULL, NULL, NULL) == SQLITE_OK;
     /* By rowid: a damaged index then costs nothing. */
     snapshot->whole =
         read_documents(handle, "SELECT path, revision, content FROM document NOT INDEXED",
                        snapshot->documents, error) &&
         read_revision(handle, snapshot, error) &&
-        read_documents(handle, "SELECT path, revision, content FROM alone NOT INDEXED",
+        read_documents(handle,
+                       former ? "SELECT path, revision, content FROM former NOT INDEXED"
+                              : "SELECT path, revision, content FROM alone NOT INDEXED",
                        snapshot->alone, error);
     return snapshot->whole && read_replica(handle, snapshot, error);
 }

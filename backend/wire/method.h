@@ -59,6 +59,8 @@ typedef struct {
     bool disturbs; /* a guest's field: writing it costs the guest something, so an unchanged
                       value is not written again */
 
+    const char *since; /* "0.2.0": older agents refuse it; NULL: all with schedules know it */
+
     /* For long rows, whose form has pages. All may be NULL. */
     const char *label; /* for people; the name when absent */
     const char *page;  /* where it stands; that of the row above when absent */

@@ -145,6 +145,15 @@ def open_release(lab, release):
     commands_of_the_preview(lab, release.name)
     if "backup ls" in recorded["same"]:
         restored(lab)
+    else:
+        lab("fault", "diskfull", "node2")
+        ask(lab, "cluster settings --notes " + "x" * 60000)
+        check("cluster status names another node whose store fails", eventually(
+            lambda: "the store of node2 is failing" in ask(lab, "cluster status")[2]))
+        lab.sh("mv /etc/rc.gantryd /etc/rc.gantryd.away", node="node3")
+        lab.fault("kill", "gantryd", "node3")
+        check("and one whose agent has not come back", eventually(
+            lambda: "gantryd on node3 does not answer" in ask(lab, "cluster status")[2]))
     lab("down")
 
 
@@ -183,7 +192,7 @@ def later_release(lab):
     lab.run("tee", "-a", "/etc/gantry/gantryd.yaml", input="later: true\n")
     lab("fault", "on", "node1")
     lib.until(lambda: ask(lab, "guest show a")[0] == 0, "the agent answers")
-    lib.holds("a key of a later gantryd.yaml is a warning", 'unknown key "later"', lab.run("cat", "/var/log/gantryd.log"))
+    lib.holds("a key of a later gantryd.yaml is a warning", 'unknown key "later"', ask(lab, "alarm ls")[1])
     for _, change in DOCUMENTS.values():
         lab("gantry", "-H", "node1", *change.split())
     lib.until(lambda: [guest["name"] for guest in ask(lab, "cluster guests")[1]] == ["b"], "the store has the name")

@@ -166,6 +166,9 @@ def mixed(site):
          [row["agent"] for row in sorted(site.run(site.new, "node3", "node ls"), key=lambda row: row["id"])])
     holds(f"{site.name}: a change of address waits for the old nodes", "node2 runs Gantry 0.1.0, which cannot",
           site.attempt(site.new, "node1", "cluster address node1 1 192.0.2.1 --yes").stderr)
+    holds(f"{site.name}: so does a job that they could not run",
+          "has no schedules" if site.preview else "would refuse every run",
+          site.attempt(site.new, "node1", "backup job-add other 03:00 --storage local --full-days 7").stderr)
     consoles(site)
     site.migrates("a running VM migrates from old to new", "roam", "node2", "node1")
     site.migrates("and one with its disk", "heavy", "node2", "node1", "--with-disks")

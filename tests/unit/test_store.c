@@ -485,7 +485,8 @@ static void test_no_migration_without_copy(Fixture *fixture, gconstpointer data)
     make_store_of_preview(fixture);
     g_assert_cmpint(g_mkdir(copy, 0700), ==, 0);
     open_store(fixture);
-    g_assert_cmpint(fixture->health, !=, DATABASE_WRITABLE);
+    g_assert_cmpint(fixture->health, ==, DATABASE_READABLE);
+    g_assert_true(store_knows(fixture->store, NULL));
     g_assert_cmpuint(put(fixture, "a", "2"), ==, 0);
     g_assert_nonnull(strstr(fixture->message, "is not upgraded before it is copied"));
     g_assert_cmpint(number_in(fixture->path, "SELECT revision FROM former"), ==, 7);

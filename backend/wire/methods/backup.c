@@ -38,21 +38,27 @@
 /* How a guest is read. */
 #define FULL                                                                                   \
     {                                                                                          \
-        "full", WIRE_TYPE_BOOLEAN, false, .help = "read everything, not only what has changed" \
+        "full", WIRE_TYPE_BOOLEAN, false, .since = "0.2.0",                                    \
+                                          .help = "read everything, not only what has changed" \
     }
 #define READING                                                                                \
-    {"full_days", WIRE_TYPE_INTEGER,                                                           \
-     false,       0,                                                                           \
-     3650,        .help = "read everything if that was last done N days ago; default: 30"},    \
+    {"full_days",                                                                              \
+     WIRE_TYPE_INTEGER,                                                                        \
+     false,                                                                                    \
+     0,                                                                                        \
+     3650,                                                                                     \
+     .since = "0.2.0",                                                                         \
+     .help = "read everything if that was last done N days ago; default: 30"},                 \
         {"freeze_timeout",                                                                     \
          WIRE_TYPE_INTEGER,                                                                    \
          false,                                                                                \
          0,                                                                                    \
          3600,                                                                                 \
+         .since = "0.2.0",                                                                     \
          .help = "seconds that a VM's agent gets to freeze its file systems; default: 60"},    \
     {                                                                                          \
         "no_freeze", WIRE_TYPE_BOOLEAN, false,                                                 \
-            .help = "do not ask a VM's agent to freeze its file systems"                       \
+            .since = "0.2.0", .help = "do not ask a VM's agent to freeze its file systems"     \
     }
 
 static const WireParameter run_parameters[] = {
