@@ -45,6 +45,7 @@ if build_agent
 endif
 if build_console
   subdir('tui')
+  install_subdir('docs', install_dir: get_option('datadir') / 'doc/gantry')
 endif
 subdir('man')
 if build_tests

@@ -42,8 +42,6 @@ def in_console():
 def add(lab, rpc):
     lab.vm("db")
     share(lab, "db")
-    # libvirt does not know that the lab's directory is shared, and takes the disk from QEMU after a migration.
-    lab.run("chmod", "666", "/srv/shared/db.qcow2")
     done("the guest starts", rpc, "guest.start", guest="db")
     same("all nodes could start it", {}, rpc.call("ha.add", guest="db", priority=5))
     in_console()
