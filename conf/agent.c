@@ -55,7 +55,7 @@ static const ConfEntry cluster_entries[] = {
      .help = "the command that stops corosync-qdevice permanently"},
     {"port", CONF_INTEGER, .min = 1, .max = 65535, .fallback = "5440",
      .help = "the TCP port on which agents of a cluster reach each other; the same on all "
-             "nodes. High availability uses the next UDP port"},
+             "nodes; high availability uses the next UDP port"},
     {NULL},
 };
 static const ConfEntry storage_entries[] = {
@@ -86,7 +86,7 @@ static const ConfEntry task_entries[] = {
      .help = "how many short tasks, such as guest starts, run at once; the rest are queued"},
     {"bulk", CONF_INTEGER, .min = 1, .max = 64, .fallback = "4",
      .help = "how many migrations, copies and backups run at once; they never delay short "
-             "tasks. Unless it is given, it is at most parallel"},
+             "tasks; unless it is given, it is at most parallel"},
     {"patient", CONF_INTEGER, .min = 1, .max = 1000, .fallback = "64",
      .help = "how many tasks that wait for a guest, such as shutdowns, run at once"},
     {"keep_days", CONF_INTEGER, .min = 1, .max = 3650, .fallback = "30",
