@@ -382,6 +382,7 @@ static gboolean lets_start(Keeper *keeper, const char *native)
         return FALSE;
     guest->begins = now;
     keeper->is_awaiting = TRUE;
+    keeper_flush_reopen(&keeper->flush); /* its storage may be mounted only now */
     return TRUE;
 }
 

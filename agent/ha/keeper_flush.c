@@ -126,3 +126,9 @@ gboolean keeper_flush_run(KeeperFlush *flush)
         end_child(flush);
     return size == 1;
 }
+
+void keeper_flush_reopen(KeeperFlush *flush)
+{
+    end_child(flush);
+    begin_child(flush);
+}

@@ -46,6 +46,8 @@ typedef struct {
 
 /* paths: an array, or NULL for none, which ends the child. */
 void keeper_flush_prepare(KeeperFlush *flush, json_t *paths);
+/* Opens the same paths anew, for what has been mounted on them since. */
+void keeper_flush_reopen(KeeperFlush *flush);
 /* Begins, or goes on. TRUE: all that was in the cache at the first call is written. */
 gboolean keeper_flush_run(KeeperFlush *flush);
 

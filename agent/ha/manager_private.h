@@ -120,6 +120,8 @@ const char *ha_manager_trouble(const HaManager *manager);
 void ha_manager_take(HaManager *manager, int number, HaGuestDocument *document);
 /* The keeper is told what changed. */
 void ha_manager_ask_soon(HaManager *manager);
+/* The same at once (both in manager_keeper.c); the members must be known. */
+void ha_manager_ask(HaManager *manager);
 
 /* ---- identity.c: which of this node's guests are the cluster's ---- */
 

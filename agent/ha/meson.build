@@ -16,6 +16,7 @@ agent_sources += files(
   'maintenance.c',
   'manager.c',
   'manager_guests.c',
+  'manager_keeper.c',
   'manager_starts.c',
   'manager_view.c',
   'members.c',
