@@ -10,7 +10,7 @@
 #include "backend/job/job.h"
 #include "backend/net/manager.h"
 
-#define NET_APPLY_SECONDS 45 /* for one run of ifup or ifdown */
+#define NET_APPLY_SECONDS 90 /* for one run of ifup or ifdown; dhclient waits 60 */
 
 typedef struct {
     NetManager manager;

@@ -426,6 +426,14 @@ void net_config_add(NetConfig *config, const char *name, const char *family, gbo
     set_text(file, interfaces_add(file->text, last, name, family, automatic));
 }
 
+void net_config_start_first(NetConfig *config, const char *name)
+{
+    NetConfigFile *file = config->files->pdata[0];
+    g_autofree char *line = g_strdup_printf("auto %s\n", name);
+    if (!g_str_has_prefix(file->text, line))
+        set_text(file, g_strconcat(line, file->text, NULL));
+}
+
 void net_config_remove_stanza(NetConfig *config, const InterfaceStanza *stanza)
 {
     NetConfigFile *file = file_of(config, stanza);

@@ -83,3 +83,5 @@ void net_config_add(NetConfig *config, const char *name, const char *family,
                     gboolean automatic);
 void net_config_remove_stanza(NetConfig *config, const InterfaceStanza *stanza);
 void net_config_remove(NetConfig *config, const char *name);
+/* Names it in an `auto` line before all others. */
+void net_config_start_first(NetConfig *config, const char *name);

@@ -92,10 +92,15 @@ static void copy_stanza(NetPlan *plan, const InterfaceStanza *from, const char *
     if (!replaced)
         net_config_set_method(plan->after, net_config_stanza(plan->after, master, family, nth),
                               *from->method ? from->method : "static");
+    g_autoptr(NetConfig) had = net_config_copy(plan->after); /* an option may stand twice */
     for (guint i = 0; i < from->options->len; i++) {
         const InterfaceLine *line = from->options->pdata[i];
         gboolean given = !net_option_is_hook(line->name) && !is_address_option(line->name) &&
-                         net_config_value(plan->after, master, family, line->name);
+                         net_config_value(had, master, family, line->name) &&
+                         !(nth && interface_stanza_value(from, "metric"));
+        if (stays_on_port(line) && strchr(from->name, ':'))
+            net_plan_warn(plan, "'%s %s' of %s is dropped: add it to %s.", line->name,
+                          line->value, from->name, port);
         gboolean obsolete =
             replaced && (is_address_option(line->name) ||
                          (strcmp(line->name, "gateway") == 0 && !reaches(plan, line->value)));
@@ -195,6 +200,12 @@ static gboolean adopt(NetPlan *plan, const char *port, gboolean inet, gboolean i
     if (moved || *live)
         keep_mac(plan, port);
     warn_of_losses(plan, port);
+    /* ifupdown goes by the order of `auto`, and a bridge skips a port that is not there yet. */
+    g_autofree char *parent = net_config_parent(plan->after, port);
+    const char *lower = parent ? parent : port;
+    if (plan->manager == NET_MANAGER_IFUPDOWN && net_config_has(plan->before, plan->network) &&
+        g_strcmp0(net_config_kind(plan->after, lower), "bond") == 0)
+        net_config_start_first(plan->after, lower);
     const char *mtu = net_config_value(plan->before, port, NULL, "mtu");
     if (mtu && !net_config_has(plan->before, plan->network) &&
         !net_config_value(plan->after, plan->network, NULL, "mtu"))

@@ -13,6 +13,7 @@
 #define OPTIONS    "\tbridge-ports eth0\n\tbridge-stp off\n\tbridge-fd 0\n"
 #define MAC        "\thwaddress 02:00:00:00:00:01\n"
 #define BRIDGE     "auto vmbr0\niface vmbr0 inet manual\n\tbridge-ports eth0\n"
+#define BOND       "auto bond0\niface bond0 inet manual\n\tbond-slaves eth1\n"
 
 typedef struct {
     const char *before;
@@ -45,6 +46,14 @@ static const Case written[] = {
      "auto eth0\r\niface eth0 inet manual\r\n\r\nauto vmbr0\r\niface vmbr0 inet dhcp\r\n"
      "\tbridge-ports eth0\r\n\tbridge-stp off\r\n\tbridge-fd 0\r\n"
      "\thwaddress 02:00:00:00:00:01\r\n\r\niface vmbr0 inet6 auto\r\n"},
+    {STATIC "\tdns-nameserver 192.0.2.7\n\tdns-nameserver 192.0.2.8\n", NET_BRIDGE, "eth0", "",
+     PORT
+     "\nauto vmbr0\niface vmbr0 inet static\n" OPTIONS
+     "\taddress 192.0.2.1/24\n\tdns-nameserver 192.0.2.7\n\tdns-nameserver 192.0.2.8\n" MAC},
+    /* At boot ifupdown must make a bond before its bridge. */
+    {PORT BRIDGE BOND, NET_SET, "vmbr0", "bridge-ports=bond0",
+     "auto bond0\n" PORT "auto vmbr0\niface vmbr0 inet manual\n\tbridge-ports bond0\n" BOND,
+     .classic = TRUE},
     /* What is about the hardware stays; routes and aliases move. */
     {STATIC "\tmtu 9000\n\tup ethtool -K eth0 tso off\n\tup ip route add 10.0.0.0/8 dev eth0\n"
             "auto eth0:1\niface eth0:1 inet static\n\taddress 192.0.2.2/24\n",
