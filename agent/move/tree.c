@@ -268,8 +268,11 @@ gboolean move_tree_receive(const char *path, const json_t *extras, int stream, c
     }
     if (!tree_extras_prepare(path, extras, error))
         return FALSE;
-    const char *const words[] = {"rsync",         "--server", options,  "--delete",
-                                 "--numeric-ids", ".",        "/tree/", NULL};
+    /* Times to the nanosecond, or the second pass skips what changed in the first one's second.
+     */
+    const char *const words[] = {"rsync",    "--server",      options,
+                                 "--delete", "--numeric-ids", "--modify-window=-1",
+                                 ".",        "/tree/",        NULL};
     g_autoptr(GPtrArray) argv = cell_new(path);
     cell_add(argv, words);
     int errors[2], standard[] = {stream, stream};

@@ -295,7 +295,9 @@ gboolean datastore_file_write(const Datastore *store, int directory, const char 
 {
     g_autofree char *draft = g_strdup_printf("%s.tmp", name);
     (void)unlinkat(directory, draft, 0);
-    int file = openat(directory, draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+    /* The settings hold secrets, and under a default ACL the umask does not count. */
+    mode_t mode = g_str_has_prefix(name, "cluster.json") ? 0600 : 0644;
+    int file = openat(directory, draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
     if (file < 0)
         return refuse(error, name, "can't write");
     datastore_adopt(store, file);

@@ -222,8 +222,10 @@ gboolean storage_copy_tree_like(const char *from, const char *to, const char *mo
     if (!extras)
         return FALSE;
     gboolean subvolume = is_subvolume(model) && subvolume_path_is_on_btrfs(above);
-    /* A snapshot has empty directories in the place of nested subvolumes. */
-    if (!subvolume || tree_extras_have(extras, "subvolume") || make_subvolume(to, from)) {
+    /* A snapshot has empty directories in the place of nested subvolumes. Of a plain directory,
+     * older kernels snapshot the subvolume around it. */
+    if (!subvolume || !is_subvolume(from) || tree_extras_have(extras, "subvolume") ||
+        make_subvolume(to, from)) {
         int problem = subvolume ? make_subvolume(to, NULL) : mkdir(to, 0700) < 0 ? errno : 0;
         if (!written(to, problem, error) || !copy_files(from, to, extras, job, error))
             return FALSE;

@@ -145,6 +145,12 @@ def foreign_root(lab, rpc):
           rpc.call("guest.removal", guest="two", disks=["/"])["files"])
     done("and is deleted", rpc, "guest.delete", guest="two", confirm="two", disks=["/"])
     fails("with its files", lab.try_run("test", "-e", "/srv/local/home"))
+    lab.sh("mkdir -p /srv/local/linked/photos /var/lib/lxc/link; ln -s /srv/local/linked /var/lib/lxc/link/rootfs;"
+           "echo 'lxc.rootfs.path = dir:/var/lib/lxc/link/rootfs' >/var/lib/lxc/link/config")
+    lib.until(lambda: rpc.guest("link"), "the container is seen")
+    done("a container whose root is a link is deleted", rpc, "guest.delete", guest="link", confirm="link",
+         all_disks=True)
+    succeeds("and the files behind the link stay", lab.try_run("test", "-d", "/srv/local/linked/photos"))
 
 
 def test(lab):

@@ -18,6 +18,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -136,10 +137,13 @@ typedef struct {
     gboolean root;  /* and its root file system */
 } Extent;
 
+/* By where links lead: liblxc follows a root that is one, and empties what it finds. */
 static gboolean is_within(const char *native, const char *path)
 {
-    g_autofree char *clean = g_canonicalize_filename(path, "/");
-    g_autofree char *prefix = g_strconcat(native, "/", NULL);
+    g_autofree char *real = guest_needs_avoids(path) ? NULL : realpath(path, NULL);
+    g_autofree char *home = real ? realpath(native, NULL) : NULL;
+    g_autofree char *clean = g_canonicalize_filename(home ? real : path, "/");
+    g_autofree char *prefix = g_strconcat(home ? home : native, "/", NULL);
     return g_str_has_prefix(clean, prefix);
 }
 

@@ -376,7 +376,15 @@ static gboolean take(const Work *work, const json_t *params, GError **error)
         !make_place(work, error))
         return FALSE;
     gboolean still = runs && act(work, GUEST_ACT_PAUSE, NULL);
-    gboolean taken = copy_trees(work, error);
+    g_autoptr(LxcHandle) handle =
+        runs && !still ? lxc_handle_open(work->path, work->name, NULL) : NULL;
+    gboolean quiet = !handle || g_strcmp0(handle->state(handle), "RUNNING") != 0;
+    gboolean taken = quiet
+                         ? copy_trees(work, error)
+                         : wire_fail(error, WIRE_ERROR_STATE,
+                                     "container '%s' could not be paused for its snapshot: try "
+                                     "again, or stop it first",
+                                     work->name);
     if (still && !act(work, GUEST_ACT_RESUME, taken ? error : NULL))
         taken = FALSE;
     if (taken && write_record(work, wire_get_string(params, "description", NULL), error))
