@@ -47,7 +47,12 @@ static int open_in(const LxcRootfs *root, const char *path, int flags, mode_t mo
     struct open_how how = {.flags = (guint64)(flags | more),
                            .mode = flags & O_CREAT ? mode : 0,
                            .resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS};
-    return (int)syscall(SYS_openat2, root->directory, path, &how, sizeof how);
+    /* A rename or mount anywhere on the node makes the kernel give up a path with "..". */
+    int file, tries = 0;
+    do
+        file = (int)syscall(SYS_openat2, root->directory, path, &how, sizeof how);
+    while (file < 0 && errno == EAGAIN && ++tries < 128);
+    return file;
 }
 
 /* A privileged container may put a device of the node in a file's place, at any moment. So
