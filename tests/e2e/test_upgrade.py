@@ -165,7 +165,7 @@ def mixed(site):
     same(f"{site.name}: node ls has each node's version", [site.version, "0.1.0", "0.1.0"],
          [row["agent"] for row in sorted(site.run(site.new, "node3", "node ls"), key=lambda row: row["id"])])
     holds(f"{site.name}: a change of address waits for the old nodes", "node2 runs Gantry 0.1.0, which cannot",
-          site.attempt(site.new, "node1", "cluster address node1 1 192.0.2.1 --yes").stderr)
+          site.lab.rpc().refusal("cluster.address", node="node1", link=1, address="192.0.2.1"))
     holds(f"{site.name}: so does a job that they could not run",
           "has no schedules" if site.preview else "would refuse every run",
           site.attempt(site.new, "node1", "backup job-add other 03:00 --storage local --full-days 7").stderr)
