@@ -72,9 +72,9 @@ static int help(char *const *words)
 static gboolean perform(const Act *act, char *const *words, GError **error)
 {
     switch (act->command->kind) {
-    case COMMAND_LIST:
     case COMMAND_AUDIT:
         return act_audit(act, error);
+    case COMMAND_LIST:
     case COMMAND_SHARED:
     case COMMAND_SAME:
         return act_list(act, error);
