@@ -448,7 +448,7 @@ static void tell_lease_end(const HaManager *manager, const json_t *answer)
         (wire_get_boolean(answer, "held", FALSE) &&
          wire_get_integer(answer, "session", 0) == manager->session))
         return;
-    json_decref(nodes_to_watch(manager, &need));
+    json_decref(ha_nodes_to_watch(manager, &need));
     if (need && !manager->is_stale)
         event_log_add(
             manager->agent->events, EVENT_ERROR, manager->agent->node, "ha",

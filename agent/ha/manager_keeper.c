@@ -64,7 +64,7 @@ static void watch_node(const HaManager *manager, const char *node, GHashTable *n
         json_array_append_new(list, json_string(node));
 }
 
-static json_t *nodes_to_watch(const HaManager *manager, gboolean *need)
+json_t *ha_nodes_to_watch(const HaManager *manager, gboolean *need)
 {
     json_t *list = json_array();
     g_autoptr(GHashTable) names = g_hash_table_new(g_str_hash, g_str_equal);
@@ -83,7 +83,7 @@ static json_t *nodes_to_watch(const HaManager *manager, gboolean *need)
 void ha_manager_ask(HaManager *manager)
 {
     gboolean need = FALSE;
-    json_t *watch = nodes_to_watch(manager, &need);
+    json_t *watch = ha_nodes_to_watch(manager, &need);
     if (!manager->paths)
         manager->paths = paths_for_keeper(manager);
     json_object_set_new(manager->members, "watchdog",

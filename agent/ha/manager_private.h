@@ -122,6 +122,8 @@ void ha_manager_take(HaManager *manager, int number, HaGuestDocument *document);
 void ha_manager_ask_soon(HaManager *manager);
 /* The same at once (both in manager_keeper.c); the members must be known. */
 void ha_manager_ask(HaManager *manager);
+/* The other nodes that have guests, as a new array. *need is set if this one needs a lease. */
+json_t *ha_nodes_to_watch(const HaManager *manager, gboolean *need);
 
 /* ---- identity.c: which of this node's guests are the cluster's ---- */
 
