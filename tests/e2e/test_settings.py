@@ -166,7 +166,7 @@ def node_off(lab, nodes):
     lab.fault("kill", "corosync", "node3")
     lab("fault", "partition", "node3")
     settled("without node3", nodes[:2], True, 2)
-    same("what it is stays known", (False, nodes[0].hello["agent"]), tuple(listed(nodes[0])["node3"][key] for key in ("member", "agent")))
+    same("what it is stays known", (False, nodes[0].rpc.hello["agent"]), tuple(listed(nodes[0])["node3"][key] for key in ("member", "agent")))
     rows = gantry(lab, "-H", "node1", "cluster", "nodes").stdout
     check("the command lists it once", rows.count("node3") == 1, rows)
     works("it is removed", gantry(lab, "-H", "node1", "cluster", "remove", "node3", "--confirm", "node3"))
