@@ -5,8 +5,8 @@ import shlex
 
 NODES = ["node1", "node2", "node3"]
 # What is measured or derived at the time of the question. Its presence and type still count.
-MOMENTARY = {"agent", "allocation", "available", "changed", "cpus", "disk_used", "doing", "free", "kvm", "log_size",
-             "memory", "next", "progress", "total", "used", "volumes"}
+MOMENTARY = {"agent", "allocation", "available", "changed", "cpus", "digest", "disk_used", "doing", "free", "kvm",
+             "log_size", "memory", "next", "progress", "total", "used", "volumes"}
 # Fields that are there only on some machines, or only when something is wrong.
 CIRCUMSTANTIAL = re.compile(r"\.(psi_\w+|\w*reason|cpu_model|physical_cores|sockets|system|time_\w+) "
                             r"|^\.(disks|disk_rates|filesystems)\[|\.disk_(read|write) ")
@@ -45,6 +45,9 @@ def missing(recorded, present, path=""):
         nearest = (min((missing(item, other, f"{path}[]") for other in present), key=len,
                        default=[f"{path}: no {item!r}"]) for item in recorded)
         return [lack for lacks in nearest for lack in lacks]
+    if path == ".text" and isinstance(present, str):  # a container that starts with its node gets its CPUs anew
+        return [f"{path}: no {line!r}" for line in recorded.splitlines()
+                if line not in present.splitlines() and "cpuset" not in line]
     if isinstance(recorded, float) and isinstance(present, float) and abs(recorded - present) < 0.001:
         return []
     return [] if recorded == present else [f"{path}: was {recorded!r}, is {present!r}"]

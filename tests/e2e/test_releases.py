@@ -37,7 +37,6 @@ def moved(recorded, age):
     for line in ["event ls", "audit ls", "task ls"]:
         for row in recorded["same"][line]:
             row.update({key: row[key] + age for key in ["time", "created", "started", "ended"] if row.get(key)})
-    return recorded
 
 
 def install(lab, release, networks, age):
@@ -86,7 +85,8 @@ def run_step(lab, step):
     """What is other than it was, or None."""
     status, answer, said = ask(lab, step["command"])
     lacks = sorted(field for field in set(step["fields"]) - fields(answer) if not CIRCUMSTANTIAL.search(field))
-    if status != step["status"] or (lacks and answer != []):  # there need be no alarm
+    # There need be no alarm, and a refusal comes with or without a task.
+    if status != step["status"] or (lacks and answer != [] and status == 0):
         return f"status {status}, lacks {lacks}\n{said[-1500:]}"
     return None
 
@@ -124,11 +124,11 @@ def restored(lab):
 
 
 def open_release(lab, release):
-    text = (release / "answers.json").read_text()
-    recorded = json.loads(text)
+    recorded = json.loads((release / "answers.json").read_text())
     lab("up", "--apart", len(NODES))
     networks, age = (recorded["network"], int(lab("addr", "node1").split(".")[2])), int(time.time()) - recorded["time"]
-    recorded = moved(json.loads(renumbered(text, *networks)), age)
+    moved(recorded, age)
+    recorded["same"]["cluster nodes"] = json.loads(renumbered(json.dumps(recorded["same"]["cluster nodes"]), *networks))
     install(lab, release, networks, age)
     history(lab, release.name, recorded)
     for node in NODES:

@@ -276,7 +276,7 @@ static void ask_for_columns(const Act *act)
 {
     json_t *params = act->arguments->params;
     if (!wire_parameter_find(act->method, "rows") || act->options->format != OUTPUT_TABLE ||
-        !all_speak_minor(act, 1))
+        !all_speak_minor(act, WIRE_PROTOCOL_MINOR)) /* an older one refuses a later column */
         return;
     /* The fields that a person names are not in the order of the columns. */
     gboolean named = json_object_get(params, "fields") != NULL;

@@ -28,6 +28,9 @@ static gpointer migrate(gpointer data)
                                            (unsigned)work->count, work->flags);
     if (!moved)
         kvm_error_set(&error, "libvirt could not move it");
+    /* A target with Gantry 0.1.0 does not, and all these files are the same here. */
+    if (moved && !(work->flags & VIR_MIGRATE_NON_SHARED_DISK))
+        kvm_move_reclaim_disks(moved);
     g_mutex_lock(&work->lock);
     work->good = moved != NULL;
     work->error = g_steal_pointer(&error);
