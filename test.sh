@@ -11,7 +11,7 @@
 #   fuzz      every fuzz target over its corpus, and a fixed number of runs
 #   lint      shellcheck and flake8 over the scripts; clang-format and clang-tidy over the C
 #             (tests/lib/tidy.py remembers the files that passed)
-# Without arguments: all but long, in half an hour on two cores, the first time longer. Builds into
+# Without arguments: all but long, in under an hour on two cores. Builds into
 # build-test*/; needs root for the lab.
 set -uo pipefail
 cd "$(dirname "$(readlink -f "$0")")" || exit
