@@ -97,7 +97,8 @@ static void arrive(Drain *drain, DrainGuest *guest)
         job_log(drain->job, "%s %s runs", guest->id, name);
     guest->taken = drain->lost != NULL;
     guest->state = starts ? DRAIN_WAITS : DRAIN_MOVED;
-    g_clear_pointer(&guest->task, g_free);
+    if (starts) /* else the result names it */
+        g_clear_pointer(&guest->task, g_free);
 }
 
 /* Looks at its task once. TRUE: it has ended. */

@@ -187,6 +187,7 @@ def later_release(lab):
     lab("up", 1)
     for make, _ in DOCUMENTS.values():
         lab("gantry", "-H", "node1", *make.split())
+    lab.agent_restart()  # the newest changes are only in the store's log until it closes
     lab("fault", "off", "node1")
     lab.run("/usr/bin/python3", "-c", LATER, "add", *DOCUMENTS)
     lab.run("tee", "-a", "/etc/gantry/gantryd.yaml", input="later: true\n")
@@ -196,6 +197,7 @@ def later_release(lab):
     for _, change in DOCUMENTS.values():
         lab("gantry", "-H", "node1", *change.split())
     lib.until(lambda: [guest["name"] for guest in ask(lab, "cluster guests")[1]] == ["b"], "the store has the name")
+    lab.agent_restart()
     same("a change keeps the members that a later release has added", sorted(DOCUMENTS),
          sorted(lab.run("/usr/bin/python3", "-c", LATER, "list", *DOCUMENTS).split()))
 
