@@ -49,9 +49,9 @@ void wire_error_set(GError **error, WireErrorCode code, const char *format, ...)
 void wire_error_set_field(GError **error, WireErrorCode code, const char *field,
                           const char *format, ...) G_GNUC_PRINTF(4, 5);
 
-/* Both as an expression that is FALSE: return wire_fail(error, WIRE_ERROR_STATE, "..."). Macros,
- * so that the compiler and the analyzer see the value. */
-#define wire_fail(...) (wire_error_set(__VA_ARGS__), FALSE)
+/* Both as an expression that is FALSE: return wire_fail(error, WIRE_ERROR_STATE, "...").
+ * Macros, so that the compiler and the analyzer see the value. */
+#define wire_fail(...)       (wire_error_set(__VA_ARGS__), FALSE)
 #define wire_fail_field(...) (wire_error_set_field(__VA_ARGS__), FALSE)
 
 /* The parameter at fault, or NULL. Owned by the error. */

@@ -20,8 +20,7 @@
 
 /* Version of the protocol: another major is refused, a newer minor is served. */
 #define WIRE_PROTOCOL_MAJOR 1
-#define WIRE_PROTOCOL_MINOR 2 /* 0: the preview; 1: 0.1.0, with `brief` and `rows`; 2: 0.2.0   \
-                               */
+#define WIRE_PROTOCOL_MINOR 2 /* 0: the preview; 1: 0.1.0, with `brief` and `rows` */
 
 typedef enum { WIRE_REQUEST, WIRE_NOTIFICATION, WIRE_RESPONSE, WIRE_FAILURE } WireMessageKind;
 

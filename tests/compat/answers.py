@@ -8,7 +8,7 @@ NODES = ["node1", "node2", "node3"]
 MOMENTARY = {"agent", "allocation", "available", "changed", "cpus", "digest", "disk_used", "doing", "free", "kvm",
              "log_size", "memory", "next", "progress", "total", "used", "volumes"}
 # Fields that are there only on some machines, or only when something is wrong.
-CIRCUMSTANTIAL = re.compile(r"\.(psi_\w+|\w*reason|cpu_model|physical_cores|sockets|system|time_\w+) "
+CIRCUMSTANTIAL = re.compile(r"\.(psi_\w+|\w*reason|cpu_model|physical_cores|sockets|system|time_\w+|updates) "
                             r"|^\.(disks|disk_rates|filesystems)\[|\.disk_(read|write) ")
 
 
