@@ -244,9 +244,8 @@ static gboolean make_state_directory(const char *path, GError **error)
 {
     if (g_mkdir_with_parents(path, 0700) == 0)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_STORAGE, "making the state directory %s: %s", path,
-                   g_strerror(errno));
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STORAGE, "making the state directory %s: %s", path,
+                     g_strerror(errno));
 }
 
 /* Each second libvirt's answer of all figures comes and goes. glibc would give the

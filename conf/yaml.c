@@ -306,11 +306,9 @@ static ConfNode *read_stream(Reader *reader)
 
 ConfNode *conf_yaml_parse(const char *name, const char *text, size_t length, GError **error)
 {
-    if (length > CONF_SIZE_MAX) {
-        wire_error_set(error, WIRE_ERROR_CONFIG, "%s: larger than %u bytes", name,
-                       CONF_SIZE_MAX);
-        return NULL;
-    }
+    if (length > CONF_SIZE_MAX)
+        return wire_fail_null(error, WIRE_ERROR_CONFIG, "%s: larger than %u bytes", name,
+                              CONF_SIZE_MAX);
     /* Interned, because every node of the tree points to it, and a program reads
      * a handful of files in its life. */
     Reader reader = {
@@ -328,11 +326,9 @@ ConfNode *conf_yaml_parse(const char *name, const char *text, size_t length, GEr
 static GString *read_file(const char *path, GError **error)
 {
     int descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    if (descriptor < 0) {
-        wire_error_set(error, errno == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_CONFIG,
-                       "%s: can't be opened: %s", path, g_strerror(errno));
-        return NULL;
-    }
+    if (descriptor < 0)
+        return wire_fail_null(error, errno == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_CONFIG,
+                              "%s: can't be opened: %s", path, g_strerror(errno));
     struct stat status;
     g_autoptr(GString) text = g_string_new(NULL);
     char buffer[16384];

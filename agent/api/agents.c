@@ -154,8 +154,7 @@ static Session *find_session(ApiAgents *agents, const char *node, GError **error
     }
     if (!node || api_silence_may_ask(node, !agents->listing))
         return open_session(agents, node, error);
-    wire_error_set(error, WIRE_ERROR_TIMEOUT, "%s does not answer", node);
-    return NULL;
+    return wire_fail_null(error, WIRE_ERROR_TIMEOUT, "%s does not answer", node);
 }
 
 /* ---- questions ---- */
@@ -219,11 +218,10 @@ static gboolean read_session(Session *session, Pending *pending, guint count, GE
     ssize_t got = read(session->descriptor, piece, sizeof piece);
     if (got < 0 && errno == EINTR)
         return TRUE;
-    if (got <= 0 || session->received->len > WIRE_MESSAGE_MAX) {
-        wire_error_set(error, WIRE_ERROR_UNREACHABLE, "the agent%s%s hung up without an answer",
-                       session->node ? " of " : "", session->node ? session->node : "");
-        return FALSE;
-    }
+    if (got <= 0 || session->received->len > WIRE_MESSAGE_MAX)
+        return wire_fail(error, WIRE_ERROR_UNREACHABLE,
+                         "the agent%s%s hung up without an answer", session->node ? " of " : "",
+                         session->node ? session->node : "");
     gsize before = session->received->len;
     g_string_append_len(session->received, piece, got);
     gsize begin = 0;

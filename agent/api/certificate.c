@@ -53,9 +53,8 @@ static gboolean make(const ApiCertificate *certificate, GError **error)
     (void)umask(before);
     if (started && status == 0)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_FAILED, "making the certificate %s: %s",
-                   certificate->chain, started ? g_strstrip(said) : failure->message);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_FAILED, "making the certificate %s: %s",
+                     certificate->chain, started ? g_strstrip(said) : failure->message);
 }
 
 gboolean api_certificate_open(const char *directory, ApiCertificate *certificate,

@@ -36,9 +36,8 @@ static gboolean take_own(ApiCommand *command, const char *name, const char *valu
     if (g_str_equal(name, "output-format")) {
         if (api_format_from_name(value, &command->format))
             return TRUE;
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, name,
-                             "it must be text, json, json-pretty or yaml");
-        return FALSE;
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, name,
+                               "it must be text, json, json-pretty or yaml");
     }
     if (g_str_equal(name, "quiet") || g_str_equal(name, "nooutput"))
         command->quiet = !g_str_equal(value, "0");
@@ -67,10 +66,8 @@ static gboolean is_option(const char *word)
 gboolean api_command_options(ApiCommand *command, char **words, json_t *params, GError **error)
 {
     for (char **word = words; *word; word++) {
-        if (!is_option(*word)) {
-            wire_error_set(error, WIRE_ERROR_PARAMS, "unexpected word: %s", *word);
-            return FALSE;
-        }
+        if (!is_option(*word))
+            return wire_fail(error, WIRE_ERROR_PARAMS, "unexpected word: %s", *word);
         const char *name = *word + strspn(*word, "-");
         const char *equals = strchr(name, '=');
         g_autofree char *key =

@@ -43,10 +43,9 @@ static json_t *read_form(const char *text, GError **error)
             *equals = '\0';
         g_autofree char *name = decode(*pair, TRUE);
         g_autofree char *value = decode(equals ? equals + 1 : "", TRUE);
-        if (!name || !value || pair - pairs >= API_PARAMS_MAX) {
-            wire_error_set(error, WIRE_ERROR_PARAMS, "the parameters are no form in UTF-8");
-            return NULL;
-        }
+        if (!name || !value || pair - pairs >= API_PARAMS_MAX)
+            return wire_fail_null(error, WIRE_ERROR_PARAMS,
+                                  "the parameters are no form in UTF-8");
         add(params, name, value);
     }
     return g_steal_pointer(&params);
@@ -59,8 +58,7 @@ static json_t *read_json(const char *body, gsize length, GError **error)
     if (json_is_object(params) && json_object_size(params) <= API_PARAMS_MAX)
         return params;
     json_decref(params);
-    wire_error_set(error, WIRE_ERROR_PARAMS, "the body is no JSON object");
-    return NULL;
+    return wire_fail_null(error, WIRE_ERROR_PARAMS, "the body is no JSON object");
 }
 
 json_t *api_http_params(const char *query, const char *type, const char *body, gsize length,
@@ -69,11 +67,9 @@ json_t *api_http_params(const char *query, const char *type, const char *body, g
     g_autofree char *text = g_strndup(body ? body : "", length);
     gboolean json = type && g_ascii_strncasecmp(type, "application/json", 16) == 0;
     if (type && length > 0 && !json &&
-        g_ascii_strncasecmp(type, "application/x-www-form-urlencoded", 33) != 0) {
-        wire_error_set(error, WIRE_ERROR_PARAMS, "a body of type %.64s is not understood here",
-                       type);
-        return NULL;
-    }
+        g_ascii_strncasecmp(type, "application/x-www-form-urlencoded", 33) != 0)
+        return wire_fail_null(error, WIRE_ERROR_PARAMS,
+                              "a body of type %.64s is not understood here", type);
     json_t *params = json ? read_json(text, length, error) : read_form(text, error);
     g_autoptr(json_t) more = params ? read_form(query ? query : "", error) : NULL;
     if (more) {

@@ -185,9 +185,9 @@ static gboolean listen_at(Server *server, GError **error)
     if (open_door(server, settings->address ? settings->address : "::") ||
         (!settings->address && open_door(server, "0.0.0.0")))
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_FAILED, "port %u of %s can't be used: %s", settings->port,
-                   settings->address ? settings->address : "this node", g_strerror(errno));
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_FAILED, "port %u of %s can't be used: %s",
+                     settings->port, settings->address ? settings->address : "this node",
+                     g_strerror(errno));
 }
 
 int api_server_run(const ApiServerSettings *settings)

@@ -131,13 +131,11 @@ static StoreTransaction *build(const Store *store, gpointer user, GError **error
     const Change *change = user;
     const json_t *params = change->request->params;
     gboolean there = store_get(store, change->path) != NULL;
-    if (there == (change->secret != NULL)) {
-        wire_error_set_field(error, there ? WIRE_ERROR_STATE : WIRE_ERROR_NOT_FOUND, "name",
-                             there ? "%s already exists: remove it first"
-                                   : "there is no token %s",
-                             change->path + strlen(FOLDER "/"));
-        return NULL;
-    }
+    if (there == (change->secret != NULL))
+        return wire_fail_field_null(
+            error, there ? WIRE_ERROR_STATE : WIRE_ERROR_NOT_FOUND, "name",
+            there ? "%s already exists: remove it first" : "there is no token %s",
+            change->path + strlen(FOLDER "/"));
     if (!change->secret)
         return document_replace(store, change->path, NULL);
     gint64 days = wire_get_integer(params, "days", 0);

@@ -122,6 +122,5 @@ gboolean api_upload_begin(ApiUpload *upload, guint64 length, json_t *params, GEr
         upload->file = (ProxmoxFile){length - text->len - strlen(tail), send_file};
         return TRUE;
     }
-    wire_error_set(error, WIRE_ERROR_PARAMS, "the body has no file");
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_PARAMS, "the body has no file");
 }

@@ -262,11 +262,10 @@ static void serve_restore_settings(Request *request)
 static json_t *prune(Datastore *store, const json_t *params, GError **error)
 {
     const PruneKeep keep = backup_keep_read(params, "");
-    if (prune_keeps_all(&keep)) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "last",
-                             "say what to keep: last, hourly, daily, weekly, monthly, yearly");
-        return NULL;
-    }
+    if (prune_keeps_all(&keep))
+        return wire_fail_field_null(
+            error, WIRE_ERROR_PARAMS, "last",
+            "say what to keep: last, hourly, daily, weekly, monthly, yearly");
     json_t *rows = backup_prune(store, &keep, wire_get_string(params, "of", NULL), NULL,
                                 wire_get_boolean(params, "preview", FALSE), error);
     return rows ? json_pack("{s:o}", "backups", rows) : NULL;

@@ -47,10 +47,9 @@ static const char *choose(const json_t *storages, GError **error)
     gboolean made = counts[TRUE] > 0;
     if (counts[made] == 1)
         return found[made];
-    wire_error_set_field(
+    return wire_fail_field_null(
         error, WIRE_ERROR_AMBIGUOUS, "storage",
         "say on which storage the backups are: %u of this node could hold them", counts[made]);
-    return NULL;
 }
 
 char *backup_place(const json_t *storages, const char *name, const char **chosen,

@@ -123,12 +123,10 @@ static gboolean save_to(const TaskRequest *request, const GuestSaver *saver, Dat
                         const Job *job, json_t **result, GError **error)
 {
     g_autofree char *group = backup_task_group(request, request->object);
-    if (!backup_group_is_good(group)) {
-        wire_error_set_field(
+    if (!backup_group_is_good(group))
+        return wire_fail_field(
             error, WIRE_ERROR_PARAMS, "namespace",
             "a namespace is as berlin or berlin/test: letters, digits, '_', '.' and '-'");
-        return FALSE;
-    }
     g_autoptr(Backup) before = backup_find_last(store, group);
     g_autoptr(BackupWriter) writer = backup_writer_new(store, group, "root@pam", error);
     if (!writer)

@@ -154,12 +154,11 @@ json_t *backup_settings_read(const Datastore *store, const json_t *params, const
     }
     if (json_object_get(found, "documents"))
         return g_steal_pointer(&found);
-    wire_error_set(
+    return wire_fail_null(
         error, WIRE_ERROR_NOT_FOUND,
         "no such backup in %s has the cluster's settings: check --namespace; backups "
         "made by Gantry 0.1.0 have none",
         datastore_path(store));
-    return NULL;
 }
 
 /* ---- into the store ---- */

@@ -13,14 +13,12 @@ static gboolean run(const TaskRequest *request, const Job *job, json_t **result,
         !datastore_verify(store, wire_get_string(request->settings, "node", "node"), job,
                           &figures, error))
         return FALSE;
-    if (figures.bad + figures.hurt > 0) {
-        wire_error_set(
+    if (figures.bad + figures.hurt > 0)
+        return wire_fail(
             error, WIRE_ERROR_FAILED,
             "%u chunks are damaged, and %u backups hurt: the log names them; take new "
             "backups of those guests",
             figures.bad, figures.hurt);
-        return FALSE;
-    }
     *result = json_pack("{s:i,s:I,s:I}", "backups", (int)figures.backups, "chunks",
                         (json_int_t)figures.chunks, "bytes", (json_int_t)figures.bytes);
     json_object_set_new(

@@ -33,9 +33,8 @@ static gboolean forget(GError **error)
         g_autofree char *path = g_build_filename(DATABASE, name, NULL);
         if (unlink(path) == 0 || errno == ENOENT)
             continue;
-        wire_error_set(error, WIRE_ERROR_STORAGE, "can't remove %s: %s", path,
-                       g_strerror(errno));
-        return FALSE;
+        return wire_fail(error, WIRE_ERROR_STORAGE, "can't remove %s: %s", path,
+                         g_strerror(errno));
     }
     return TRUE;
 }
@@ -67,9 +66,8 @@ static char *take_up(const char *name, GError **error)
     (void)unlink(path);
     if (good && size <= CERTIFICATE_MAX / 2)
         return g_base64_encode((const guchar *)data, size);
-    wire_error_set(error, WIRE_ERROR_STORAGE, "%s of " TOOL ": %s", path,
-                   good ? "it is too large" : failure->message);
-    return NULL;
+    return wire_fail_null(error, WIRE_ERROR_STORAGE, "%s of " TOOL ": %s", path,
+                          good ? "it is too large" : failure->message);
 }
 
 char *cluster_certificates_request(const char *authority, const char *cluster, GError **error)

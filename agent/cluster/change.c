@@ -239,8 +239,7 @@ static gboolean wait_for(Lead *lead, gboolean (*done)(gpointer), guint seconds,
         return FALSE;
     if (!lead->trouble)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_FAILED, "%s", lead->trouble);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_FAILED, "%s", lead->trouble);
 }
 
 static gboolean check_agents(const Lead *lead, GError **error)
@@ -251,13 +250,12 @@ static gboolean check_agents(const Lead *lead, GError **error)
         Voter *voter = lead->voters->pdata[i];
         if (strcmp(voter->hash, hash) == 0)
             continue;
-        wire_error_set(error, WIRE_ERROR_STATE,
-                       "corosync.conf on %s (version %" G_GUINT64_FORMAT
-                       ") is not the same as here (version %" G_GUINT64_FORMAT
-                       "): make them the same first, see gantry cluster status",
-                       name_of(lead, voter), voter->version,
-                       corosync_conf_version(lead->change->base));
-        return FALSE;
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "corosync.conf on %s (version %" G_GUINT64_FORMAT
+                         ") is not the same as here (version %" G_GUINT64_FORMAT
+                         "): make them the same first, see gantry cluster status",
+                         name_of(lead, voter), voter->version,
+                         corosync_conf_version(lead->change->base));
     }
     return TRUE;
 }
@@ -275,11 +273,10 @@ static gboolean gather(Lead *lead, GError **error)
             const MembershipNode *node = view->nodes->pdata[i];
             if (!node->member || voter_of(lead, node->id))
                 continue;
-            wire_error_set(
+            return wire_fail(
                 error, WIRE_ERROR_UNAVAILABLE,
                 "the agent of %s does not answer in the cluster: start gantryd there",
                 node->name);
-            return FALSE;
         }
         g_propagate_error(error, g_steal_pointer(&late));
         return FALSE;

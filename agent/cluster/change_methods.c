@@ -42,11 +42,10 @@ static gboolean others_carry(const Request *request, guint link, GError **error)
         }
         if (up)
             continue;
-        wire_error_set(error, WIRE_ERROR_STATE,
-                       "%s is connected over link %u only: mend the others first, see gantry "
-                       "cluster status",
-                       node->name, link);
-        return FALSE;
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s is connected over link %u only: mend the others first, see gantry "
+                         "cluster status",
+                         node->name, link);
     }
     return TRUE;
 }
@@ -92,12 +91,11 @@ static gboolean connects_the_rest(const Request *request, guint link, GError **e
     }
     if (missing->len == 0)
         return TRUE;
-    wire_error_set_field(
+    return wire_fail_field(
         error, WIRE_ERROR_STATE, "also",
         "link %u does not connect %s and %s either, so nothing was changed: mend "
         "it, or give all new addresses on it at once, with --also NODE=ADDRESS,...",
         link, request->agent->node, missing->str);
-    return FALSE;
 }
 
 /* Each for a node of its own. */
@@ -113,10 +111,9 @@ static gboolean names_known_nodes(const Request *request, GError **error)
             halves[0] ? corosync_conf_node(cluster_conf_of(request), halves[0]) : NULL;
         if (node && halves[1] && corosync_address_is_valid(halves[1]))
             continue;
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "also",
-                             "\"%s\" is not NODE=ADDRESS with a node of this cluster",
-                             json_string_value(word));
-        return FALSE;
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "also",
+                               "\"%s\" is not NODE=ADDRESS with a node of this cluster",
+                               json_string_value(word));
     }
     return TRUE;
 }
@@ -194,17 +191,16 @@ static gboolean names_all_nodes(const Request *request, GError **error)
         }
         if (found == 1)
             continue;
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "addresses",
-                             "every node needs one address on the new link, %s too: %s=ADDRESS",
-                             node->name, node->name);
-        return FALSE;
+        return wire_fail_field(
+            error, WIRE_ERROR_PARAMS, "addresses",
+            "every node needs one address on the new link, %s too: %s=ADDRESS", node->name,
+            node->name);
     }
     if (json_array_size(list) == nodes->len)
         return TRUE;
-    wire_error_set_field(error, WIRE_ERROR_PARAMS, "addresses",
-                         "the cluster has %u nodes, but %zu addresses are given", nodes->len,
-                         json_array_size(list));
-    return FALSE;
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, "addresses",
+                           "the cluster has %u nodes, but %zu addresses are given", nodes->len,
+                           json_array_size(list));
 }
 
 static void serve_link_add(Request *request)

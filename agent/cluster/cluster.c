@@ -236,10 +236,8 @@ static void files_free(gpointer data)
 static CorosyncText *read_conf(int directory, GError **error)
 {
     g_autoptr(CorosyncText) conf = corosync_file_load(directory, COROSYNC_CONF, error);
-    if (conf && corosync_conf_is_untouched(conf)) {
-        wire_error_set(error, WIRE_ERROR_NOT_FOUND, "it is as the package ships it");
-        return NULL;
-    }
+    if (conf && corosync_conf_is_untouched(conf))
+        return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "it is as the package ships it");
     return conf && corosync_conf_check(conf, error) ? g_steal_pointer(&conf) : NULL;
 }
 

@@ -41,11 +41,11 @@ gboolean document_check(const Store *store, const char *path, const json_t *para
     guint64 present = document_revision(store, path);
     if (wanted < 0 || (guint64)wanted == present)
         return TRUE;
-    wire_error_set_field(error, WIRE_ERROR_CONFLICT, "revision",
-                         "%s changed since you read it (at revision %" G_GINT64_FORMAT
-                         ", it is at %" G_GUINT64_FORMAT " now): read it again and change that",
-                         what, wanted, present);
-    return FALSE;
+    return wire_fail_field(error, WIRE_ERROR_CONFLICT, "revision",
+                           "%s changed since you read it (at revision %" G_GINT64_FORMAT
+                           ", it is at %" G_GUINT64_FORMAT
+                           " now): read it again and change that",
+                           what, wanted, present);
 }
 
 void document_keep_unknown(const Store *store, const char *path, json_t *content,

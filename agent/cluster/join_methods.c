@@ -109,12 +109,11 @@ static gboolean needs_one_file(const Request *request, GError **error)
     g_autofree char *names = g_strjoinv(", ", strays);
     if (!*names)
         return TRUE;
-    wire_error_set(
+    return wire_fail(
         error, WIRE_ERROR_STATE,
         "corosync.conf is not the same on %s as on %s, so nobody can join: see gantry "
         "cluster status for what to do",
         names, request->agent->node);
-    return FALSE;
 }
 
 static gboolean is_at(const CorosyncNode *node, const char *address)

@@ -68,11 +68,11 @@ static gboolean sees_all(const Request *request, GError **error)
         const MembershipNode *node = view->nodes->pdata[i];
         if (node->member)
             continue;
-        wire_error_set(error, WIRE_ERROR_STATE,
-                       "%s is not seen in the cluster, and would not find it with the old key: "
-                       "start it, or remove it from the cluster",
-                       node->name);
-        return FALSE;
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "%s is not seen in the cluster, and would not find it with the old key: "
+            "start it, or remove it from the cluster",
+            node->name);
     }
     return TRUE;
 }

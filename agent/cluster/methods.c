@@ -62,10 +62,9 @@ static gboolean needs_cluster(const Request *request, GError **error)
     if (trouble)
         return wire_fail(error, WIRE_ERROR_STATE, "%s's corosync.conf can't be used: %s",
                          request->agent->node, trouble);
-    wire_error_set(error, WIRE_ERROR_STATE,
-                   "%s is in no cluster: make one with gantry cluster create NAME",
-                   request->agent->node);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STATE,
+                     "%s is in no cluster: make one with gantry cluster create NAME",
+                     request->agent->node);
 }
 
 gboolean cluster_needs_view(const Request *request, GError **error)
@@ -76,10 +75,9 @@ gboolean cluster_needs_view(const Request *request, GError **error)
         return FALSE;
     if (state == MEMBERSHIP_UP && cluster_view_of(request))
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
-                   "corosync does not %s on %s: see gantry cluster status",
-                   state == MEMBERSHIP_SILENT ? "answer" : "run", request->agent->node);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                     "corosync does not %s on %s: see gantry cluster status",
+                     state == MEMBERSHIP_SILENT ? "answer" : "run", request->agent->node);
 }
 
 gboolean cluster_needs_quorum(const Request *request, GError **error)
@@ -88,21 +86,19 @@ gboolean cluster_needs_quorum(const Request *request, GError **error)
         return FALSE;
     if (cluster_view_of(request)->quorate)
         return TRUE;
-    wire_error_set(
+    return wire_fail(
         error, WIRE_ERROR_STATE,
         "the cluster is not quorate on %s, so it can't be changed: see gantry cluster "
         "status for what to do",
         request->agent->node);
-    return FALSE;
 }
 
 static gboolean needs_confirm(const Request *request, const char *name, GError **error)
 {
     if (g_strcmp0(cluster_asked(request, "confirm"), name) == 0)
         return TRUE;
-    wire_error_set_field(error, WIRE_ERROR_PARAMS, "confirm",
-                         "to be sure, repeat the node's name: --confirm %s", name);
-    return FALSE;
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, "confirm",
+                           "to be sure, repeat the node's name: --confirm %s", name);
 }
 
 /* ---- tasks ---- */
@@ -159,12 +155,10 @@ static gboolean choose_links(const Request *request, json_t *params, GError **er
     if (cluster_asked(request, "link0"))
         return TRUE;
     g_auto(GStrv) own = cluster_addresses_choose(links, 2);
-    if (cluster_asked(request, "link1") || !own[0]) {
-        wire_error_set_field(
+    if (cluster_asked(request, "link1") || !own[0])
+        return wire_fail_field(
             error, WIRE_ERROR_PARAMS, "link0", "%s: give the address with --link0",
             own[0] ? "link1 alone is no link" : "this node has no address on a network");
-        return FALSE;
-    }
     json_object_set_new(params, "link0", wire_string(own[0]));
     if (own[1])
         json_object_set_new(params, "link1", wire_string(own[1]));
@@ -236,12 +230,11 @@ static gboolean rest_is_quorate(const Request *request, GError **error)
     }
     if (all == 0 || alive >= all / 2 + 1)
         return TRUE;
-    wire_error_set(
+    return wire_fail(
         error, WIRE_ERROR_STATE,
         "without %s the cluster would have %u of %u votes and not be quorate: start the "
         "nodes that are not seen, or remove them first",
         request->agent->node, alive, all);
-    return FALSE;
 }
 
 static void submit_leave(Request *request, GError *error)
@@ -321,12 +314,11 @@ static gboolean needs_standing(const Request *request, GError **error)
     if (!word || (!word->removed && !word->locked &&
                   word->version <= corosync_conf_version(cluster_conf_of(request))))
         return TRUE;
-    wire_error_set(
+    return wire_fail(
         error, WIRE_ERROR_STATE,
         "the cluster went on without %s, as %s says: see gantry -H %s cluster status for "
         "what to do",
         request->agent->node, word->teller, request->agent->node);
-    return FALSE;
 }
 
 static void serve_expected(Request *request)

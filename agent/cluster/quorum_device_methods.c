@@ -58,11 +58,11 @@ gboolean cluster_needs_no_quorum_device(const Request *request, GError **error)
         corosync_quorum_device_read(cluster_conf_of(request));
     if (!device)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_STATE,
-                   "the cluster has the quorum device %s: remove it first, with gantry cluster "
-                   "device remove",
-                   device->host);
-    return FALSE;
+    return wire_fail(
+        error, WIRE_ERROR_STATE,
+        "the cluster has the quorum device %s: remove it first, with gantry cluster "
+        "device remove",
+        device->host);
 }
 
 static void serve_step(Request *request, gpointer (*run)(gpointer step, GError **error))
@@ -131,11 +131,11 @@ static gboolean rest_is_quorate(const Request *request, GError **error)
     }
     if (alive >= all / 2 + 1)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_STATE,
-                   "without the quorum device the cluster would have %u of %u votes and not be "
-                   "quorate: start the nodes that are not seen, or remove them first",
-                   alive, all);
-    return FALSE;
+    return wire_fail(
+        error, WIRE_ERROR_STATE,
+        "without the quorum device the cluster would have %u of %u votes and not be "
+        "quorate: start the nodes that are not seen, or remove them first",
+        alive, all);
 }
 
 static void serve_remove(Request *request)

@@ -53,11 +53,11 @@ static gboolean names_all(const Request *request, GStrv missing, GError **error)
     if (named == g_strv_length(missing) && json_array_size(confirm) == named)
         return TRUE;
     g_autofree char *list = g_strjoinv(",", missing);
-    wire_error_set_field(error, WIRE_ERROR_PARAMS, "confirm",
-                         "to be sure that what only they have may be given up, name all nodes "
-                         "whose part of the store is missing: --confirm %s",
-                         list);
-    return FALSE;
+    return wire_fail_field(
+        error, WIRE_ERROR_PARAMS, "confirm",
+        "to be sure that what only they have may be given up, name all nodes "
+        "whose part of the store is missing: --confirm %s",
+        list);
 }
 
 static gboolean may_recover(const Request *request, GError **error)

@@ -48,12 +48,11 @@ static gboolean has_systemd(const char *key, GError **error)
 {
     if (access("/run/systemd/system", F_OK) == 0)
         return TRUE;
-    wire_error_set(
+    return wire_fail(
         error, WIRE_ERROR_UNAVAILABLE,
         "systemd does not run on this machine: name the command in gantryd.yaml, key "
         "cluster.%s",
         key);
-    return FALSE;
 }
 
 gboolean cluster_service_start(const json_t *settings, const Job *job, GError **error)

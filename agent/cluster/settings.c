@@ -81,11 +81,9 @@ static gboolean unset(json_t *document, const json_t *names, GError **error)
     const json_t *name;
     json_array_foreach(names, index, name)
     {
-        if (!is_setting(json_string_value(name))) {
-            wire_error_set_field(error, WIRE_ERROR_PARAMS, "unset", "there is no setting '%s'",
-                                 json_string_value(name));
-            return FALSE;
-        }
+        if (!is_setting(json_string_value(name)))
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, "unset",
+                                   "there is no setting '%s'", json_string_value(name));
         json_object_del(document, json_string_value(name));
     }
     return TRUE;
@@ -98,11 +96,9 @@ json_t *cluster_settings_change(const Store *store, const json_t *params, GError
         !unset(document, json_object_get(params, "unset"), error))
         return NULL;
     gint64 lease = wire_get_integer(params, "ha_lease", 0);
-    if (lease > 0 && LEASE_S(lease) < LEASE_SHORTEST) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "ha_lease",
-                             "a lease is 5 to 60 seconds");
-        return NULL;
-    }
+    if (lease > 0 && LEASE_S(lease) < LEASE_SHORTEST)
+        return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "ha_lease",
+                                    "a lease is 5 to 60 seconds");
     for (guint i = 0; i < G_N_ELEMENTS(defaults); i++) {
         json_t *value = json_object_get(params, defaults[i].name);
         if (value)

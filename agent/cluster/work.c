@@ -40,11 +40,9 @@ gboolean cluster_work_place(CorosyncText *conf, const char *name,
         .id = corosync_conf_free_id(conf), .name = (char *)(gintptr)name, .votes = 1};
     for (guint i = 0; i < 2 && addresses[i]; i++) {
         guint link = corosync_conf_nth_link(conf, i);
-        if (link == COROSYNC_LINKS_MAX) {
-            wire_error_set_field(error, WIRE_ERROR_PARAMS, "link1",
-                                 "the cluster has one link only: give one address");
-            return FALSE;
-        }
+        if (link == COROSYNC_LINKS_MAX)
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, "link1",
+                                   "the cluster has one link only: give one address");
         node.addresses[link] = (char *)(gintptr)addresses[i];
     }
     return corosync_conf_add_node(conf, &node, error);
@@ -312,11 +310,9 @@ gboolean cluster_work_link_add(ClusterWork *work, GError **error)
         return FALSE;
     guint link = corosync_conf_free_link(base);
     g_auto(GStrv) given = words_of(json_object_get(work->request->params, "addresses"));
-    if (link >= COROSYNC_LINKS_MAX) {
-        wire_error_set(error, WIRE_ERROR_LIMIT, "there are %d links already, corosync's most",
-                       COROSYNC_LINKS_MAX);
-        return FALSE;
-    }
+    if (link >= COROSYNC_LINKS_MAX)
+        return wire_fail(error, WIRE_ERROR_LIMIT, "there are %d links already, corosync's most",
+                         COROSYNC_LINKS_MAX);
     g_autoptr(GPtrArray) addresses = addresses_of(base, link, (const char *const *)given);
     return set_link(target, link, addresses, error) &&
            lead_link(work, base, target, link, error);

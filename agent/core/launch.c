@@ -197,10 +197,9 @@ gboolean launch_start(const Launch *launch, int *pidfd, GError **error)
         *pidfd = started;
         return TRUE;
     }
-    wire_error_set(error, WIRE_ERROR_FAILED, "its process can't be started: %s%s",
-                   g_strerror(errno),
-                   launcher ? "; does it run? systemctl status gantry-launcher" : "");
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_FAILED, "its process can't be started: %s%s",
+                     g_strerror(errno),
+                     launcher ? "; does it run? systemctl status gantry-launcher" : "");
 }
 
 /* ---- the launcher ---- */

@@ -80,11 +80,9 @@ static gboolean link_volume(GuestCreation *creation, const Source *source, const
         why = "the template's disk is in no storage of this node";
     else if (storage && strcmp(storage, home) != 0)
         why = "its disks can only be in the storage of the template";
-    if (why) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "linked", "no linked clone is made: %s",
-                             why);
-        return FALSE;
-    }
+    if (why)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "linked",
+                               "no linked clone is made: %s", why);
     return storage_driver_permits(driver, STORAGE_QCOW2, STORAGE_CAN_LINKED_CLONE, FALSE,
                                   error) &&
            guest_volumes_make(&creation->volumes, home, "disk",
@@ -125,11 +123,9 @@ gboolean guest_clone_run(const TaskRequest *request, const Job *job, json_t **re
     if (!guest_creation_begin(&creation, request, job, error) ||
         !creation.driver->volumes(&creation.settings, source, add_source, sources, error))
         return FALSE;
-    if (sources->len > CREATION_VOLUMES_MAX) {
-        wire_error_set(error, WIRE_ERROR_LIMIT, "a guest with more than %d disks is not copied",
-                       CREATION_VOLUMES_MAX);
-        return FALSE;
-    }
+    if (sources->len > CREATION_VOLUMES_MAX)
+        return wire_fail(error, WIRE_ERROR_LIMIT,
+                         "a guest with more than %d disks is not copied", CREATION_VOLUMES_MAX);
     g_autoptr(json_t) fields = creation.driver->fields(&creation.settings, source, TRUE, error);
     if (!fields)
         return FALSE;

@@ -43,12 +43,11 @@ static gboolean check_keys(const json_t *keys, GError **error)
     for (size_t i = 0; i < json_array_size(keys); i++) {
         if (g_regex_match_simple(line, json_string_value(json_array_get(keys, i)), 0, 0))
             continue;
-        wire_error_set_field(
+        return wire_fail_field(
             error, WIRE_ERROR_PARAMS, "sshkeys",
             "SSH key %zu is no public key: give a line such as 'ssh-ed25519 "
             "AAAA...', or the path of a .pub file that begins with /, ./ or ~/",
             i + 1);
-        return FALSE;
     }
     return TRUE;
 }
@@ -100,11 +99,9 @@ static gboolean put_unset(json_t *changes, const char *name, GError **error)
 {
     const char *base = guest_field_base(name);
     const WireParameter *row = wire_parameter_find(wire_method_find("guest.configure"), base);
-    if (!row || !is_field(base) || strcmp(base, "mac") == 0) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "unset",
-                             "'%s' is no field that can be taken away", name);
-        return FALSE;
-    }
+    if (!row || !is_field(base) || strcmp(base, "mac") == 0)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "unset",
+                               "'%s' is no field that can be taken away", name);
     gboolean usual = row->initial && strcmp(base, "bridge") != 0;
     json_object_set_new(
         changes, name, usual ? wire_parameter_from_text(row, row->initial, NULL) : json_null());
@@ -277,10 +274,9 @@ static char *find_prefix(const json_t *params, GError **error)
         return g_steal_pointer(&prefix);
     if (guest_field_card(prefix) >= 0)
         return g_strdup(guest_field_of_card(guest_field_card(prefix), ""));
-    wire_error_set_field(error, WIRE_ERROR_PARAMS, "nic",
-                         "'%s' is no network card: they are net0 to net%d", card,
-                         GUEST_CARDS_MAX - 1);
-    return NULL;
+    return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "nic",
+                                "'%s' is no network card: they are net0 to net%d", card,
+                                GUEST_CARDS_MAX - 1);
 }
 
 static char *find_free_prefix(const json_t *fields, GError **error)
@@ -290,9 +286,8 @@ static char *find_free_prefix(const json_t *fields, GError **error)
             strcmp(wire_get_string(fields, guest_field_of_card(card, "bridge"), "none"),
                    "none") == 0)
             return g_strdup(guest_field_of_card(card, ""));
-    wire_error_set(error, WIRE_ERROR_LIMIT, "a guest has at most %d network cards",
-                   GUEST_CARDS_MAX);
-    return NULL;
+    return wire_fail_null(error, WIRE_ERROR_LIMIT, "a guest has at most %d network cards",
+                          GUEST_CARDS_MAX);
 }
 
 /* bridge: what the card gets unless the parameters name one; may be NULL. */

@@ -120,7 +120,7 @@ gboolean guest_copies_permit(const GuestCopies *copies, const Guest *guest, GErr
                *id = wire_get_string(other, "id", "");
     gboolean lost =
         g_hash_table_contains(cluster_part_lost(copies->table->agent->cluster), node);
-    wire_error_set(
+    return wire_fail(
         error, WIRE_ERROR_STATE,
         "%s %s runs on %s already, as %s%s: two at once would destroy what is on its "
         "disks. %s",
@@ -128,7 +128,6 @@ gboolean guest_copies_permit(const GuestCopies *copies, const Guest *guest, GErr
         lost ? ", as far as is known while that node is not seen" : "",
         lost ? "If that node is off for good, remove it from the cluster first"
              : "Delete the one that is not needed");
-    return FALSE;
 }
 
 gboolean guest_table_may_have_copy(const GuestTable *table, const char *native)

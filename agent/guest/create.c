@@ -30,10 +30,8 @@ gboolean guest_creation_begin(GuestCreation *creation, const TaskRequest *reques
 {
     GuestKind kind;
     int number;
-    if (!guest_id_parse(request->object, &kind, &number)) {
-        wire_error_set(error, WIRE_ERROR_INTERNAL, "%s is no guest", request->object);
-        return FALSE;
-    }
+    if (!guest_id_parse(request->object, &kind, &number))
+        return wire_fail(error, WIRE_ERROR_INTERNAL, "%s is no guest", request->object);
     creation->request = request;
     creation->job = job;
     creation->driver = guest_driver_of(kind);
@@ -76,8 +74,7 @@ static gboolean find_source(const GuestCreation *creation, const char *name,
     }
     const GError *why =
         unlisted && wire_error_code(unlisted) != WIRE_ERROR_NOT_FOUND ? unlisted : missing;
-    wire_error_set_field(error, wire_error_code(why), name, "%s: %s", name, why->message);
-    return FALSE;
+    return wire_fail_field(error, wire_error_code(why), name, "%s: %s", name, why->message);
 }
 
 /* ---- volumes ---- */
@@ -91,12 +88,10 @@ static gboolean make_disk(GuestCreation *creation, GError **error)
     gint64 size = wire_get_integer(creation->request->params, "disk", 0);
     if (!size && !copied && json_object_get(creation->request->params, "disk"))
         return TRUE;
-    if (size && size < DISK_MIN) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "disk",
-                             "a disk of %d bytes is too small: say its unit, as 32G",
-                             (int)size);
-        return FALSE;
-    }
+    if (size && size < DISK_MIN)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "disk",
+                               "a disk of %d bytes is too small: say its unit, as 32G",
+                               (int)size);
     StorageWish wish = {.format = creation->driver->volume_format,
                         .size = size || copied ? (guint64)size : DISK_SIZE};
     return guest_volumes_make(&creation->volumes, field(creation, "storage"), "disk", wish,

@@ -42,11 +42,10 @@ static gboolean check_name(const char *name, GError **error)
     if (g_regex_match_simple("^(?=.*[A-Za-z])[A-Za-z0-9]([A-Za-z0-9.-]*[A-Za-z0-9])?$", name, 0,
                              0))
         return TRUE;
-    wire_error_set_field(error, WIRE_ERROR_PARAMS, "name",
-                         "'%s' can't be a guest's name: it is its host name too, of letters, "
-                         "digits, '-' and '.', with a letter in it",
-                         name);
-    return FALSE;
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, "name",
+                           "'%s' can't be a guest's name: it is its host name too, of letters, "
+                           "digits, '-' and '.', with a letter in it",
+                           name);
 }
 
 /* A VM that is told nothing needs no seed, and asks for an address by itself. */
@@ -64,19 +63,16 @@ static void choose_addresses(GuestKind kind, json_t *params)
 static gboolean check_source(GuestKind kind, const json_t *params, GError **error)
 {
     int bytes = (int)MIN(wire_get_integer(params, "disk", 0), 1 << 20);
-    if (bytes > 0 && bytes < 1 << 20) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "disk",
-                             "a disk of %d bytes is too small: give its unit, as in %dG", bytes,
-                             bytes);
-        return FALSE;
-    }
+    if (bytes > 0 && bytes < 1 << 20)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "disk",
+                               "a disk of %d bytes is too small: give its unit, as in %dG",
+                               bytes, bytes);
     if (guest_driver_of(kind)->volume_format != STORAGE_TREE ||
         json_object_get(params, "template"))
         return TRUE;
-    wire_error_set_field(error, WIRE_ERROR_PARAMS, "template",
-                         "a %s is made from a template: name one, as STORAGE:VOLUME",
-                         guest_driver_of(kind)->noun);
-    return FALSE;
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, "template",
+                           "a %s is made from a template: name one, as STORAGE:VOLUME",
+                           guest_driver_of(kind)->noun);
 }
 
 static char *choose_native(const Agent *agent, GuestKind kind, const char *name, GError **error)
@@ -168,11 +164,9 @@ static gboolean decide_as_said(Beginning *beginning, GError **error)
     (void)guest_kind_from_name(wire_get_string(beginning->params, "type", ""),
                                &beginning->kind);
     if (!g_regex_match_simple("^\\w[\\w .+-]{0,127}$", beginning->name, G_REGEX_DOLLAR_ENDONLY,
-                              0)) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "name",
-                             "'%s' can't be a guest's name: say another", beginning->name);
-        return FALSE;
-    }
+                              0))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "name",
+                               "'%s' can't be a guest's name: say another", beginning->name);
     const char *native = wire_get_string(beginning->params, "native", NULL);
     beginning->native = native ? g_strdup(native)
                                : choose_native(beginning->request->agent, beginning->kind,
@@ -195,13 +189,12 @@ static gboolean decide_clone(Beginning *beginning, GError **error)
         !check_name(beginning->name, error) ||
         !guest_fields_check_addresses(request->params, error))
         return FALSE;
-    if (wire_get_boolean(request->params, "linked", FALSE) && !source->template) {
-        wire_error_set_field(error, WIRE_ERROR_STATE, "linked",
-                             "%s %s is no template, and could write below a linked clone: make "
-                             "it one with 'gantry guest template', or copy it whole",
-                             source->id, source->summary->name);
-        return FALSE;
-    }
+    if (wire_get_boolean(request->params, "linked", FALSE) && !source->template)
+        return wire_fail_field(
+            error, WIRE_ERROR_STATE, "linked",
+            "%s %s is no template, and could write below a linked clone: make "
+            "it one with 'gantry guest template', or copy it whole",
+            source->id, source->summary->name);
     beginning->kind = source->summary->kind;
     json_object_set_new(beginning->params, "guest", json_string(source->id));
     json_object_set_new(beginning->params, "source", wire_string(source->summary->native));

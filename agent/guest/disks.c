@@ -116,10 +116,9 @@ static gboolean has_drives(const Work *work, GError **error)
 {
     if (work->driver->disks->insert)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_STATE,
-                   "%s %s is a container: only VMs have drives and images",
-                   work->request->object, work->request->name);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STATE,
+                     "%s %s is a container: only VMs have drives and images",
+                     work->request->object, work->request->name);
 }
 
 static gboolean run_import(Work *work, json_t **result, GError **error)
@@ -231,12 +230,11 @@ static gboolean run_resize(Work *work, json_t **result, GError **error)
     }
     if (size < disk.size) {
         g_autofree char *now = g_format_size_full(disk.size, G_FORMAT_SIZE_IEC_UNITS);
-        wire_error_set_field(
+        return wire_fail_field(
             error, WIRE_ERROR_PARAMS, "size",
             "the disk %s has %s already, and can't be made smaller: what is at "
             "its end would be lost",
             disk.name, now);
-        return FALSE;
     }
     return resize(work, &disk, size, error);
 }
@@ -300,11 +298,9 @@ static gboolean change_medium(const Work *work, const StorageAddress *medium, GE
     const char *name = field(work, "drive"), *native = work->request->native;
     g_auto(GuestDisk) drive = {0};
     if (name && work->driver->disks->find(&work->settings, native, name, &drive, NULL) &&
-        drive.role == GUEST_VOLUME_SEED) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "drive",
-                             "%s is no CD drive: it holds cloud-init's seed", name);
-        return FALSE;
-    }
+        drive.role == GUEST_VOLUME_SEED)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "drive",
+                               "%s is no CD drive: it holds cloud-init's seed", name);
     return has_drives(work, error) &&
            work->driver->disks->insert(&work->settings, native, name, medium, work->job, error);
 }

@@ -182,13 +182,12 @@ gboolean guest_answers(const Guest *guest, GError **error)
 {
     if (!guest->stale_since)
         return TRUE;
-    wire_error_set(
+    return wire_fail(
         error, WIRE_ERROR_UNAVAILABLE,
         "%s %s can't be reached: its %s driver has not answered for %" G_GINT64_FORMAT
         " s; see the alarms of this node",
         guest->id, guest->summary->name, guest->driver->name,
         MAX(0, g_get_real_time() / G_USEC_PER_SEC - guest->stale_since));
-    return FALSE;
 }
 
 GuestState guest_state(const Guest *guest)
@@ -206,9 +205,8 @@ gboolean guest_permits(const Guest *guest, GuestAct act, GError **error)
     const char *refusal = guest_act_refusal(guest->summary->kind, state, act);
     if (!refusal)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_STATE, "%s %s can't be %s: it %s", guest->id,
-                   guest->summary->name, guest_act_participle(act), refusal);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STATE, "%s %s can't be %s: it %s", guest->id,
+                     guest->summary->name, guest_act_participle(act), refusal);
 }
 
 /* folded: NULL while only the very name will do. */
@@ -256,10 +254,9 @@ static gboolean is_only_one(const GuestTable *table, const char *text, guint64 n
         const char *other = wire_get_string(guest, "id", "");
         if (!g_str_equal(wire_get_string(guest, "name", ""), text) || g_str_equal(other, id))
             continue;
-        wire_error_set_field(error, WIRE_ERROR_AMBIGUOUS, "guest",
-                             "%s is the number of %s %s and the name of %s: say %s or %s", text,
-                             id, wire_get_string(owner, "name", ""), other, id, other);
-        return FALSE;
+        return wire_fail_field(error, WIRE_ERROR_AMBIGUOUS, "guest",
+                               "%s is the number of %s %s and the name of %s: say %s or %s",
+                               text, id, wire_get_string(owner, "name", ""), other, id, other);
     }
     return TRUE;
 }
@@ -319,12 +316,11 @@ Guest *guest_table_resolve(const GuestTable *table, const char *text, GError **e
     found = look_up(table, text, NULL, number, &other);
     if (!found && folded)
         found = look_up(table, text, folded, number, &other);
-    if (found && other) {
-        wire_error_set_field(error, WIRE_ERROR_AMBIGUOUS, "guest",
-                             "%s is the name or number of %s and of %s: say which as here",
-                             text, found->id, other->id);
-        return NULL;
-    }
+    if (found && other)
+        return wire_fail_field_null(
+            error, WIRE_ERROR_AMBIGUOUS, "guest",
+            "%s is the name or number of %s and of %s: say which as here", text, found->id,
+            other->id);
     if (!found)
         set_not_found(table, text, error);
     return found;

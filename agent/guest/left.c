@@ -121,11 +121,9 @@ gboolean guest_take_check(TaskStart *start, GError **error)
     const GuestTable *table = start->agent->guests;
     const char *text = wire_get_string(start->params, "guest", "");
     g_autoptr(json_t) other = start->guest ? NULL : find_other(table, text);
-    if (start->guest) {
-        wire_error_set(error, WIRE_ERROR_STATE, "%s %s is a guest of %s already",
-                       start->guest->id, start->guest->summary->name, table->agent->node);
-        return FALSE;
-    }
+    if (start->guest)
+        return wire_fail(error, WIRE_ERROR_STATE, "%s %s is a guest of %s already",
+                         start->guest->id, start->guest->summary->name, table->agent->node);
     if (!other) {
         (void)guest_table_resolve(table, text, error);
         return FALSE;
@@ -134,14 +132,12 @@ gboolean guest_take_check(TaskStart *start, GError **error)
         return FALSE;
     g_autofree char *node = NULL;
     g_autofree char *definition = guest_table_definition(table, text, &node);
-    if (!definition) {
-        wire_error_set(
+    if (!definition)
+        return wire_fail(
             error, WIRE_ERROR_NOT_FOUND,
             "the cluster has no definition of %s, so it can't be made here: restore a "
             "backup of it",
             text);
-        return FALSE;
-    }
     json_object_set_new(start->params, "definition", wire_string(definition));
     set_object(start, other);
     return TRUE;
@@ -163,12 +159,11 @@ static gboolean has_disks(const TaskRequest *request, const GuestSettings *setti
     if (disks->len == 0)
         return TRUE;
     g_autofree char *missing = guest_left_join(disks);
-    wire_error_set(
+    return wire_fail(
         error, WIRE_ERROR_STATE,
         "%s was not taken, as its disks are not reached from here: %s. A file there may be "
         "another guest's. Bring its own to this node, or restore a backup",
         request->object, missing);
-    return FALSE;
 }
 
 gboolean guest_take_run(const TaskRequest *request, const Job *job, json_t **result,
@@ -260,11 +255,9 @@ gboolean guest_left_check_delete(TaskStart *start, GError **error)
         (void)guest_table_resolve(table, text, error);
         return FALSE;
     }
-    if (!g_str_equal(wire_get_string(start->params, "confirm", ""), name)) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "confirm",
-                             "to be sure, repeat the guest's name: --confirm %s", name);
-        return FALSE;
-    }
+    if (!g_str_equal(wire_get_string(start->params, "confirm", ""), name))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "confirm",
+                               "to be sure, repeat the guest's name: --confirm %s", name);
     json_object_set_new(start->params, GUEST_LEFT, wire_string(node));
     set_object(start, other);
     return TRUE;

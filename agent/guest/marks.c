@@ -49,9 +49,8 @@ gboolean guest_template_check(TaskStart *start, GError **error)
         return FALSE;
     if (guest->template == is_off(start->params))
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_STATE, "%s %s is %s template", guest->id,
-                   guest->summary->name, guest->template ? "already a" : "no");
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STATE, "%s %s is %s template", guest->id,
+                     guest->summary->name, guest->template ? "already a" : "no");
 }
 
 void guest_template_changed(Agent *agent, const TaskInfo *info)
@@ -136,12 +135,10 @@ gboolean guest_turn_check(TaskStart *start, GError **error)
         return FALSE;
     if (!order && !delay)
         return TRUE;
-    if (!wire_get_boolean(start->params, "enable", FALSE)) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "order",
-                             "%s %s has no turn when it does not start with the node",
-                             start->guest->id, start->guest->summary->name);
-        return FALSE;
-    }
+    if (!wire_get_boolean(start->params, "enable", FALSE))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "order",
+                               "%s %s has no turn when it does not start with the node",
+                               start->guest->id, start->guest->summary->name);
     json_object_set_new(start->params, "startup",
                         json_pack("{s:I,s:I}", "order", (json_int_t)json_integer_value(order),
                                   "delay", (json_int_t)json_integer_value(delay)));

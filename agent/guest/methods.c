@@ -38,13 +38,11 @@ static gboolean check_fields(const json_t *fields, GError **error)
         guint at = 0;
         while (known[at].name && !g_str_equal(known[at].name, json_string_value(name)))
             at++;
-        if (!known[at].name || seen & G_GUINT64_CONSTANT(1) << at) {
-            wire_error_set_field(error, WIRE_ERROR_PARAMS, "fields",
-                                 known[at].name ? "the field '%s' is named twice"
-                                                : "guests have no field '%s'",
-                                 json_string_value(name));
-            return FALSE;
-        }
+        if (!known[at].name || seen & G_GUINT64_CONSTANT(1) << at)
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, "fields",
+                                   known[at].name ? "the field '%s' is named twice"
+                                                  : "guests have no field '%s'",
+                                   json_string_value(name));
         seen |= G_GUINT64_CONSTANT(1) << at;
     }
     return TRUE;
@@ -340,11 +338,9 @@ static gpointer run_agent(gpointer data, GError **error)
         g_strconcat("guest-", wire_get_string(reading->params, "command", ""), NULL);
     g_autoptr(json_t) arguments =
         json_loads(wire_get_string(reading->params, "arguments", "{}"), 0, NULL);
-    if (!json_is_object(arguments)) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "arguments",
-                             "arguments must be a JSON object");
-        return NULL;
-    }
+    if (!json_is_object(arguments))
+        return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "arguments",
+                                    "arguments must be a JSON object");
     json_t *result = reading->driver->ask_agent(&reading->settings, reading->native, command,
                                                 arguments, error);
     return result ? json_pack("{s:o}", "result", result) : NULL;
@@ -391,12 +387,11 @@ static json_t *sorted_tags(const json_t *tags, GError **error)
     json_t *tag;
     json_array_foreach(tags, index, tag)
     {
-        if (!tag_is_good(json_string_value(tag))) {
-            wire_error_set_field(error, WIRE_ERROR_PARAMS, "tags",
-                                 "a tag is 1 to 64 letters, digits, '-', '_' or '.', not '%s'",
-                                 json_string_value(tag));
-            return NULL;
-        }
+        if (!tag_is_good(json_string_value(tag)))
+            return wire_fail_field_null(
+                error, WIRE_ERROR_PARAMS, "tags",
+                "a tag is 1 to 64 letters, digits, '-', '_' or '.', not '%s'",
+                json_string_value(tag));
         g_ptr_array_add(words, (gpointer)(gintptr)json_string_value(tag));
     }
     g_ptr_array_sort(words, compare_strings);
@@ -449,11 +444,9 @@ static json_t *edit_words(const json_t *document, gpointer user, GError **error)
     if ((tags && !sorted) ||
         !pools_check(request->agent->store, wire_get_string(params, "pool", ""), error))
         return NULL;
-    if (json_array_size(sorted) > TAGS_MAX) {
-        wire_error_set_field(error, WIRE_ERROR_LIMIT, "tags", "a guest has at most %d tags",
-                             TAGS_MAX);
-        return NULL;
-    }
+    if (json_array_size(sorted) > TAGS_MAX)
+        return wire_fail_field_null(error, WIRE_ERROR_LIMIT, "tags",
+                                    "a guest has at most %d tags", TAGS_MAX);
     json_t *changes = json_object();
     if (sorted)
         json_object_set(changes, "tags", sorted);

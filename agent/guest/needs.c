@@ -273,10 +273,8 @@ static gboolean ask_node(const ClusterNeeds *self, const PeerBook *book, const c
     const json_t *theirs = json_object_get(answer, "users");
     if (!answer)
         return FALSE;
-    if (json_array_size(theirs) != question->paths->len) {
-        wire_error_set(error, WIRE_ERROR_PARSE, "%s does not answer what was asked", node);
-        return FALSE;
-    }
+    if (json_array_size(theirs) != question->paths->len)
+        return wire_fail(error, WIRE_ERROR_PARSE, "%s does not answer what was asked", node);
     for (guint i = 0; i < question->paths->len; i++)
         add_users(users, i, json_string_value(json_array_get(theirs, i)));
     return TRUE;
@@ -318,8 +316,8 @@ static GPtrArray *ask_cluster(const GuestNeedsQuestion *question, gconstpointer 
         ask_members(self, question, users, &failure))
         return users;
     g_ptr_array_unref(users);
-    wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
-                   "no file is removed while it is not known whether other guests need it: %s",
-                   failure->message);
-    return NULL;
+    return wire_fail_null(
+        error, WIRE_ERROR_UNAVAILABLE,
+        "no file is removed while it is not known whether other guests need it: %s",
+        failure->message);
 }

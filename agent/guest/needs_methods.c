@@ -117,10 +117,9 @@ static gpointer run_here(gpointer data, GError **error)
     GuestKind kind = GUEST_KIND_VM;
     (void)guest_kind_from_name(wire_get_string(params, "kind", "vm"), &kind);
     if (json_array_size(paths) != json_array_size(directories) ||
-        json_array_size(paths) != json_array_size(probes)) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "probes", "there is not one for each");
-        return NULL;
-    }
+        json_array_size(paths) != json_array_size(probes))
+        return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "probes",
+                                    "there is not one for each");
     g_autoptr(GuestNeeds) here =
         guest_needs_here(cluster_needs_settings(question->needs), question->node, kind,
                          wire_get_string(params, "native", NULL), error);

@@ -16,9 +16,8 @@ gboolean pools_check(const Store *store, const char *name, GError **error)
     g_autofree char *path = g_strconcat(FOLDER "/", name, NULL);
     if (!*name || store_get(store, path))
         return TRUE;
-    wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "pool",
-                         "pool '%s' does not exist: 'gantry pool add' makes one", name);
-    return FALSE;
+    return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "pool",
+                           "pool '%s' does not exist: 'gantry pool add' makes one", name);
 }
 
 static json_t *members_of(const json_t *guests, const char *name)
@@ -63,9 +62,8 @@ static StoreTransaction *build_add(const Store *store, gpointer user, GError **e
     document_keep_unknown(store, path, pool, "");
     if (conf_check_name(request->object))
         return document_replace(store, path, pool);
-    wire_error_set_field(error, WIRE_ERROR_PARAMS, "pool",
-                         "a pool's name has letters, digits, '.', '-' and '_'");
-    return NULL;
+    return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "pool",
+                                "a pool's name has letters, digits, '.', '-' and '_'");
 }
 
 static StoreTransaction *build_remove(const Store *store, gpointer user, GError **error)
@@ -78,10 +76,10 @@ static StoreTransaction *build_remove(const Store *store, gpointer user, GError 
         return NULL;
     if (json_array_size(members) == 0)
         return document_replace(store, path, NULL);
-    wire_error_set(error, WIRE_ERROR_STATE,
-                   "pool '%s' is not empty: 'gantry guest set %s pool=' takes a guest out",
-                   request->object, json_string_value(json_array_get(members, 0)));
-    return NULL;
+    return wire_fail_null(
+        error, WIRE_ERROR_STATE,
+        "pool '%s' is not empty: 'gantry guest set %s pool=' takes a guest out",
+        request->object, json_string_value(json_array_get(members, 0)));
 }
 
 static void on_written(guint64 revision, const GError *error, gpointer user)

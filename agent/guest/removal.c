@@ -168,12 +168,11 @@ static gboolean plan_disk(const Plan *plan, const json_t *disk, GError **error)
     else if (is_volume(disk) && kept < 0 && find_entry(plan, plan->files, disk) < 0)
         put(plan, plan->kept, disk, "it was not named");
     else if (named && is_tree(disk) && strcmp(text_of(disk, "disk"), "/") != 0) {
-        wire_error_set_field(
+        return wire_fail_field(
             error, WIRE_ERROR_PARAMS, "disks",
             "%s cannot be deleted with %s: %s is a directory of the node, not a "
             "volume",
             text_of(disk, "disk"), plan->guest->id, text_of(disk, "where"));
-        return FALSE;
     }
     return TRUE;
 }

@@ -115,9 +115,8 @@ gboolean guest_table_claim(GuestTable *table, GuestKind kind, int number, const 
         const Guest *guest = value;
         if (guest->summary->kind != kind || !g_str_equal(guest->summary->name, name))
             continue;
-        wire_error_set_field(error, WIRE_ERROR_STATE, "name", "%s is named %s already",
-                             guest->id, name);
-        return FALSE;
+        return wire_fail_field(error, WIRE_ERROR_STATE, "name", "%s is named %s already",
+                               guest->id, name);
     }
     if (number && !guest_documents_is_free(table->documents, number)) {
         guest_table_set_taken(number, error);
@@ -125,9 +124,8 @@ gboolean guest_table_claim(GuestTable *table, GuestKind kind, int number, const 
     }
     if (guest_documents_claim(table->documents, kind, number, native, name, claimed, user))
         return TRUE;
-    wire_error_set_field(error, WIRE_ERROR_BUSY, "name", "another guest %s is being made",
-                         name);
-    return FALSE;
+    return wire_fail_field(error, WIRE_ERROR_BUSY, "name", "another guest %s is being made",
+                           name);
 }
 
 char *guest_table_files(const GuestTable *table, int number)

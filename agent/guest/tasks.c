@@ -48,10 +48,8 @@ const GuestDriver *guest_task_define(const TaskRequest *request, const GuestSett
     GuestKind kind;
     int number;
     const char *definition = wire_get_string(request->params, "definition", "");
-    if (!guest_id_parse(request->object, &kind, &number)) {
-        wire_error_set(error, WIRE_ERROR_INTERNAL, "%s is no guest", request->object);
-        return NULL;
-    }
+    if (!guest_id_parse(request->object, &kind, &number))
+        return wire_fail_null(error, WIRE_ERROR_INTERNAL, "%s is no guest", request->object);
     const GuestDriver *driver = guest_driver_of(kind);
     return driver->mover->define(settings, request->native, definition, FALSE, error) ? driver
                                                                                       : NULL;
@@ -81,19 +79,15 @@ static gboolean prepare(const GuestDriver *const *drivers, const TaskRequest *re
     int number;
     const char *act = strchr(request->method, '.');
     if (!guest_id_parse(request->object, &kind, &number) ||
-        !guest_act_from_name(act ? act + 1 : "", &task->act)) {
-        wire_error_set(error, WIRE_ERROR_INTERNAL, "%s is no act on a guest, or %s no guest",
-                       request->method, request->object);
-        return FALSE;
-    }
+        !guest_act_from_name(act ? act + 1 : "", &task->act))
+        return wire_fail(error, WIRE_ERROR_INTERNAL, "%s is no act on a guest, or %s no guest",
+                         request->method, request->object);
     for (const GuestDriver *const *driver = drivers; *driver; driver++)
         if ((*driver)->kind == kind)
             task->driver = *driver;
-    if (!task->driver) {
-        wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "this gantryd has no driver for %s",
-                       request->object);
-        return FALSE;
-    }
+    if (!task->driver)
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "this gantryd has no driver for %s",
+                         request->object);
     task->lxc_paths = guest_task_settings_read(request->settings, &task->settings);
     task->door = task_needs_door(request);
     task->settings.needs = &task->door;
@@ -159,9 +153,8 @@ static gboolean name_is_free(const TaskStart *start, GError **error)
     const Guest *other = guest_table_resolve(start->agent->guests, name, NULL);
     if (!other || other == start->guest || other->driver != start->guest->driver)
         return TRUE;
-    wire_error_set_field(error, WIRE_ERROR_PARAMS, "name", "the name %s is taken by %s", name,
-                         other->id);
-    return FALSE;
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, "name", "the name %s is taken by %s", name,
+                           other->id);
 }
 
 /* What the driver would refuse is refused here already, so that no task is made for it; the
@@ -171,10 +164,8 @@ static gboolean check_act(TaskStart *start, GError **error)
     const Guest *guest = start->guest;
     const char *confirm = wire_get_string(start->params, "confirm", NULL);
     GuestAct act;
-    if (!guest_act_from_name(strchr(start->kind->method, '.') + 1, &act)) {
-        wire_error_set(error, WIRE_ERROR_INTERNAL, "%s is not an act", start->kind->method);
-        return FALSE;
-    }
+    if (!guest_act_from_name(strchr(start->kind->method, '.') + 1, &act))
+        return wire_fail(error, WIRE_ERROR_INTERNAL, "%s is not an act", start->kind->method);
     /* High availability first: it would start again what is stopped to be deleted. */
     if (((act == GUEST_ACT_DELETE || act == GUEST_ACT_RENAME) &&
          !ha_manager_lets_go(start->agent->ha, guest, error)) ||
@@ -185,10 +176,9 @@ static gboolean check_act(TaskStart *start, GError **error)
         return FALSE;
     if (!confirm || g_str_equal(confirm, guest->summary->name))
         return TRUE;
-    wire_error_set_field(error, WIRE_ERROR_PARAMS, "confirm",
-                         "%s is named %s, not %s: nothing was deleted", guest->id,
-                         guest->summary->name, confirm);
-    return FALSE;
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, "confirm",
+                           "%s is named %s, not %s: nothing was deleted", guest->id,
+                           guest->summary->name, confirm);
 }
 
 static gboolean check_delete(TaskStart *start, GError **error)
@@ -205,11 +195,10 @@ static gboolean is_unchanged(const TaskStart *start, GError **error)
         g_strdup_printf("%016" G_GINT64_MODIFIER "x", guest->summary->definition);
     if (!digest || strcmp(digest, now) == 0)
         return TRUE;
-    wire_error_set_field(error, WIRE_ERROR_CONFLICT, "digest",
-                         "somebody has changed %s %s since you looked at it: look again, "
-                         "nothing of yours was done",
-                         guest->id, guest->summary->name);
-    return FALSE;
+    return wire_fail_field(error, WIRE_ERROR_CONFLICT, "digest",
+                           "somebody has changed %s %s since you looked at it: look again, "
+                           "nothing of yours was done",
+                           guest->id, guest->summary->name);
 }
 
 static gboolean check_define(TaskStart *start, GError **error)
@@ -234,9 +223,8 @@ static gboolean check_configure(TaskStart *start, GError **error)
     const Guest *guest = start->guest;
     if (json_object_size(start->params) > (json_object_get(start->params, "digest") ? 2U : 1U))
         return is_unchanged(start, error) && check_device(start, error);
-    wire_error_set(error, WIRE_ERROR_PARAMS, "%s %s: say what is to change, as --memory=4G",
-                   guest->id, guest->summary->name);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_PARAMS, "%s %s: say what is to change, as --memory=4G",
+                     guest->id, guest->summary->name);
 }
 
 /* The guest keeps its number when a rename changes its native identifier. */

@@ -54,11 +54,11 @@ const StorageDriver *guest_volumes_place(const json_t *catalog, const char *name
         const StorageDriver *driver = storage_place_find(catalog, name, place, error);
         if (!driver || holds(json_object_get(catalog, name), driver, content))
             return driver;
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "storage",
-                             "storage %s is not for %s: take another, or let it hold them with "
-                             "storage add",
-                             name, storage_content_name(content));
-        return NULL;
+        return wire_fail_field_null(
+            error, WIRE_ERROR_PARAMS, "storage",
+            "storage %s is not for %s: take another, or let it hold them with "
+            "storage add",
+            name, storage_content_name(content));
     }
     g_autoptr(GPtrArray) names = guest_volumes_storages(catalog);
     for (guint i = 0; i < names->len; i++) {
@@ -67,11 +67,11 @@ const StorageDriver *guest_volumes_place(const json_t *catalog, const char *name
             driver->activate(place, NULL))
             return driver;
     }
-    wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "storage",
-                         "no storage of this node is there that may hold %s: add one with "
-                         "'gantry storage add', or a directory under storages in gantryd.yaml",
-                         storage_content_name(content));
-    return NULL;
+    return wire_fail_field_null(
+        error, WIRE_ERROR_NOT_FOUND, "storage",
+        "no storage of this node is there that may hold %s: add one with "
+        "'gantry storage add', or a directory under storages in gantryd.yaml",
+        storage_content_name(content));
 }
 
 /* size, which may be NULL, is set when it has. */
@@ -164,9 +164,8 @@ static char *free_name(const StorageDriver *driver, const StoragePlace *place,
         g_propagate_error(error, g_steal_pointer(&failure));
         return NULL;
     }
-    wire_error_set(error, WIRE_ERROR_LIMIT, "storage %s has %d volumes %s-%s already",
-                   place->name, VOLUMES_MAX, owner, use);
-    return NULL;
+    return wire_fail_null(error, WIRE_ERROR_LIMIT, "storage %s has %d volumes %s-%s already",
+                          place->name, VOLUMES_MAX, owner, use);
 }
 
 static gboolean note_volume(GuestVolumes *volumes, const StoragePlace *place,
@@ -391,9 +390,8 @@ gboolean guest_volumes_make_at(const TaskRequest *request, const char *path, uns
     g_autofree char *planned = driver ? driver->name(&wish) : NULL;
     if (!driver || strcmp(planned, volume) == 0)
         return driver && driver->allocate(&place, &wish, &made, error);
-    wire_error_set(error, WIRE_ERROR_STATE, "storage %s keeps no container's files at %s",
-                   place.name, path);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STATE, "storage %s keeps no container's files at %s",
+                     place.name, path);
 }
 
 void guest_volumes_limit_at(const TaskRequest *request, const char *path, guint64 size,
@@ -439,12 +437,10 @@ static gboolean read_image(const char *path, StorageImage *image, GError **error
     int reason = errno;
     if (descriptor >= 0)
         (void)close(descriptor);
-    if (length < 0) {
-        wire_error_set(error, reason == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_PARAMS,
-                       refusal, path,
-                       descriptor < 0 ? g_strerror(reason) : "it is no plain file");
-        return FALSE;
-    }
+    if (length < 0)
+        return wire_fail(error, reason == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_PARAMS,
+                         refusal, path,
+                         descriptor < 0 ? g_strerror(reason) : "it is no plain file");
     storage_image_probe(head, (size_t)length, image);
     return TRUE;
 }
@@ -572,13 +568,12 @@ gboolean guest_volumes_find(const json_t *catalog, const char *text, StorageCont
 {
     g_auto(StorageAddress) found = {.kind = STORAGE_AT_FILE};
     const char *colon = strchr(text, ':');
-    if (*text == '/' && !root) {
-        wire_error_set(error, WIRE_ERROR_NOT_ALLOWED,
-                       "only root may name a file of the node: put %s into a storage, and name "
-                       "it as STORAGE:VOLUME",
-                       text);
-        return FALSE;
-    }
+    if (*text == '/' && !root)
+        return wire_fail(
+            error, WIRE_ERROR_NOT_ALLOWED,
+            "only root may name a file of the node: put %s into a storage, and name "
+            "it as STORAGE:VOLUME",
+            text);
     if (*text == '/') {
         found.path = g_strdup(text);
     } else {
@@ -635,13 +630,11 @@ gboolean guest_volumes_find_disk(const json_t *catalog, const char *text,
     g_autofree char *storage = g_strndup(text, colon ? (gsize)(colon - text) : 0);
     g_auto(StorageAddress) found = {0};
     StoragePlace place;
-    if (!colon) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "volume",
-                             "'%s' names no storage: say STORAGE:VOLUME, as 'gantry storage "
-                             "show' lists them",
-                             text);
-        return FALSE;
-    }
+    if (!colon)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "volume",
+                               "'%s' names no storage: say STORAGE:VOLUME, as 'gantry storage "
+                               "show' lists them",
+                               text);
     const StorageDriver *driver = storage_place_find(catalog, storage, &place, error);
     if (!driver || !driver->activate(&place, error) ||
         !driver->locate(&place, colon + 1, &found, error) ||

@@ -61,9 +61,8 @@ static gboolean is_its_number(const Change *change, GError **error)
     g_autofree char *native = find_native(change->documents, change->number);
     if (!*change->native || g_str_equal(native, change->native))
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_CONFLICT,
-                   "the number %d became another guest's at the same moment", change->number);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_CONFLICT,
+                     "the number %d became another guest's at the same moment", change->number);
 }
 
 static StoreTransaction *replace(const Change *change, const char *text)

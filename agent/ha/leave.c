@@ -56,12 +56,10 @@ static gboolean await_guests(const char *socket, GError **error)
         guint left = count_left(list, wire_get_string(list, "leaves", ""));
         if (left == 0)
             return TRUE;
-        if (g_get_monotonic_time() > end) {
-            wire_error_set(error, WIRE_ERROR_TIMEOUT,
-                           "%u guests under high availability have not left after %d s", left,
-                           PATIENCE);
-            return FALSE;
-        }
+        if (g_get_monotonic_time() > end)
+            return wire_fail(error, WIRE_ERROR_TIMEOUT,
+                             "%u guests under high availability have not left after %d s", left,
+                             PATIENCE);
         g_usleep(LOOK_US);
     }
 }

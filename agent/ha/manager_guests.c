@@ -57,11 +57,11 @@ gboolean ha_manager_lets_go(const HaManager *manager, const Guest *guest, GError
 {
     if (!manager || !g_hash_table_contains(manager->entries, GINT_TO_POINTER(guest->number)))
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_STATE,
-                   "%s %s is under high availability, which would start it again: take it out "
-                   "first, with 'gantry ha remove %s'",
-                   guest->id, guest->summary->name, guest->id);
-    return FALSE;
+    return wire_fail(
+        error, WIRE_ERROR_STATE,
+        "%s %s is under high availability, which would start it again: take it out "
+        "first, with 'gantry ha remove %s'",
+        guest->id, guest->summary->name, guest->id);
 }
 
 gboolean ha_manager_has(const HaManager *manager, const Guest *guest)

@@ -23,13 +23,11 @@ static gboolean check_start(TaskStart *start, GError **error)
     g_autofree char *definition = g_strdup_printf("guest/%d/definition", number);
     g_autoptr(HaGuestDocument) guest = ha_guest_read(store_get(store, path));
     const StoreDocument *copy = store_get(store, definition);
-    if (!guest || !copy) {
-        wire_error_set(error, WIRE_ERROR_NOT_FOUND,
-                       guest ? "the store has no definition of guest %d"
-                             : "guest %d is not under high availability",
-                       number);
-        return FALSE;
-    }
+    if (!guest || !copy)
+        return wire_fail(error, WIRE_ERROR_NOT_FOUND,
+                         guest ? "the store has no definition of guest %d"
+                               : "guest %d is not under high availability",
+                         number);
     if (!ha_manager_lets_define(start->agent->ha, number, error))
         return FALSE;
     g_autoptr(GBytes) bytes = store_content_bytes(copy->content);

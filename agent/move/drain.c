@@ -163,10 +163,9 @@ static gboolean tell_failures(const Drain *drain, GError **error)
     }
     if (!failed)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_FAILED, "%u of %u guests %s%s%s", failed,
-                   drain->guests->len, drain->lost ? "were not brought back" : "did not move",
-                   named->str, failed > NAMED_MAX ? "; and more" : "");
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_FAILED, "%u of %u guests %s%s%s", failed,
+                     drain->guests->len, drain->lost ? "were not brought back" : "did not move",
+                     named->str, failed > NAMED_MAX ? "; and more" : "");
 }
 
 static gboolean tell_blocked(const Drain *drain, GError **error)
@@ -183,10 +182,9 @@ static gboolean tell_blocked(const Drain *drain, GError **error)
         append_named(named, guest);
         shown++;
     }
-    wire_error_set(error, WIRE_ERROR_STATE,
-                   "nothing was moved: %u of %u guests can't go (skip leaves them here)%s",
-                   blocked, drain->guests->len, named->str);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STATE,
+                     "nothing was moved: %u of %u guests can't go (skip leaves them here)%s",
+                     blocked, drain->guests->len, named->str);
 }
 
 /* ---- the tasks ---- */

@@ -17,10 +17,10 @@ json_t *drain_list_read(const char *state, GError **error)
     json_t *guests = json_object_get(root, "guests");
     if (json_is_array(guests))
         return json_incref(guests);
-    wire_error_set(error, WIRE_ERROR_STORAGE,
-                   "the list of drained guests, %s, can't be read: %s; mend or remove it", path,
-                   root ? "it has no guests" : failure.text);
-    return NULL;
+    return wire_fail_null(
+        error, WIRE_ERROR_STORAGE,
+        "the list of drained guests, %s, can't be read: %s; mend or remove it", path,
+        root ? "it has no guests" : failure.text);
 }
 
 static gboolean save(const char *state, const json_t *guests, GError **error)

@@ -275,10 +275,9 @@ gboolean drain_move_all(Drain *drain, GError **error)
     while (drain_count(drain, DRAIN_WAITS) || drain_count(drain, DRAIN_MOVES)) {
         if (!job_continue(drain->job, NULL)) {
             cancel_all(drain);
-            wire_error_set(error, WIRE_ERROR_CANCELLED,
-                           "%u of %u guests had moved when it was cancelled",
-                           drain_count(drain, DRAIN_MOVED), drain->guests->len);
-            return FALSE;
+            return wire_fail(error, WIRE_ERROR_CANCELLED,
+                             "%u of %u guests had moved when it was cancelled",
+                             drain_count(drain, DRAIN_MOVED), drain->guests->len);
         }
         if (!begin_some(drain, error) || !look_at_all(drain, error))
             return FALSE;

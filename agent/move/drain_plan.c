@@ -92,9 +92,8 @@ static gboolean check_wanted(const json_t *wanted, GPtrArray *names, GError **er
     {
         if (g_ptr_array_find_with_equal_func(names, json_string_value(one), g_str_equal, NULL))
             continue;
-        wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "targets",
-                             "%s is no other member of the cluster", json_string_value(one));
-        return FALSE;
+        return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "targets",
+                               "%s is no other member of the cluster", json_string_value(one));
     }
     return TRUE;
 }
@@ -147,10 +146,9 @@ static GPtrArray *find_targets(Drain *drain, GError **error)
     }
     if (targets->len > 0)
         return g_steal_pointer(&targets);
-    wire_error_set(error, WIRE_ERROR_UNREACHABLE,
-                   "no other node of the cluster that may take guests of %s answers",
-                   drain->own);
-    return NULL;
+    return wire_fail_null(error, WIRE_ERROR_UNREACHABLE,
+                          "no other node of the cluster that may take guests of %s answers",
+                          drain->own);
 }
 
 /* ---- one plan ---- */
@@ -176,11 +174,9 @@ static json_t *await_plan(Drain *drain, const DrainGuest *guest, const char *tas
         const char *state = wire_get_string(seen, "state", "running");
         if (strcmp(state, "running") != 0 && strcmp(state, "queued") != 0)
             return g_steal_pointer(&seen);
-        if (g_get_monotonic_time() > deadline) {
-            wire_error_set(error, WIRE_ERROR_TIMEOUT, "its plan %s did not end: %s", task,
-                           failure ? failure->message : "it still runs");
-            return NULL;
-        }
+        if (g_get_monotonic_time() > deadline)
+            return wire_fail_null(error, WIRE_ERROR_TIMEOUT, "its plan %s did not end: %s",
+                                  task, failure ? failure->message : "it still runs");
         if (!job_continue(drain->job, error))
             return NULL;
         g_usleep(LOOK_US);
@@ -426,11 +422,11 @@ static gboolean is_silent(Drain *drain, GError **error)
         return FALSE;
     if (!peer_book_sees(book, drain->lost, port))
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_STATE,
-                   "nothing was recovered: %s is on, as it answers %s, though the cluster does "
-                   "not see it. Its guests may run: look there with ssh, or turn it off",
-                   drain->lost, drain->own);
-    return FALSE;
+    return wire_fail(
+        error, WIRE_ERROR_STATE,
+        "nothing was recovered: %s is on, as it answers %s, though the cluster does "
+        "not see it. Its guests may run: look there with ssh, or turn it off",
+        drain->lost, drain->own);
 }
 
 /* node -> what recovery.look says there of the lost node's guests; those that say nothing get

@@ -74,8 +74,7 @@ static gboolean transfer_begin(Transfer *transfer, const MoveFile *file, int str
                            .buffer = g_malloc(MOVE_RECORD_MAX)};
     if (transfer->hash && EVP_DigestInit_ex(transfer->hash, EVP_sha256(), NULL) == 1)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_INTERNAL, "OpenSSL has no SHA-256");
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_INTERNAL, "OpenSSL has no SHA-256");
 }
 
 static void transfer_clear(Transfer *transfer)
@@ -94,11 +93,9 @@ static gboolean wait_for(const Transfer *transfer, short events, GError **error)
             return FALSE;
         if (poll(&one, 1, SLICE_MS) > 0)
             return TRUE;
-        if (waited >= SILENCE_MS) {
-            wire_error_set(error, WIRE_ERROR_TIMEOUT, "copying %s: nothing moved for %d s",
-                           transfer->file->what, SILENCE_MS / 1000);
-            return FALSE;
-        }
+        if (waited >= SILENCE_MS)
+            return wire_fail(error, WIRE_ERROR_TIMEOUT, "copying %s: nothing moved for %d s",
+                             transfer->file->what, SILENCE_MS / 1000);
     }
 }
 
@@ -113,10 +110,9 @@ static gboolean put_bytes(Transfer *transfer, const guint8 *bytes, size_t length
             if (!wait_for(transfer, POLLOUT, error))
                 return FALSE;
         } else {
-            wire_error_set(error, WIRE_ERROR_UNREACHABLE,
-                           "copying %s: the connection broke: %s", transfer->file->what,
-                           g_strerror(errno));
-            return FALSE;
+            return wire_fail(error, WIRE_ERROR_UNREACHABLE,
+                             "copying %s: the connection broke: %s", transfer->file->what,
+                             g_strerror(errno));
         }
     }
     return TRUE;
@@ -131,9 +127,8 @@ static gboolean get_bytes(Transfer *transfer, guint8 *bytes, size_t length, GErr
         if (got > 0) {
             done += (size_t)got;
         } else if (got == 0 || (errno != EAGAIN && errno != EINTR)) {
-            wire_error_set(error, WIRE_ERROR_UNREACHABLE,
-                           "copying %s: the other node broke it off", transfer->file->what);
-            return FALSE;
+            return wire_fail(error, WIRE_ERROR_UNREACHABLE,
+                             "copying %s: the other node broke it off", transfer->file->what);
         }
     }
     return TRUE;
@@ -190,11 +185,10 @@ static gboolean send_piece(Transfer *transfer, int from, guint64 begin, guint64 
     while (begin < end) {
         size_t want = (size_t)MIN(end - begin, MOVE_RECORD_MAX);
         ssize_t got = pread(from, transfer->buffer, want, (off_t)begin);
-        if (got <= 0) {
-            wire_error_set(error, WIRE_ERROR_STORAGE, "%s can't be read: %s",
-                           transfer->file->path, got ? g_strerror(errno) : "it is shorter now");
-            return FALSE;
-        }
+        if (got <= 0)
+            return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be read: %s",
+                             transfer->file->path,
+                             got ? g_strerror(errno) : "it is shorter now");
         if (!put_record(transfer, (MoveRecord){'D', begin, (guint32)got}, transfer->buffer,
                         error))
             return FALSE;
@@ -251,9 +245,8 @@ gboolean move_file_send(const MoveFile *file, int stream, guint64 *bytes, GError
 
 static gboolean set_unwritten(const Transfer *transfer, GError **error)
 {
-    wire_error_set(error, WIRE_ERROR_STORAGE, "%s can't be written: %s", transfer->file->path,
-                   g_strerror(errno));
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be written: %s", transfer->file->path,
+                     g_strerror(errno));
 }
 
 static gboolean take_data(Transfer *transfer, const MoveRecord *record, int to, GError **error)
@@ -277,11 +270,9 @@ static gboolean take_end(Transfer *transfer, const MoveRecord *record, int to, G
     if (!get_bytes(transfer, sent, sizeof sent, error))
         return FALSE;
     (void)EVP_DigestFinal_ex(transfer->hash, hash, NULL);
-    if (memcmp(sent, hash, sizeof sent) != 0) {
-        wire_error_set(error, WIRE_ERROR_FAILED, "copying %s: it arrived damaged",
-                       transfer->file->what);
-        return FALSE;
-    }
+    if (memcmp(sent, hash, sizeof sent) != 0)
+        return wire_fail(error, WIRE_ERROR_FAILED, "copying %s: it arrived damaged",
+                         transfer->file->what);
     if (ftruncate(to, (off_t)record->offset) < 0 || fsync(to) < 0)
         return set_unwritten(transfer, error);
     return TRUE;

@@ -72,9 +72,8 @@ gboolean move_place_make(const char *id, uid_t uid, gid_t gid, GError **error)
         mkdir(path, 0711) == 0 && chmod(path, 0711) == 0 && mkdir(qemu, 0711) == 0 &&
         chmod(qemu, uid ? 0700 : 0711) == 0 && lchown(qemu, uid, gid) == 0)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_FAILED, "making the directory %s: %s", path,
-                   g_strerror(errno));
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_FAILED, "making the directory %s: %s", path,
+                     g_strerror(errno));
 }
 
 gboolean move_place_share(const char *id, gid_t gid, GError **error)

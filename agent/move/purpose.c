@@ -25,9 +25,8 @@ static gboolean find_kind(const char *want, MovePurposeKind *kind, GError **erro
             *kind = (MovePurposeKind)i;
             return TRUE;
         }
-    wire_error_set(error, WIRE_ERROR_METHOD,
-                   "this version of gantryd knows no connection for '%s'", want);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_METHOD,
+                     "this version of gantryd knows no connection for '%s'", want);
 }
 
 static gboolean person_is_valid(const char *person)
@@ -49,10 +48,8 @@ gboolean move_purpose_parse(const json_t *line, MovePurpose *purpose, GError **e
         missing = "no reception is named";
     else if (kinds[said.kind].name && !move_socket_is_valid(said.name))
         missing = "no socket is named";
-    if (missing) {
-        wire_error_set(error, WIRE_ERROR_PARAMS, "%s", missing);
-        return FALSE;
-    }
+    if (missing)
+        return wire_fail(error, WIRE_ERROR_PARAMS, "%s", missing);
     *purpose = (MovePurpose){
         .kind = said.kind,
         .person = kinds[said.kind].person ? said.person : NULL,

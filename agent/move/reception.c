@@ -55,11 +55,9 @@ static gboolean reception_put_aside(Reception *reception, const char *path, GErr
     g_autofree char *aside = g_strdup_printf("%s.before-%s", path, reception->offer->id);
     g_autofree char *directory = g_path_get_dirname(path);
     struct stat status;
-    if (!guest_directories_make(directory)) {
-        wire_error_set(error, WIRE_ERROR_STORAGE, "the directory %s can't be made: %s",
-                       directory, g_strerror(errno));
-        return FALSE;
-    }
+    if (!guest_directories_make(directory))
+        return wire_fail(error, WIRE_ERROR_STORAGE, "the directory %s can't be made: %s",
+                         directory, g_strerror(errno));
     if (lstat(path, &status) < 0)
         return TRUE;
     g_autoptr(GuestNeeds) here = guest_needs_here(
@@ -114,12 +112,10 @@ static gboolean reception_make_image(Reception *reception, const char *path,
     const char *const words[] = {"qemu-img",   "create", "-q", "-f",
                                  disk->format, path,     size, NULL};
     int status = 0, file = -1;
-    if (strcmp(disk->format, "qcow2") != 0 && strcmp(disk->format, "raw") != 0) {
-        wire_error_set(error, WIRE_ERROR_STATE,
-                       "disk %s is of format %s: only qcow2 and raw are copied live",
-                       disk->target, disk->format);
-        return FALSE;
-    }
+    if (strcmp(disk->format, "qcow2") != 0 && strcmp(disk->format, "raw") != 0)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "disk %s is of format %s: only qcow2 and raw are copied live",
+                         disk->target, disk->format);
     file = reception_make_file(reception, path, error);
     if (file < 0)
         return FALSE;
@@ -129,9 +125,8 @@ static gboolean reception_make_image(Reception *reception, const char *path,
                      &said, &status, &failure) &&
         g_spawn_check_wait_status(status, &failure))
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_STORAGE, "the image %s can't be made: %s", path,
-                   said && *said ? g_strchomp(said) : failure->message);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STORAGE, "the image %s can't be made: %s", path,
+                     said && *said ? g_strchomp(said) : failure->message);
 }
 
 static gboolean reception_make_directory(Reception *reception, GError **error)
@@ -201,8 +196,7 @@ static gboolean is_free(const Reception *reception, const json_t *files, const c
         g_autofree char *whom = path ? guest_needs_find(here, path) : NULL;
         if (!whom)
             continue;
-        wire_error_set(error, WIRE_ERROR_BUSY, "%s is used by %s by now", path, whom);
-        return FALSE;
+        return wire_fail(error, WIRE_ERROR_BUSY, "%s is used by %s by now", path, whom);
     }
     return here != NULL;
 }
@@ -256,10 +250,8 @@ static gboolean await(const Reception *reception, int descriptor, int seconds, c
             return FALSE;
         if (poll(&one, 1, SLICE_MS) > 0)
             return TRUE;
-        if (seconds && g_get_monotonic_time() > deadline) {
-            wire_error_set(error, WIRE_ERROR_TIMEOUT, "%s", what);
-            return FALSE;
-        }
+        if (seconds && g_get_monotonic_time() > deadline)
+            return wire_fail(error, WIRE_ERROR_TIMEOUT, "%s", what);
     }
 }
 
@@ -291,9 +283,8 @@ static gboolean reception_answer(Reception *reception, json_t *done, const GErro
         json_decref(done);
     if (send(reception->control, line, strlen(line), MSG_NOSIGNAL) == (ssize_t)strlen(line))
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_UNREACHABLE, "the connection to %s ended",
-                   reception->offer->from);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_UNREACHABLE, "the connection to %s ended",
+                     reception->offer->from);
 }
 
 /* A socket of that name; waits for one connection to it. -1. */
@@ -322,9 +313,8 @@ static json_t *take_line(Reception *reception, GError **error)
     if (json_is_object(line))
         return line;
     json_decref(line);
-    wire_error_set(error, WIRE_ERROR_PARSE, "%s sent a line that is no JSON",
-                   reception->offer->from);
-    return NULL;
+    return wire_fail_null(error, WIRE_ERROR_PARSE, "%s sent a line that is no JSON",
+                          reception->offer->from);
 }
 
 /* Waits for the source, or for its next line. NULL when it has gone (UNREACHABLE). */
@@ -340,11 +330,9 @@ static json_t *reception_receive(Reception *reception, GError **error)
         if (!await(reception, reception->control, 0, NULL, error))
             return NULL;
         ssize_t got = read(reception->control, piece, sizeof piece);
-        if (got <= 0 || reception->input->len > LINE_MAX_BYTES) {
-            wire_error_set(error, WIRE_ERROR_UNREACHABLE, "the connection to %s ended",
-                           reception->offer->from);
-            return NULL;
-        }
+        if (got <= 0 || reception->input->len > LINE_MAX_BYTES)
+            return wire_fail_null(error, WIRE_ERROR_UNREACHABLE, "the connection to %s ended",
+                                  reception->offer->from);
         g_string_append_len(reception->input, piece, got);
     }
     return take_line(reception, error);
@@ -413,8 +401,7 @@ static gboolean is_agreed(const Reception *reception, GError **error)
 {
     if (reception->verdict)
         return move_verdict_allows(reception->verdict, reception->offer->name, error);
-    wire_error_set(error, WIRE_ERROR_STATE, "the verdict was not asked for");
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STATE, "the verdict was not asked for");
 }
 
 /* The source tells QEMU where to listen, and the preview names the place itself. */
@@ -445,10 +432,9 @@ static json_t *do_file(Reception *reception, const json_t *command, GError **err
 {
     const char *target = wire_get_string(command, "target", NULL);
     const MovePlace *place = move_verdict_find(reception->verdict, target);
-    if (!place || !place->copy || !move_socket_is_valid(target)) {
-        wire_error_set(error, WIRE_ERROR_PARAMS, "there is no disk to copy of that name");
-        return NULL;
-    }
+    if (!place || !place->copy || !move_socket_is_valid(target))
+        return wire_fail_null(error, WIRE_ERROR_PARAMS,
+                              "there is no disk to copy of that name");
     if (move_target_goes_along(target) && !reception_put_aside(reception, place->path, error))
         return NULL;
     int file = reception_make_file(reception, place->path, error);
@@ -492,10 +478,8 @@ static json_t *do_tree(Reception *reception, const json_t *command, GError **err
     const MoveDisk *disk = move_offer_find(reception->offer, target);
     const MovePlace *place = move_verdict_find(reception->verdict, target);
     if (!disk || !place || !place->copy ||
-        !guest_driver_of(reception->offer->kind)->mover->make) {
-        wire_error_set(error, WIRE_ERROR_PARAMS, "only a container has a tree");
-        return NULL;
-    }
+        !guest_driver_of(reception->offer->kind)->mover->make)
+        return wire_fail_null(error, WIRE_ERROR_PARAMS, "only a container has a tree");
     if (!reception_make_directory(reception, error) ||
         (!move_disk_is_within(reception->offer, disk) &&
          !reception_make_tree(reception, disk, error)))
@@ -565,8 +549,7 @@ static gboolean serve(Reception *reception, const json_t *command, gboolean *don
             g_propagate_error(error && *error ? NULL : error, g_steal_pointer(&failure));
         return *done || (told && result);
     }
-    wire_error_set(error, WIRE_ERROR_METHOD, "a reception can't '%s'", word);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_METHOD, "a reception can't '%s'", word);
 }
 
 /* ---- the task ---- */

@@ -206,7 +206,7 @@ json_t *move_command(PeerStream *control, const MoveRoute *route, json_t *comman
         return json_incref(json_object_get(answer, "done"));
     if (refused)
         *refused = TRUE;
-    wire_error_set(error, wire_error_from_name(wire_get_string(failure, "code", "failed")),
-                   "%s: %s", route->node, wire_get_string(failure, "message", "failed"));
-    return NULL;
+    return wire_fail_null(error,
+                          wire_error_from_name(wire_get_string(failure, "code", "failed")),
+                          "%s: %s", route->node, wire_get_string(failure, "message", "failed"));
 }

@@ -31,10 +31,8 @@ static gboolean source_open(MoveSource *source, const TaskRequest *request, cons
     *source = (MoveSource){.request = request, .job = job, .mode = -1};
     const char *mode = wire_get_string(request->params, "mode", NULL);
     MoveMode wished;
-    if (!guest_id_parse(request->object, &source->kind, &source->number)) {
-        wire_error_set(error, WIRE_ERROR_INTERNAL, "%s is no guest", request->object);
-        return FALSE;
-    }
+    if (!guest_id_parse(request->object, &source->kind, &source->number))
+        return wire_fail(error, WIRE_ERROR_INTERNAL, "%s is no guest", request->object);
     source->driver = guest_driver_of(source->kind);
     if (move_mode_from_name(mode, &wished))
         source->mode = (int)wished;
@@ -314,12 +312,10 @@ static gboolean look_here(MoveSource *source, const char *mode, GuestPresence *f
             mover->abort(settings, native);
         if (!job_continue(source->job, error))
             return FALSE;
-        if (g_get_monotonic_time() > deadline) {
-            wire_error_set(error, WIRE_ERROR_TIMEOUT, "it is not known whether %s is here: %s",
-                           source->request->name,
-                           failure ? failure->message : "libvirt still works on it");
-            return FALSE;
-        }
+        if (g_get_monotonic_time() > deadline)
+            return wire_fail(error, WIRE_ERROR_TIMEOUT,
+                             "it is not known whether %s is here: %s", source->request->name,
+                             failure ? failure->message : "libvirt still works on it");
         job_progress(source->job, -1, "waiting for libvirt");
         g_usleep(AGAIN_US);
     }
@@ -357,12 +353,10 @@ static gboolean push_through(MoveSource *source, const json_t *note, gboolean *r
         if (*refused)
             return FALSE;
         if (wire_get_boolean(source->request->params, MOVE_MANAGED, FALSE) &&
-            move_route_is_given(&source->route, source->request->native)) {
-            wire_error_set(error, WIRE_ERROR_UNREACHABLE,
-                           "%s was lost while it received the guest, which starts here again",
-                           source->route.node);
-            return FALSE;
-        }
+            move_route_is_given(&source->route, source->request->native))
+            return wire_fail(error, WIRE_ERROR_UNREACHABLE,
+                             "%s was lost while it received the guest, which starts here again",
+                             source->route.node);
         if (!job_continue(source->job, error) || g_get_monotonic_time() > deadline) {
             if (error && !*error)
                 wire_error_set(error, WIRE_ERROR_UNREACHABLE,

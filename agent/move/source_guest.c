@@ -356,12 +356,10 @@ gboolean move_guest_give_up(MoveSource *source, GError **error)
         return TRUE;
     if (!mover->look(&source->route.settings, native, &here, error))
         return FALSE;
-    if (here.active) {
-        wire_error_set(error, WIRE_ERROR_CONFLICT,
-                       "%s was started while it was being moved: it stays here",
-                       source->request->name);
-        return FALSE;
-    }
+    if (here.active)
+        return wire_fail(error, WIRE_ERROR_CONFLICT,
+                         "%s was started while it was being moved: it stays here",
+                         source->request->name);
     return mover->remove(&source->route.settings, native, source->job, error);
 }
 

@@ -42,11 +42,9 @@ static gboolean check_move(TaskStart *start, GError **error)
 {
     const Guest *guest = start->guest;
     const char *node = wire_get_string(start->params, "node", "");
-    if (g_str_equal(node, start->agent->node)) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "node", "%s %s is on %s already",
-                             guest->id, guest->summary->name, node);
-        return FALSE;
-    }
+    if (g_str_equal(node, start->agent->node))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "node", "%s %s is on %s already",
+                               guest->id, guest->summary->name, node);
     if (!guest_permits(guest, GUEST_ACT_MIGRATE, error))
         return FALSE;
     json_object_set_new(start->params, MOVE_MANAGED,

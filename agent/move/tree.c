@@ -96,10 +96,9 @@ static gboolean follow(Child *child, const MoveTree *tree, const Job *job, GErro
     if (WIFEXITED(status) && (WEXITSTATUS(status) == 0 || WEXITSTATUS(status) == 24))
         return TRUE;
     g_strdelimit(g_strchomp(child->said->str), "\n", ' ');
-    wire_error_set(error, WIRE_ERROR_FAILED, "copying its files: rsync failed (%d): %s",
-                   WIFEXITED(status) ? WEXITSTATUS(status) : -1,
-                   *child->said->str ? child->said->str : "it says nothing");
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_FAILED, "copying its files: rsync failed (%d): %s",
+                     WIFEXITED(status) ? WEXITSTATUS(status) : -1,
+                     *child->said->str ? child->said->str : "it says nothing");
 }
 
 /* ---- rsync in its cell ---- */
@@ -112,20 +111,18 @@ static gboolean check_rsync(GError **error)
     g_autofree char *said = NULL;
     if (!g_spawn_sync("/", (char **)(gintptr)words, NULL,
                       G_SPAWN_SEARCH_PATH | G_SPAWN_STDERR_TO_DEV_NULL, NULL, NULL, &said, NULL,
-                      NULL, NULL)) {
-        wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "there is no rsync: apt install rsync");
-        return FALSE;
-    }
+                      NULL, NULL))
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "there is no rsync: apt install rsync");
     const char *version = strstr(said, " version ");
     char *rest = NULL;
     guint64 major = version ? g_ascii_strtoull(version + strlen(" version "), &rest, 10) : 0;
     guint64 minor = rest && *rest == '.' ? g_ascii_strtoull(rest + 1, NULL, 10) : 0;
     if (major > 3 || (major == 3 && minor >= 4))
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
-                   "this node's rsync is older than 3.4.0 and has holes that a container could "
-                   "use to get out: apt update && apt install rsync");
-    return FALSE;
+    return wire_fail(
+        error, WIRE_ERROR_UNAVAILABLE,
+        "this node's rsync is older than 3.4.0 and has holes that a container could "
+        "use to get out: apt update && apt install rsync");
 }
 
 /* Sees what is under path as /tree, and of /proc its own processes: rsync sets the modes of
@@ -249,8 +246,7 @@ static gboolean read_options(int stream, char *options, GError **error)
     options[length] = '\0';
     if (move_tree_options_valid(options))
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_PARSE, "the other node's rsync asks for something else");
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_PARSE, "the other node's rsync asks for something else");
 }
 
 gboolean move_tree_receive(const char *path, const json_t *extras, int stream, const Job *job,
@@ -261,11 +257,9 @@ gboolean move_tree_receive(const char *path, const json_t *extras, int stream, c
     if (!check_rsync(error) || !read_options(stream, options, error))
         return FALSE;
     /* Its owner and mode come over with it. */
-    if (mkdir(path, 0700) < 0 && errno != EEXIST) {
-        wire_error_set(error, WIRE_ERROR_STORAGE, "making the directory %s: %s", path,
-                       g_strerror(errno));
-        return FALSE;
-    }
+    if (mkdir(path, 0700) < 0 && errno != EEXIST)
+        return wire_fail(error, WIRE_ERROR_STORAGE, "making the directory %s: %s", path,
+                         g_strerror(errno));
     if (!tree_extras_prepare(path, extras, error))
         return FALSE;
     /* Times to the nanosecond, or the second pass skips what changed in the first one's second.

@@ -47,10 +47,10 @@ static gboolean may_set(const Request *request, GError **error)
     {
         if (request->uid == 0 || is_harmless(json_string_value(option)))
             continue;
-        wire_error_set_field(error, WIRE_ERROR_NOT_ALLOWED, "options",
-                             "only root may set '%s': it could name a program for root to run",
-                             json_string_value(option));
-        return FALSE;
+        return wire_fail_field(
+            error, WIRE_ERROR_NOT_ALLOWED, "options",
+            "only root may set '%s': it could name a program for root to run",
+            json_string_value(option));
     }
     return TRUE;
 }

@@ -242,14 +242,12 @@ json_t *history_keeper_query(HistoryKeeper *keeper, const char *id, const char *
 {
     HistorySpan which;
     HistoryAnswer answer = {0};
-    if (!keeper->history) {
-        wire_error_set(error, WIRE_ERROR_BUSY, "the history is still being read, try again");
-        return NULL;
-    }
-    if (!history_span_from_name(span, &which)) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "span", "span is hour, day or month");
-        return NULL;
-    }
+    if (!keeper->history)
+        return wire_fail_null(error, WIRE_ERROR_BUSY,
+                              "the history is still being read, try again");
+    if (!history_span_from_name(span, &which))
+        return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "span",
+                                    "span is hour, day or month");
     if (!history_query(keeper->history, id ? id : keeper->agent->node, which, since,
                        history_time_now(), &answer, error))
         return NULL;

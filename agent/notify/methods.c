@@ -72,18 +72,14 @@ static StoreTransaction *build_new(const Store *store, gpointer user, GError **e
     g_autofree char *path = path_of(request, error);
     if (!path)
         return NULL;
-    if (!is_address(to)) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "to",
-                             "say a mail address, a user of the node or a web address: "
-                             "ops@example.org, root, https://example.org/hook");
-        return NULL;
-    }
+    if (!is_address(to))
+        return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "to",
+                                    "say a mail address, a user of the node or a web address: "
+                                    "ops@example.org, root, https://example.org/hook");
     json_t *format = json_object_get(request->params, "format");
-    if (format && !notify_is_url(to)) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "format",
-                             "only a webhook has a format: leave it out for mail");
-        return NULL;
-    }
+    if (format && !notify_is_url(to))
+        return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "format",
+                                    "only a webhook has a format: leave it out for mail");
     g_autoptr(json_t) content =
         json_pack("{s:s,s:s,s:O*}", "to", to, "severity",
                   wire_get_string(request->params, "severity", "error"), "format", format);
@@ -99,9 +95,9 @@ static StoreTransaction *build_removal(const Store *store, gpointer user, GError
         return NULL;
     if (store_get(store, path))
         return document_replace(store, path, NULL);
-    wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "name", "nobody called %s is notified",
-                         wire_get_string(request->params, "name", ""));
-    return NULL;
+    return wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "name",
+                                "nobody called %s is notified",
+                                wire_get_string(request->params, "name", ""));
 }
 
 static void on_written(guint64 revision, const GError *error, gpointer user)

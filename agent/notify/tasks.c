@@ -36,13 +36,12 @@ static gboolean check_send(TaskStart *start, GError **error)
     g_autofree char *path = g_strjoin("/", NOTIFY_FOLDER, name, NULL);
     json_object_update_new(start->params, json_pack("{s:[],s:[]}", "to", "recipients"));
     store_each(start->agent->store, path, add_target, start->params);
-    if (!json_array_size(json_object_get(start->params, "to"))) {
-        wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "name",
-                             name ? "nobody called %s is notified"
-                                  : "nobody is notified: add somebody with gantry notify add%s",
-                             name ? name : "");
-        return FALSE;
-    }
+    if (!json_array_size(json_object_get(start->params, "to")))
+        return wire_fail_field(
+            error, WIRE_ERROR_NOT_FOUND, "name",
+            name ? "nobody called %s is notified"
+                 : "nobody is notified: add somebody with gantry notify add%s",
+            name ? name : "");
     task_start_set_object(start, "", name ? name : "all", ""); /* none waits for another */
     return TRUE;
 }

@@ -177,10 +177,9 @@ gboolean peers_may_forward(const Peers *peers, GError **error)
 {
     if (peers->outgoing < PEERS_MAX)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_LIMIT,
-                   "%d sessions go on from %s to other nodes, which is the limit", PEERS_MAX,
-                   peers->agent->node);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_LIMIT,
+                     "%d sessions go on from %s to other nodes, which is the limit", PEERS_MAX,
+                     peers->agent->node);
 }
 
 void peers_forward(Peers *peers, const PeersForward *forward, int descriptor)

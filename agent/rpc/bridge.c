@@ -49,11 +49,9 @@ static gboolean write_line(int descriptor, char *line, GError **error)
         ssize_t put = write(descriptor, text + done, length - done);
         if (put < 0 && errno == EINTR)
             continue;
-        if (put < 0) {
-            wire_error_set(error, WIRE_ERROR_FAILED, "writing to the agent: %s",
-                           g_strerror(errno));
-            return FALSE;
-        }
+        if (put < 0)
+            return wire_fail(error, WIRE_ERROR_FAILED, "writing to the agent: %s",
+                             g_strerror(errno));
         done += (size_t)put;
     }
     return TRUE;
@@ -73,8 +71,7 @@ static gboolean read_line(int descriptor, GString *line, GError **error)
             return TRUE;
         g_string_append_c(line, byte);
     }
-    wire_error_set(error, WIRE_ERROR_FAILED, "the agent hung up without an answer");
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_FAILED, "the agent hung up without an answer");
 }
 
 static gboolean claim_stream(int descriptor, const char *stream, GError **error)
@@ -82,10 +79,8 @@ static gboolean claim_stream(int descriptor, const char *stream, GError **error)
     json_t *params =
         json_pack("{s:i,s:i,s:s,s:s}", "major", WIRE_PROTOCOL_MAJOR, "minor",
                   WIRE_PROTOCOL_MINOR, "client", "gantryd bridge", "stream", stream);
-    if (!params) {
-        wire_error_set(error, WIRE_ERROR_PARAMS, "the stream's name is not UTF-8");
-        return FALSE;
-    }
+    if (!params)
+        return wire_fail(error, WIRE_ERROR_PARAMS, "the stream's name is not UTF-8");
     if (!write_line(descriptor, wire_message_request(1, "hello", params), error))
         return FALSE;
     g_autoptr(GString) line = g_string_new(NULL);

@@ -23,11 +23,10 @@ struct Listener {
 static gboolean fill_address(struct sockaddr_un *address, const char *path, GError **error)
 {
     *address = (struct sockaddr_un){.sun_family = AF_UNIX};
-    if (strlen(path) >= sizeof address->sun_path) {
-        wire_error_set(error, WIRE_ERROR_CONFIG, "socket: the path %s is longer than %zu bytes",
-                       path, sizeof address->sun_path - 1);
-        return FALSE;
-    }
+    if (strlen(path) >= sizeof address->sun_path)
+        return wire_fail(error, WIRE_ERROR_CONFIG,
+                         "socket: the path %s is longer than %zu bytes", path,
+                         sizeof address->sun_path - 1);
     memcpy(address->sun_path, path, strlen(path) + 1);
     return TRUE;
 }
@@ -46,13 +45,11 @@ static gboolean somebody_answers(const struct sockaddr_un *address)
 static gboolean find_group(const char *name, gid_t *gid, GError **error)
 {
     const struct group *found = getgrnam(name);
-    if (!found) {
-        wire_error_set(error, WIRE_ERROR_CONFIG,
-                       "the group %s, which may open the socket, does not exist: "
-                       "groupadd --system %s",
-                       name, name);
-        return FALSE;
-    }
+    if (!found)
+        return wire_fail(error, WIRE_ERROR_CONFIG,
+                         "the group %s, which may open the socket, does not exist: "
+                         "groupadd --system %s",
+                         name, name);
     *gid = found->gr_gid;
     return TRUE;
 }
@@ -88,15 +85,13 @@ Listener *listener_new(const char *path, const char *group, DoorOpened opened, g
     gid_t gid;
     if (!fill_address(&address, path, error) || !find_group(group, &gid, error))
         return NULL;
-    if (somebody_answers(&address)) {
-        wire_error_set(error, WIRE_ERROR_BUSY, "another agent answers on %s already", path);
-        return NULL;
-    }
+    if (somebody_answers(&address))
+        return wire_fail_null(error, WIRE_ERROR_BUSY, "another agent answers on %s already",
+                              path);
     int descriptor = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    if (descriptor < 0) {
-        wire_error_set(error, WIRE_ERROR_FAILED, "making a socket: %s", g_strerror(errno));
-        return NULL;
-    }
+    if (descriptor < 0)
+        return wire_fail_null(error, WIRE_ERROR_FAILED, "making a socket: %s",
+                              g_strerror(errno));
     Listener *listener = g_new0(Listener, 1);
     listener->path = g_strdup(path);
     if (!bind_in_place(listener, descriptor, gid, error)) {

@@ -46,11 +46,9 @@ static gboolean read_kinds(const json_t *names, unsigned *kinds, GError **error)
     json_array_foreach(names, index, name)
     {
         ObjectKind kind;
-        if (!object_kind_from_name(json_string_value(name), &kind)) {
-            wire_error_set_field(error, WIRE_ERROR_PARAMS, "kinds",
-                                 "there is no kind of object '%s'", json_string_value(name));
-            return FALSE;
-        }
+        if (!object_kind_from_name(json_string_value(name), &kind))
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, "kinds",
+                                   "there is no kind of object '%s'", json_string_value(name));
         found |= 1u << kind;
     }
     *kinds = found ? found : (1u << OBJECT_KIND_COUNT) - 1;

@@ -26,9 +26,8 @@ static gboolean stays_admin(const Request *request, const char *path, WireRole r
     if (role == WIRE_ROLE_ADMIN || !request->session ||
         session_role_without(request->session, path) == WIRE_ROLE_ADMIN)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_STATE,
-                   "%s would not be admin any more: let another admin do it", request->user);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STATE,
+                     "%s would not be admin any more: let another admin do it", request->user);
 }
 
 static gboolean is_as_read(const Store *store, const Request *request, const char *path,
@@ -55,11 +54,9 @@ static StoreTransaction *build_remove(const Store *store, gpointer user, GError 
 {
     const Request *request = user;
     g_autofree char *path = roles_path(request->object, error);
-    if (path && !store_get(store, path)) {
-        wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "who",
-                             "%s has no role in the cluster's store", request->object);
-        return NULL;
-    }
+    if (path && !store_get(store, path))
+        return wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "who",
+                                    "%s has no role in the cluster's store", request->object);
     return path && is_as_read(store, request, path, error) ? document_replace(store, path, NULL)
                                                            : NULL;
 }

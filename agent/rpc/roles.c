@@ -63,7 +63,6 @@ char *roles_path(const char *who, GError **error)
                     !g_str_equal(name, "..");
     if (good)
         return g_strdup_printf(FOLDER "/%s/%s", group ? "group" : "user", name);
-    wire_error_set_field(error, WIRE_ERROR_PARAMS, "who",
-                         "\"%s\" is neither a user's name nor a group's as @GROUP", who);
-    return NULL;
+    return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "who",
+                                "\"%s\" is neither a user's name nor a group's as @GROUP", who);
 }

@@ -149,13 +149,11 @@ static void displace(Session *session)
 static gboolean make_room(const SessionTable *table, uid_t uid, GError **error)
 {
     const AgentConfig *config = table->agent->config;
-    if (uid != 0 && sessions_of(table, uid) >= config->session_max_per_user) {
-        wire_error_set(error, WIRE_ERROR_LIMIT,
-                       "this user has %u sessions open on %s, which is the limit "
-                       "(sessions.max_per_user)",
-                       config->session_max_per_user, table->agent->node);
-        return FALSE;
-    }
+    if (uid != 0 && sessions_of(table, uid) >= config->session_max_per_user)
+        return wire_fail(error, WIRE_ERROR_LIMIT,
+                         "this user has %u sessions open on %s, which is the limit "
+                         "(sessions.max_per_user)",
+                         config->session_max_per_user, table->agent->node);
     if (places_taken(table, uid == 0) < config->session_max)
         return TRUE;
     Session *displaced = uid == 0 ? NULL : find_displaced(table, uid);
@@ -163,10 +161,9 @@ static gboolean make_room(const SessionTable *table, uid_t uid, GError **error)
         displace(displaced);
         return TRUE;
     }
-    wire_error_set(error, WIRE_ERROR_LIMIT,
-                   "%u sessions are open on %s, which is the limit (sessions.max)",
-                   config->session_max, table->agent->node);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_LIMIT,
+                     "%u sessions are open on %s, which is the limit (sessions.max)",
+                     config->session_max, table->agent->node);
 }
 
 /* Says why and hangs up; the little that is sent fits any socket's buffer. */

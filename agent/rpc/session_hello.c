@@ -16,11 +16,10 @@ static gboolean version_is_served(const json_t *params, GError **error)
     gint64 major = wire_get_integer(params, "major", 0);
     if (major == WIRE_PROTOCOL_MAJOR)
         return TRUE;
-    wire_error_set_field(error, WIRE_ERROR_VERSION, "major",
-                         "this agent (%s) speaks protocol %d, the client %d: update %s",
-                         GANTRY_VERSION, WIRE_PROTOCOL_MAJOR, (int)major,
-                         major < WIRE_PROTOCOL_MAJOR ? "the console" : "the agent");
-    return FALSE;
+    return wire_fail_field(error, WIRE_ERROR_VERSION, "major",
+                           "this agent (%s) speaks protocol %d, the client %d: update %s",
+                           GANTRY_VERSION, WIRE_PROTOCOL_MAJOR, (int)major,
+                           major < WIRE_PROTOCOL_MAJOR ? "the console" : "the agent");
 }
 
 static json_t *greeting(const Session *session)
@@ -119,11 +118,9 @@ static gboolean speak_for_peer(Identity *identity, uid_t connected, const char *
     const char *role = wire_get_string(params, "role", NULL);
     if ((!peer && !person && !role) || login_is_wanted(params))
         return TRUE;
-    if (connected != 0 || !peer || !person) {
-        wire_error_set_field(error, WIRE_ERROR_NOT_ALLOWED, "peer",
-                             "only gantryd itself speaks for other nodes");
-        return FALSE;
-    }
+    if (connected != 0 || !peer || !person)
+        return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "peer",
+                               "only gantryd itself speaks for other nodes");
     if (role)
         return TRUE;
     g_free(identity->user);
@@ -145,11 +142,9 @@ static gboolean speak_for_task(Identity *identity, uid_t connected, const Agent 
     const TaskInfo *task = id && engine && connected == 0 ? task_engine_find(engine, id) : NULL;
     if (!id)
         return TRUE;
-    if (!task || task_info_ended(task) || identity->peer) {
-        wire_error_set_field(error, WIRE_ERROR_NOT_ALLOWED, "task",
-                             "only a task that is at work speaks for whoever began it");
-        return FALSE;
-    }
+    if (!task || task_info_ended(task) || identity->peer)
+        return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "task",
+                               "only a task that is at work speaks for whoever began it");
     g_free(identity->user);
     identity->user = g_strdup(task->owner);
     return TRUE;
@@ -232,12 +227,10 @@ static Login *make_login(Session *session, const json_t *params, GError **error)
         gint64 wait;
         const char *who = wire_get_string(params, slowed[i], NULL);
         if (who && !rate_take(session->table->logins, g_str_hash(who), &limit,
-                              g_get_monotonic_time(), &wait)) {
-            wire_error_set(error, WIRE_ERROR_AUTH,
-                           "authentication failure: too many logins of %s, try again later",
-                           who);
-            return NULL;
-        }
+                              g_get_monotonic_time(), &wait))
+            return wire_fail_null(
+                error, WIRE_ERROR_AUTH,
+                "authentication failure: too many logins of %s, try again later", who);
     }
     return login_new(params, agent->store, agent->config->state, error);
 }

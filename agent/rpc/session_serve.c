@@ -9,10 +9,8 @@ static gboolean may_call(const Session *session, const WireMethod *method, GErro
 {
     if (wire_role_permits(session->identity->role, method->role))
         return TRUE;
-    if (session->identity->token && session->identity->role == WIRE_ROLE_NONE) {
-        wire_error_set(error, WIRE_ERROR_AUTH, "the token of this session is good no more");
-        return FALSE;
-    }
+    if (session->identity->token && session->identity->role == WIRE_ROLE_NONE)
+        return wire_fail(error, WIRE_ERROR_AUTH, "the token of this session is good no more");
     if (method->role == WIRE_ROLE_PEER || session->identity->role == WIRE_ROLE_PEER)
         wire_error_set(error, WIRE_ERROR_NOT_ALLOWED,
                        method->role == WIRE_ROLE_PEER ? "%s is for the agents of other nodes"
@@ -34,12 +32,10 @@ static gboolean may_give(const Session *session, const WireMethod *method, const
     const Identity *identity = session->identity;
     for (const WireParameter *row = method->parameters; row && row->name; row++)
         if (row->admin && identity->role != WIRE_ROLE_ADMIN &&
-            json_object_get(params, row->name)) {
-            wire_error_set_field(error, WIRE_ERROR_NOT_ALLOWED, row->name,
-                                 "%s with %s needs the role admin, %s is %s", method->name,
-                                 row->name, identity->user, wire_role_name(identity->role));
-            return FALSE;
-        }
+            json_object_get(params, row->name))
+            return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, row->name,
+                                   "%s with %s needs the role admin, %s is %s", method->name,
+                                   row->name, identity->user, wire_role_name(identity->role));
     return TRUE;
 }
 
@@ -53,13 +49,12 @@ static gboolean may_change_again(const Session *session, const WireMethod *metho
     if (!method->stored || session->identity->role == WIRE_ROLE_PEER ||
         rate_take(session->table->changes, session->uid, &limit, g_get_monotonic_time(), &wait))
         return TRUE;
-    wire_error_set(
+    return wire_fail(
         error, WIRE_ERROR_LIMIT,
         "%s makes too many changes on %s: %u a second, %u at once (sessions.changes in "
         "gantryd.yaml); try again in %.2f s",
         session->identity->user, session->table->agent->node, limit.rate, limit.burst,
         (double)wait / G_USEC_PER_SEC);
-    return FALSE;
 }
 
 WireRole session_role_now(const Session *session, const Identity *identity, const char *without)

@@ -117,9 +117,8 @@ static gboolean ask_systemd(const char *words, gint64 after, gint64 *next, GErro
             read_time(*line, next))
             return TRUE;
     }
-    wire_error_set(error, WIRE_ERROR_FAILED,
-                   "systemd-analyze did not say when '%s' comes next: %s", words, said);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_FAILED,
+                     "systemd-analyze did not say when '%s' comes next: %s", words, said);
 }
 
 /* The time zone that ends the event, which is then cut off; or the node's. */

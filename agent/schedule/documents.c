@@ -23,9 +23,8 @@ static char *path_of(const Request *request, GError **error)
         valid = valid && (g_ascii_isalnum(*p) || strchr("-_.", *p));
     if (valid)
         return g_strdup_printf(SCHEDULE_FOLDER "/%s", name);
-    wire_error_set_field(error, WIRE_ERROR_PARAMS, "name",
-                         "the name of a schedule has letters, digits and -_.");
-    return NULL;
+    return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "name",
+                                "the name of a schedule has letters, digits and -_.");
 }
 
 static gboolean is_empty(const json_t *value)
@@ -96,19 +95,15 @@ static gboolean check_call(const Store *store, const json_t *schedule, GError **
     const char *name = wire_get_string(schedule, "method", "");
     const json_t *params = json_object_get(schedule, "params");
     const WireMethod *method = wire_method_find(name);
-    if (!method || !method->task || method->role == WIRE_ROLE_PEER) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "method",
-                             method ? "%s starts no task, so it can't be scheduled"
-                                    : "there is no method %s",
-                             name);
-        return FALSE;
-    }
+    if (!method || !method->task || method->role == WIRE_ROLE_PEER)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "method",
+                               method ? "%s starts no task, so it can't be scheduled"
+                                      : "there is no method %s",
+                               name);
     for (const WireParameter *p = method->parameters; p && p->name; p++)
-        if (p->secret && json_object_get(params, p->name)) {
-            wire_error_set_field(error, WIRE_ERROR_PARAMS, p->name,
-                                 "%s is secret, and everybody may see a schedule", p->name);
-            return FALSE;
-        }
+        if (p->secret && json_object_get(params, p->name))
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, p->name,
+                                   "%s is secret, and everybody may see a schedule", p->name);
     return wire_method_check(method, params, error) &&
            all_can_run(store, schedule, method, error);
 }
@@ -120,12 +115,11 @@ StoreTransaction *schedule_build_new(const Request *request, const char *method,
     g_autofree char *path = path_of(request, error);
     if (!path)
         return NULL;
-    if (store_get(store, path)) {
-        wire_error_set_field(error, WIRE_ERROR_CONFLICT, "name",
-                             "there is a schedule %s already: change it or take another name",
-                             strchr(path, '/') + 1);
-        return NULL;
-    }
+    if (store_get(store, path))
+        return wire_fail_field_null(
+            error, WIRE_ERROR_CONFLICT, "name",
+            "there is a schedule %s already: change it or take another name",
+            strchr(path, '/') + 1);
     g_autoptr(json_t) schedule =
         json_pack("{s:s,s:O,s:o,s:I}", "method", method, "params", params, "owner",
                   wire_string(request->user), "since", (json_int_t)now_seconds());
@@ -144,12 +138,11 @@ StoreTransaction *schedule_build_change(const Request *request, const char *meth
     if (!path)
         return NULL;
     g_autoptr(json_t) schedule = document_read(store, path, &revision);
-    if (!revision || (method && strcmp(wire_get_string(schedule, "method", ""), method) != 0)) {
-        wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "name",
-                             method ? "there is no backup job %s" : "there is no schedule %s",
-                             strchr(path, '/') + 1);
-        return NULL;
-    }
+    if (!revision || (method && strcmp(wire_get_string(schedule, "method", ""), method) != 0))
+        return wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "name",
+                                    method ? "there is no backup job %s"
+                                           : "there is no schedule %s",
+                                    strchr(path, '/') + 1);
     take_common(schedule, request);
     json_t *own = json_object_get(schedule, "params");
     json_object_foreach((json_t *)(gintptr)params, name, value)
@@ -189,9 +182,9 @@ static gpointer run_check(gpointer data, GError **error)
         return NULL;
     if (next != CALENDAR_NEVER)
         return GINT_TO_POINTER(TRUE);
-    wire_error_set_field(error, WIRE_ERROR_PARAMS, "when", "'%s' is over and never comes again",
-                         ((const Check *)data)->when);
-    return NULL;
+    return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "when",
+                                "'%s' is over and never comes again",
+                                ((const Check *)data)->when);
 }
 
 static void on_checked(gpointer result, const GError *error, gpointer user)

@@ -26,12 +26,10 @@ static json_t *read_params(const char *name, const json_t *words, GError **error
         const WireParameter *p = method ? method->parameters : NULL;
         while (p && p->name && strcmp(p->name, halves[0]) != 0)
             p++;
-        if (!p || !p->name || !halves[1]) {
-            wire_error_set_field(error, WIRE_ERROR_PARAMS, "with",
-                                 "'%s' is no parameter of %s: say NAME=VALUE",
-                                 json_string_value(word), name);
-            return NULL;
-        }
+        if (!p || !p->name || !halves[1])
+            return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "with",
+                                        "'%s' is no parameter of %s: say NAME=VALUE",
+                                        json_string_value(word), name);
         json_t *value = wire_parameter_from_text(p, halves[1], error);
         if (!value)
             return NULL;
@@ -83,8 +81,8 @@ static char *find_path(const Store *store, const Request *request, GError **erro
     g_autofree char *path = g_strdup_printf(SCHEDULE_FOLDER "/%s", name);
     if (!strchr(name, '/') && store_path_check(path, NULL) && store_get(store, path))
         return g_steal_pointer(&path);
-    wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "name", "there is no schedule %s", name);
-    return NULL;
+    return wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "name", "there is no schedule %s",
+                                name);
 }
 
 static gboolean delete_each(const StoreDocument *document, gpointer user)

@@ -238,10 +238,8 @@ json_t *storage_ask(const char *act, const char *name, const json_t *catalog, gu
                     GError **error)
 {
     double silent = silence_of(name);
-    if (silent > 0) {
-        wire_error_set(error, WIRE_ERROR_TIMEOUT, SILENCE, name, silent);
-        return NULL;
-    }
+    if (silent > 0)
+        return wire_fail_null(error, WIRE_ERROR_TIMEOUT, SILENCE, name, silent);
     g_autoptr(GString) text = g_string_new(NULL);
     gint64 began = g_get_monotonic_time();
     Asker *asker = asker_take();

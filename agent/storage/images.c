@@ -223,15 +223,13 @@ gboolean images_place(const json_t *catalog, const char *storage, const char *na
 {
     int kind = kind_of(name);
     const StorageWish wish = {.format = STORAGE_RAW};
-    if (kind < 0 || !conf_check_name(name)) {
-        wire_error_set_field(
+    if (kind < 0 || !conf_check_name(name))
+        return wire_fail_field(
             error, WIRE_ERROR_PARAMS, "image",
             "'%s' is no name of an image: it has letters, digits, dot, dash and "
             "underscore, and ends in what it is: .qcow2, .img, .raw, .iso, "
             ".tar.xz, .tar.gz or .tar.zst",
             name);
-        return FALSE;
-    }
     const StorageDriver *driver =
         guest_volumes_place(catalog, storage, kinds[kind].content, place, error);
     if (!driver || !driver->activate(place, error))

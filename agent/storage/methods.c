@@ -76,11 +76,11 @@ static gboolean name_is_good(const char *name, GError **error)
 {
     if (g_regex_match_simple("^[A-Za-z][A-Za-z0-9_.-]*$", name, 0, 0))
         return TRUE;
-    wire_error_set_field(error, WIRE_ERROR_PARAMS, "storage",
-                         "a storage's name begins with a letter and has letters, digits, '-', "
-                         "'_' and '.', not '%s'",
-                         name);
-    return FALSE;
+    return wire_fail_field(
+        error, WIRE_ERROR_PARAMS, "storage",
+        "a storage's name begins with a letter and has letters, digits, '-', "
+        "'_' and '.', not '%s'",
+        name);
 }
 
 static gboolean check_content(const StorageDriver *driver, const json_t *content,
@@ -89,9 +89,8 @@ static gboolean check_content(const StorageDriver *driver, const json_t *content
     unsigned wanted = storage_content_from_names(content);
     if (!content || (wanted && !(wanted & ~driver->contents)))
         return TRUE;
-    wire_error_set_field(error, WIRE_ERROR_PARAMS, "content",
-                         "a storage of the kind %s can't hold all of that", driver->kind);
-    return FALSE;
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, "content",
+                           "a storage of the kind %s can't hold all of that", driver->kind);
 }
 
 /* A storage that no node has would be in no list. */
@@ -106,9 +105,8 @@ static gboolean check_nodes(const Request *request, GError **error)
             conf ? corosync_conf_node(conf, json_string_value(name)) : NULL;
         if (node || g_str_equal(json_string_value(name), request->agent->node))
             continue;
-        wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "nodes",
-                             "the cluster has no node '%s'", json_string_value(name));
-        return FALSE;
+        return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "nodes",
+                               "the cluster has no node '%s'", json_string_value(name));
     }
     return TRUE;
 }

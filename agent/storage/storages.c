@@ -174,10 +174,8 @@ static StoreTransaction *build_marker(const Store *store, gpointer user, GError 
 {
     const Marking *marking = user;
     g_autoptr(json_t) document = document_read(store, marking->path, NULL);
-    if (json_object_size(document) == 0 || json_object_get(document, "marker")) {
-        wire_error_set(error, WIRE_ERROR_STATE, "another node was faster");
-        return NULL;
-    }
+    if (json_object_size(document) == 0 || json_object_get(document, "marker"))
+        return wire_fail_null(error, WIRE_ERROR_STATE, "another node was faster");
     json_object_set_new(document, "marker", wire_string(marking->marker));
     return document_replace(store, marking->path, document);
 }

@@ -33,13 +33,11 @@ static gboolean find_subject(const TaskRequest *request, Subject *subject, GErro
 {
     const char *text = wire_get_string(request->params, "volume", ""),
                *colon = strchr(text, ':');
-    if (!colon) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "volume",
-                             "'%s' names no storage: say STORAGE:VOLUME, as 'gantry storage "
-                             "show' lists them",
-                             text);
-        return FALSE;
-    }
+    if (!colon)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "volume",
+                               "'%s' names no storage: say STORAGE:VOLUME, as 'gantry storage "
+                               "show' lists them",
+                               text);
     subject->storage = g_strndup(text, (gsize)(colon - text));
     subject->volume = colon + 1;
     subject->driver = storage_place_find(json_object_get(request->settings, "storages"),
@@ -250,11 +248,10 @@ static gboolean check(TaskStart *start, GError **error)
 {
     const char *volume = wire_get_string(start->params, "volume", NULL);
     const char *confirm = wire_get_string(start->params, "confirm", NULL);
-    if (confirm && g_strcmp0(confirm, volume) != 0) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "confirm",
-                             "the volume is %s, not %s: nothing was deleted", volume, confirm);
-        return FALSE;
-    }
+    if (confirm && g_strcmp0(confirm, volume) != 0)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "confirm",
+                               "the volume is %s, not %s: nothing was deleted", volume,
+                               confirm);
     g_free(start->object);
     start->object = g_strdup("");
     g_free(start->name);

@@ -36,9 +36,8 @@ void upload_serve(Request *request)
 
 static gboolean fail(GError **error, const char *path)
 {
-    wire_error_set(error, WIRE_ERROR_STORAGE, "%s can't be written: %s", path,
-                   g_strerror(errno));
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be written: %s", path,
+                     g_strerror(errno));
 }
 
 /* Only one at a time writes to it. What is longer than the image was another one. */
@@ -80,13 +79,11 @@ static gboolean receive(int data, int file, const char *part, gint64 left, GErro
         ssize_t got = read(data, piece, (size_t)MIN(left, PIECE));
         if (got < 0 && errno == EINTR)
             continue;
-        if (got <= 0) {
-            wire_error_set(
+        if (got <= 0)
+            return wire_fail(
                 error, WIRE_ERROR_UNAVAILABLE,
                 "the connection was cut; what has come is kept, and the same command "
                 "goes on");
-            return FALSE;
-        }
         if (!write_all(file, piece, got))
             return fail(error, part);
         left -= got;
@@ -102,11 +99,10 @@ static gboolean check_sum(const char *part, const char *expected, GError **error
     if (g_ascii_strcasecmp(sum, expected) == 0)
         return TRUE;
     (void)unlink(part);
-    wire_error_set(error, WIRE_ERROR_FAILED,
-                   "what has come is not the image: its checksum is wrong, or a part of "
-                   "another one of that name was "
-                   "there; it was removed, send the image once more");
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_FAILED,
+                     "what has come is not the image: its checksum is wrong, or a part of "
+                     "another one of that name was "
+                     "there; it was removed, send the image once more");
 }
 
 gboolean upload_receive(const json_t *upload, int data, GError **error)
@@ -119,12 +115,10 @@ gboolean upload_receive(const json_t *upload, int data, GError **error)
                       wire_get_string(params, "storage", NULL),
                       wire_get_string(params, "image", ""), &place, &volume, &path, error))
         return FALSE;
-    if (g_file_test(path, G_FILE_TEST_EXISTS)) {
-        wire_error_set(error, WIRE_ERROR_STATE,
-                       "%s:%s is there already: delete that volume first to have it anew",
-                       place.name, volume);
-        return FALSE;
-    }
+    if (g_file_test(path, G_FILE_TEST_EXISTS))
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s:%s is there already: delete that volume first to have it anew",
+                         place.name, volume);
     g_autofree char *part = storage_files_temporary(path);
     const char *sum = wire_get_string(params, "checksum", NULL);
     int file = open_part(part, sum ? size : 0, &offset, error);

@@ -29,10 +29,8 @@ static gboolean run(const json_t *request, int *exit_status, GError **error)
         return upload_receive(upload, CHILD_DATA, error);
     }
     const GuestDriver *driver = guest_driver_find(wire_get_string(request, "driver", ""));
-    if (!driver) {
-        wire_error_set(error, WIRE_ERROR_INTERNAL, "a stream for an unknown driver");
-        return FALSE;
-    }
+    if (!driver)
+        return wire_fail(error, WIRE_ERROR_INTERNAL, "a stream for an unknown driver");
     g_auto(GStrv) paths = string_list(json_object_get(request, "lxc_paths"));
     g_auto(GStrv) command = string_list(json_object_get(request, "command"));
     const GuestSettings settings = {

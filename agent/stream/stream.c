@@ -132,11 +132,10 @@ static gboolean is_below_limits(const StreamTable *table, uid_t uid, GError **er
         own += ((const Stream *)value)->uid == uid && !((const Stream *)value)->ended;
     if (own < STREAMS_MAX_PER_USER && g_hash_table_size(table->streams) < STREAMS_MAX)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_LIMIT,
-                   "%u consoles are open on %s, %u of them yours: the limits are %d and %d",
-                   g_hash_table_size(table->streams), table->agent->node, own, STREAMS_MAX,
-                   STREAMS_MAX_PER_USER);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_LIMIT,
+                     "%u consoles are open on %s, %u of them yours: the limits are %d and %d",
+                     g_hash_table_size(table->streams), table->agent->node, own, STREAMS_MAX,
+                     STREAMS_MAX_PER_USER);
 }
 
 static gboolean make_room(StreamTable *table, const StreamAsk *ask, const char *user, uid_t uid,
@@ -152,10 +151,10 @@ static gboolean make_room(StreamTable *table, const StreamAsk *ask, const char *
     if (!ask->take) {
         g_autoptr(GDateTime) opened = g_date_time_new_from_unix_local(holder->opened);
         g_autofree char *when = g_date_time_format(opened, "%H:%M:%S");
-        wire_error_set_field(error, WIRE_ERROR_BUSY, "take",
-                             "the console of %s is in use by %s since %s; it can be taken over",
-                             ask->id, holder->user, when);
-        return FALSE;
+        return wire_fail_field(
+            error, WIRE_ERROR_BUSY, "take",
+            "the console of %s is in use by %s since %s; it can be taken over", ask->id,
+            holder->user, when);
     }
     g_free(holder->verdict);
     holder->verdict = g_strdup_printf("%s has taken this console over", user);
@@ -198,10 +197,8 @@ const char *stream_new(StreamTable *table, const StreamAsk *ask, const char *use
     if (!make_room(table, ask, user, uid, error))
         return NULL;
     g_autofree char *name = random_name();
-    if (!name) {
-        wire_error_set(error, WIRE_ERROR_INTERNAL, "the kernel gave no random bytes");
-        return NULL;
-    }
+    if (!name)
+        return wire_fail_null(error, WIRE_ERROR_INTERNAL, "the kernel gave no random bytes");
     Stream *stream = g_new0(Stream, 1);
     stream->table = table;
     stream->name = g_steal_pointer(&name);
@@ -223,10 +220,10 @@ static Stream *find(const StreamTable *table, const char *name, uid_t uid, GErro
     Stream *stream = g_hash_table_lookup(table->streams, name);
     if (stream && stream->uid == uid)
         return stream;
-    wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "stream",
-                         "there is no such stream (it ended, or was not claimed within %d s)",
-                         STREAM_CLAIM_DEADLINE);
-    return NULL;
+    return wire_fail_field_null(
+        error, WIRE_ERROR_NOT_FOUND, "stream",
+        "there is no such stream (it ended, or was not claimed within %d s)",
+        STREAM_CLAIM_DEADLINE);
 }
 
 gboolean stream_claim(StreamTable *table, const char *name, uid_t uid, GError **error)
@@ -234,10 +231,9 @@ gboolean stream_claim(StreamTable *table, const char *name, uid_t uid, GError **
     Stream *stream = find(table, name, uid, error);
     if (!stream)
         return FALSE;
-    if (stream->claimed) {
-        wire_error_set_field(error, WIRE_ERROR_BUSY, "stream", "this stream is in use already");
-        return FALSE;
-    }
+    if (stream->claimed)
+        return wire_fail_field(error, WIRE_ERROR_BUSY, "stream",
+                               "this stream is in use already");
     stream->claimed = TRUE;
     g_clear_handle_id(&stream->deadline, g_source_remove);
     return TRUE;

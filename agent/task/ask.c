@@ -49,11 +49,9 @@ static GSocketConnection *connect_agent(const char *path, GError **error)
             g_socket_client_connect(client, G_SOCKET_CONNECTABLE(address), NULL, &failure);
         if (made)
             return made;
-        if (g_get_monotonic_time() > deadline) {
-            wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "gantryd does not answer at %s: %s",
-                           path, failure->message);
-            return NULL;
-        }
+        if (g_get_monotonic_time() > deadline)
+            return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE,
+                                  "gantryd does not answer at %s: %s", path, failure->message);
         g_usleep(AGAIN_US);
     }
 }

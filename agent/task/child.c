@@ -259,8 +259,7 @@ static gboolean read_request(Child *child, const char *id, GError **error)
     };
     if (json_is_object(child->view.params) && json_is_object(child->view.settings))
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_INTERNAL, "the task's request has no parameters");
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_INTERNAL, "the task's request has no parameters");
 }
 
 static void set_signals(void)

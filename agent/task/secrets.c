@@ -72,13 +72,12 @@ gboolean task_secrets_restore(json_t *request, GError **error)
     const json_t *name;
     json_array_foreach(json_object_get(request, NAMES), index, name)
     {
-        if (!json_object_get(secrets, json_string_value(name))) {
-            wire_error_set(error, WIRE_ERROR_STATE,
-                           "gantryd was restarted, and keeps no record of the secret parameter "
-                           "'%s': start the task again",
-                           json_string_value(name));
-            return FALSE;
-        }
+        if (!json_object_get(secrets, json_string_value(name)))
+            return wire_fail(
+                error, WIRE_ERROR_STATE,
+                "gantryd was restarted, and keeps no record of the secret parameter "
+                "'%s': start the task again",
+                json_string_value(name));
     }
     (void)json_object_update(json_object_get(request, "params"), secrets);
     return TRUE;

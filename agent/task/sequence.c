@@ -22,9 +22,8 @@ static json_t *read_steps(const json_t *params, GError **error)
         json_loads(wire_get_string(params, "steps", ""), JSON_REJECT_DUPLICATES, NULL);
     if (json_is_array(steps) && json_array_size(steps) <= STEPS_MAX)
         return json_incref(steps);
-    wire_error_set_field(error, WIRE_ERROR_PARAMS, "steps",
-                         "steps must be a JSON array of at most %d calls", STEPS_MAX);
-    return NULL;
+    return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "steps",
+                                "steps must be a JSON array of at most %d calls", STEPS_MAX);
 }
 
 /* A task asks with an administrator's rights, so a step is one whose row says all about who may
@@ -92,8 +91,7 @@ static gboolean await_task(const TaskRequest *request, const char *id, gboolean 
             job_warn(job, "%s", json_string_value(json_array_get(warnings, i)));
         if (strcmp(state, "done") == 0)
             return TRUE;
-        wire_error_set(error, WIRE_ERROR_FAILED, "%s", wire_get_string(task, "error", state));
-        return FALSE;
+        return wire_fail(error, WIRE_ERROR_FAILED, "%s", wire_get_string(task, "error", state));
     }
     if (own)
         json_decref(task_ask(request, "task.cancel", json_pack("{s:s}", "task", id), NULL));

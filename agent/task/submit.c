@@ -175,12 +175,10 @@ void task_engine_submit(TaskEngine *engine, const TaskSubmission *submission,
 gboolean task_engine_cancel(TaskEngine *engine, const char *id, const char *who, GError **error)
 {
     Task *task = engine_find(engine, id);
-    if (!task || task->phase == PHASE_ENDED) {
-        wire_error_set(error, task ? WIRE_ERROR_STATE : WIRE_ERROR_NOT_FOUND,
-                       task ? "the task %s has ended already" : "there is no running task %s",
-                       id);
-        return FALSE;
-    }
+    if (!task || task->phase == PHASE_ENDED)
+        return wire_fail(error, task ? WIRE_ERROR_STATE : WIRE_ERROR_NOT_FOUND,
+                         task ? "the task %s has ended already" : "there is no running task %s",
+                         id);
     if (task->is_cancelling)
         return TRUE;
     task->is_cancelling = TRUE;

@@ -54,10 +54,9 @@ void archive_reader_trust_payload(ArchiveReader *reader)
 
 static gboolean damaged(const ArchiveReader *reader, const char *what, GError **error)
 {
-    wire_error_set(error, WIRE_ERROR_PARSE,
-                   "the archive is damaged at byte %" G_GUINT64_FORMAT " of its metadata: %s",
-                   reader->position, what);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_PARSE,
+                     "the archive is damaged at byte %" G_GUINT64_FORMAT " of its metadata: %s",
+                     reader->position, what);
 }
 
 /* ---- items ---- */

@@ -294,11 +294,9 @@ static gboolean write_target(Writer *writer, const Node *node, GError **error)
 {
     char *target = writer->names;
     ssize_t length = readlinkat(node->parent, node->name, target, PATH_MAX - 1);
-    if (length <= 0) {
-        wire_error_set(error, WIRE_ERROR_FAILED, "can't read the link %s: %s",
-                       writer->path->str, g_strerror(errno));
-        return FALSE;
-    }
+    if (length <= 0)
+        return wire_fail(error, WIRE_ERROR_FAILED, "can't read the link %s: %s",
+                         writer->path->str, g_strerror(errno));
     target[length] = '\0';
     put_text(writer->items, ITEM_SYMLINK, target);
     return TRUE;
@@ -485,10 +483,9 @@ static gboolean write_all(Writer *writer, GError **error)
                  .file = writer->source->directory,
                  .volume = writer->source->volume,
                  .before = writer->walk ? &root_before : NULL};
-    if (fstat(root.file, &root.status) != 0) {
-        wire_error_set(error, WIRE_ERROR_FAILED, "can't read the files: %s", g_strerror(errno));
-        return FALSE;
-    }
+    if (fstat(root.file, &root.status) != 0)
+        return wire_fail(error, WIRE_ERROR_FAILED, "can't read the files: %s",
+                         g_strerror(errno));
     root.device = root.status.st_dev;
     put_head(writer->items, ITEM_VERSION, 8);
     archive_put_number(writer->items, VERSION);

@@ -23,9 +23,8 @@ struct BackupWriter {
 
 static gboolean refuse(GError **error, const char *name)
 {
-    wire_error_set(error, WIRE_ERROR_STORAGE, "can't write the backup %s: %s", name,
-                   g_strerror(errno));
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STORAGE, "can't write the backup %s: %s", name,
+                     g_strerror(errno));
 }
 
 /* ---- beginning ---- */
@@ -95,11 +94,9 @@ static gboolean make_directory(BackupWriter *writer, GError **error)
 BackupWriter *backup_writer_new(Datastore *store, const char *group, const char *owner,
                                 GError **error)
 {
-    if (!backup_group_is_good(group)) {
-        wire_error_set(error, WIRE_ERROR_PARAMS, "backups can't be kept under the name %s",
-                       group);
-        return NULL;
-    }
+    if (!backup_group_is_good(group))
+        return wire_fail_null(error, WIRE_ERROR_PARAMS,
+                              "backups can't be kept under the name %s", group);
     g_autoptr(BackupWriter) writer = g_new0(BackupWriter, 1);
     writer->store = store;
     writer->group = g_strdup(group);
@@ -156,11 +153,9 @@ gboolean backup_writer_add_blob(BackupWriter *writer, const char *name, const vo
 {
     size_t size;
     ChunkDigest sum;
-    if (length > BACKUP_FILE_MAX) {
-        wire_error_set(error, WIRE_ERROR_LIMIT, "%s is too large for a backup: %zu bytes", name,
-                       length);
-        return FALSE;
-    }
+    if (length > BACKUP_FILE_MAX)
+        return wire_fail(error, WIRE_ERROR_LIMIT, "%s is too large for a backup: %zu bytes",
+                         name, length);
     if (!write_blob(writer, name, data, length, &size, &sum, error))
         return FALSE;
     note_file(writer, name, size, &sum);

@@ -12,9 +12,8 @@
 
 static gboolean refuse(GError **error, const char *what, const char *name)
 {
-    wire_error_set(error, errno == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_STORAGE,
-                   "can't %s the backup %s: %s", what, name, g_strerror(errno));
-    return FALSE;
+    return wire_fail(error, errno == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_STORAGE,
+                     "can't %s the backup %s: %s", what, name, g_strerror(errno));
 }
 
 gboolean backup_directory_remove(const Datastore *store, const char *name, GError **error)
@@ -57,11 +56,9 @@ gboolean backup_delete(const Datastore *store, const char *name, GError **error)
     g_autofree char *group = NULL;
     if (!backup_name_split(name, &group, &time, error))
         return FALSE;
-    if (faccessat(datastore_directory(store), mark, F_OK, AT_SYMLINK_NOFOLLOW) == 0) {
-        wire_error_set(error, WIRE_ERROR_STATE,
-                       "the backup %s is protected: take the protection away first", name);
-        return FALSE;
-    }
+    if (faccessat(datastore_directory(store), mark, F_OK, AT_SYMLINK_NOFOLLOW) == 0)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "the backup %s is protected: take the protection away first", name);
     return backup_directory_remove(store, name, error);
 }
 

@@ -101,8 +101,8 @@ json_t *backup_manifest_read(const Datastore *store, const char *name, GError **
     if (manifest && manifest_is_good(manifest, name))
         return manifest;
     json_decref(manifest);
-    wire_error_set(error, WIRE_ERROR_PARSE, "the manifest of the backup %s is damaged", name);
-    return NULL;
+    return wire_fail_null(error, WIRE_ERROR_PARSE, "the manifest of the backup %s is damaged",
+                          name);
 }
 
 const json_t *backup_file_find(const json_t *manifest, const char *file)
@@ -123,16 +123,13 @@ static gboolean sum_fits(const json_t *manifest, const char *name, const char *f
     char text[CHUNK_DIGEST_TEXT];
     const json_t *entry = backup_file_find(manifest, file);
     chunk_digest_print(sum, text);
-    if (!entry) {
-        wire_error_set(error, WIRE_ERROR_NOT_FOUND, "the backup %s has no %s", name, file);
-        return FALSE;
-    }
+    if (!entry)
+        return wire_fail(error, WIRE_ERROR_NOT_FOUND, "the backup %s has no %s", name, file);
     if (g_ascii_strcasecmp(wire_get_string(entry, "csum", ""), text) == 0)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_PARSE,
-                   "%s of the backup %s is damaged: it is not what the manifest names", file,
-                   name);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_PARSE,
+                     "%s of the backup %s is damaged: it is not what the manifest names", file,
+                     name);
 }
 
 GBytes *backup_blob_read(const Datastore *store, const char *name, const json_t *manifest,
@@ -166,10 +163,10 @@ BackupIndex *backup_index_load(const Datastore *store, const char *name, const j
     /* The sum is that of the chunks alone. */
     if (wire_get_integer(backup_file_find(manifest, file), "size", -1) == (gint64)index->size)
         return g_steal_pointer(&index);
-    wire_error_set(error, WIRE_ERROR_PARSE,
-                   "%s of the backup %s is damaged: it has not the size that the manifest says",
-                   file, name);
-    return NULL;
+    return wire_fail_null(
+        error, WIRE_ERROR_PARSE,
+        "%s of the backup %s is damaged: it has not the size that the manifest says", file,
+        name);
 }
 
 /* ---- the list ---- */
@@ -245,10 +242,8 @@ static void list_space(const Datastore *store, const char *space, guint depth, G
 
 GPtrArray *backup_list(const Datastore *store, const char *group, GError **error)
 {
-    if (group && !backup_group_is_good(group)) {
-        wire_error_set(error, WIRE_ERROR_PARAMS, "there are no backups of %s", group);
-        return NULL;
-    }
+    if (group && !backup_group_is_good(group))
+        return wire_fail_null(error, WIRE_ERROR_PARAMS, "there are no backups of %s", group);
     GPtrArray *found = g_ptr_array_new_with_free_func((GDestroyNotify)backup_free);
     if (group)
         list_group(store, group, found);

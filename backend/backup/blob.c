@@ -68,26 +68,21 @@ gboolean blob_read(const void *blob, size_t length, void *data, size_t capacity,
                    GError **error)
 {
     Kind kind = kind_of(blob, length);
-    if (kind == ENCRYPTED || kind == COMPRESSED_ENCRYPTED) {
-        wire_error_set(error, WIRE_ERROR_PARSE,
-                       "it is encrypted, and Gantry can't read encrypted backups yet");
-        return FALSE;
-    }
-    if (!blob_is_whole(blob, length)) {
-        wire_error_set(error, WIRE_ERROR_PARSE, "it is damaged: its checksum is wrong");
-        return FALSE;
-    }
+    if (kind == ENCRYPTED || kind == COMPRESSED_ENCRYPTED)
+        return wire_fail(error, WIRE_ERROR_PARSE,
+                         "it is encrypted, and Gantry can't read encrypted backups yet");
+    if (!blob_is_whole(blob, length))
+        return wire_fail(error, WIRE_ERROR_PARSE, "it is damaged: its checksum is wrong");
     const guint8 *payload = (const guint8 *)blob + BLOB_HEAD;
     size_t found = length - BLOB_HEAD;
     if (kind == COMPRESSED)
         found = ZSTD_decompress(data, capacity, payload, found);
     else if (found <= capacity && found > 0)
         memcpy(data, payload, found);
-    if ((kind == COMPRESSED && ZSTD_isError(found)) || found > capacity) {
-        wire_error_set(error, WIRE_ERROR_PARSE,
-                       "it is damaged, or holds more than the %zu bytes that it may", capacity);
-        return FALSE;
-    }
+    if ((kind == COMPRESSED && ZSTD_isError(found)) || found > capacity)
+        return wire_fail(error, WIRE_ERROR_PARSE,
+                         "it is damaged, or holds more than the %zu bytes that it may",
+                         capacity);
     *size = found;
     return TRUE;
 }

@@ -18,8 +18,7 @@ static const guint64 RESERVE_MAX = 2ull << 30;
 
 static gboolean refuse(GError **error, const char *path, const char *what)
 {
-    wire_error_set(error, WIRE_ERROR_STORAGE, "%s %s: %s", what, path, g_strerror(errno));
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STORAGE, "%s %s: %s", what, path, g_strerror(errno));
 }
 
 static Datastore *open_directory(const char *path, GError **error)
@@ -123,10 +122,9 @@ Datastore *datastore_open(const char *path, GError **error)
         openat(store->directory, ".chunks", O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (store->chunks >= 0 && open_lock(store))
         return g_steal_pointer(&store);
-    wire_error_set(error, errno == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_UNAVAILABLE,
-                   errno == ENOENT ? "there are no backups in %s" : "can't open backups in %s",
-                   path);
-    return NULL;
+    return wire_fail_null(
+        error, errno == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_UNAVAILABLE,
+        errno == ENOENT ? "there are no backups in %s" : "can't open backups in %s", path);
 }
 
 void datastore_close(Datastore *store)
@@ -191,10 +189,9 @@ gboolean datastore_lock(Datastore *store, DatastoreUse use, gboolean patient, co
     while (fcntl(store->lock, F_OFD_SETLK, &lock) != 0) {
         if (errno != EAGAIN && errno != EACCES && errno != EINTR)
             return refuse(error, store->path, "can't lock the directory of backups");
-        if (!patient) {
-            wire_error_set(error, WIRE_ERROR_BUSY, "%s is in use: %s", store->path, waits[use]);
-            return FALSE;
-        }
+        if (!patient)
+            return wire_fail(error, WIRE_ERROR_BUSY, "%s is in use: %s", store->path,
+                             waits[use]);
         if (!told) {
             job_progress(job, -1, waits[use]);
             job_log(job, "%s", waits[use]);
@@ -224,11 +221,10 @@ gboolean datastore_has_room(const Datastore *store, guint64 bytes, GError **erro
 {
     if (datastore_room(store) >= bytes)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_STORAGE,
-                   "the disk with the backups in %s is nearly full: delete old backups and "
-                   "clean up, or make it larger",
-                   store->path);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STORAGE,
+                     "the disk with the backups in %s is nearly full: delete old backups and "
+                     "clean up, or make it larger",
+                     store->path);
 }
 
 gboolean datastore_sync(const Datastore *store, GError **error)
@@ -273,9 +269,8 @@ GBytes *datastore_file_read(int directory, const char *name, size_t max, GError 
         (void)close(file);
     if (data)
         return g_bytes_new_take(data, (size_t)status.st_size);
-    wire_error_set(error, reason == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_STORAGE,
-                   "can't read %s: %s", name, g_strerror(reason));
-    return NULL;
+    return wire_fail_null(error, reason == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_STORAGE,
+                          "can't read %s: %s", name, g_strerror(reason));
 }
 
 gboolean datastore_write_all(int file, const void *data, size_t length)

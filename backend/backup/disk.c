@@ -34,9 +34,8 @@ static gboolean refuse(const DiskServer *server, const char *what, int reason, G
 {
     const char *said = reason ? g_strerror(reason) : nbd_get_error();
     reason = reason ? reason : nbd_get_errno();
-    wire_error_set(error, reason == ENOSPC ? WIRE_ERROR_STORAGE : WIRE_ERROR_UNAVAILABLE,
-                   "%s can't be %s: %s", server->what, what, said ? said : "no reason given");
-    return FALSE;
+    return wire_fail(error, reason == ENOSPC ? WIRE_ERROR_STORAGE : WIRE_ERROR_UNAVAILABLE,
+                     "%s can't be %s: %s", server->what, what, said ? said : "no reason given");
 }
 
 static Nbd *open_disk(const DiskServer *server, const char *context, GError **error)
@@ -140,11 +139,9 @@ static gboolean ask(Nbd *nbd, const DiskServer *server, Map *map, GError **error
         if (nbd_block_status(nbd, MIN(map->size - offset, ASK_AT_ONCE), offset, callback, 0) <
             0)
             return refuse(server, "asked for what is in it", 0, error);
-        if (map->answered == offset) {
-            wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "%s: no answer what is in it",
-                           server->what);
-            return FALSE;
-        }
+        if (map->answered == offset)
+            return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "%s: no answer what is in it",
+                             server->what);
     }
     return TRUE;
 }
@@ -219,21 +216,19 @@ BackupIndex *disk_save(const DiskServer *server, Packer *packer, const BackupInd
         return NULL;
     gint64 size = nbd_get_size(nbd);
     gboolean can_tell = nbd_can_meta_context(nbd, context) > 0;
-    if (size > (gint64)server->chunk_size * CHUNK_COUNT_MAX) {
-        wire_error_set(error, WIRE_ERROR_LIMIT,
-                       "%s is too large: a backup in chunks of %u MiB holds a disk of %u TiB",
-                       server->what, server->chunk_size >> 20,
-                       (server->chunk_size >> 20) * (CHUNK_COUNT_MAX >> 20));
-        return NULL;
-    }
-    if (size <= 0 || (bitmap && (!can_tell || !before || !before->fixed ||
-                                 before->chunk_size != server->chunk_size ||
-                                 before->size != (guint64)size))) {
-        wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
-                       "%s can't be saved: its size or its list of changes is not as expected",
-                       server->what);
-        return NULL;
-    }
+    if (size > (gint64)server->chunk_size * CHUNK_COUNT_MAX)
+        return wire_fail_null(
+            error, WIRE_ERROR_LIMIT,
+            "%s is too large: a backup in chunks of %u MiB holds a disk of %u TiB",
+            server->what, server->chunk_size >> 20,
+            (server->chunk_size >> 20) * (CHUNK_COUNT_MAX >> 20));
+    if (size <= 0 ||
+        (bitmap && (!can_tell || !before || !before->fixed ||
+                    before->chunk_size != server->chunk_size || before->size != (guint64)size)))
+        return wire_fail_null(
+            error, WIRE_ERROR_UNAVAILABLE,
+            "%s can't be saved: its size or its list of changes is not as expected",
+            server->what);
     g_autoptr(BackupIndex) index = backup_index_new_fixed((guint64)size, server->chunk_size);
     g_autofree guint8 *chunks = g_malloc0(index->count);
     Map map = {.context = context,

@@ -60,12 +60,10 @@ gboolean backup_name_split(const char *name, char **group, gint64 *time, GError 
     const char *slash = strrchr(name, '/');
     g_autofree char *before = slash ? g_strndup(name, (gsize)(slash - name)) : NULL;
     gint64 moment = slash ? backup_time_parse(slash + 1) : 0;
-    if (moment == 0 || !backup_group_is_good(before)) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "backup",
-                             "a backup is named like vm/100/2026-12-17T20:00:00Z, not %s",
-                             name);
-        return FALSE;
-    }
+    if (moment == 0 || !backup_group_is_good(before))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "backup",
+                               "a backup is named like vm/100/2026-12-17T20:00:00Z, not %s",
+                               name);
     *group = g_steal_pointer(&before);
     *time = moment;
     return TRUE;

@@ -159,11 +159,9 @@ void packer_append(Packer *packer, BackupIndex *index, guint8 *buffer, size_t le
 gboolean packer_append_known(Packer *packer, BackupIndex *index, const ChunkDigest *digest,
                              guint64 length, GError **error)
 {
-    if (!datastore_chunk_touch(packer->store, digest)) {
-        wire_error_set(error, WIRE_ERROR_STORAGE,
-                       "a chunk of the last backup is missing: take the backup again");
-        return FALSE;
-    }
+    if (!datastore_chunk_touch(packer->store, digest))
+        return wire_fail(error, WIRE_ERROR_STORAGE,
+                         "a chunk of the last backup is missing: take the backup again");
     g_mutex_lock(&packer->mutex);
     guint place = backup_index_append(index, length);
     *backup_index_digest(index, place) = *digest;

@@ -14,11 +14,9 @@ static CorosyncText *judge(const char *node, const char *text, GError **error)
     if (!fresh)
         return NULL;
     CorosyncNode *own = corosync_conf_node(fresh, node);
-    if (!own) {
-        wire_error_set(error, WIRE_ERROR_CONFLICT, "the new corosync.conf has no node %s",
-                       node);
-        return NULL;
-    }
+    if (!own)
+        return wire_fail_null(error, WIRE_ERROR_CONFLICT,
+                              "the new corosync.conf has no node %s", node);
     corosync_node_free(own);
     return g_steal_pointer(&fresh);
 }
@@ -33,13 +31,11 @@ gboolean change_files_prepare(int directory, const char *node, const char *text,
     g_autofree char *dump = corosync_text_dump(present);
     g_autofree char *hash = change_hash(dump);
     if (strcmp(hash, base) != 0 ||
-        corosync_conf_version(fresh) != corosync_conf_version(present) + 1) {
-        wire_error_set(error, WIRE_ERROR_STATE,
-                       "corosync.conf on %s is another (version %" G_GUINT64_FORMAT
-                       ") than the one to be changed: see gantry cluster status",
-                       node, corosync_conf_version(present));
-        return FALSE;
-    }
+        corosync_conf_version(fresh) != corosync_conf_version(present) + 1)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "corosync.conf on %s is another (version %" G_GUINT64_FORMAT
+                         ") than the one to be changed: see gantry cluster status",
+                         node, corosync_conf_version(present));
     return corosync_key_check(directory, fresh, error) &&
            corosync_file_save(directory, COROSYNC_CONF_NEW, fresh, error);
 }
@@ -97,10 +93,8 @@ gboolean change_files_adopt(int directory, const char *node, const char *text, G
     g_autoptr(CorosyncText) fresh = present ? judge(node, text, error) : NULL;
     if (!fresh)
         return FALSE;
-    if (corosync_conf_version(fresh) <= corosync_conf_version(present)) {
-        wire_error_set(error, WIRE_ERROR_STATE, "%s has no older corosync.conf", node);
-        return FALSE;
-    }
+    if (corosync_conf_version(fresh) <= corosync_conf_version(present))
+        return wire_fail(error, WIRE_ERROR_STATE, "%s has no older corosync.conf", node);
     return corosync_key_check(directory, fresh, error) &&
            corosync_file_save(directory, COROSYNC_CONF, fresh, error) &&
            corosync_key_follow(directory, fresh, error) &&

@@ -71,11 +71,10 @@ ChangeMessage *change_message_read(const void *data, size_t size, GError **error
         message->restores = wire_get_boolean(object, "restores", FALSE);
         return g_steal_pointer(&message);
     }
-    wire_error_set(
+    return wire_fail_null(
         error, WIRE_ERROR_PARSE,
         "a message about corosync.conf is not understood: do all nodes have the same "
         "version of Gantry?");
-    return NULL;
 }
 
 char *change_hash(const char *text)

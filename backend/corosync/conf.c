@@ -176,20 +176,16 @@ static gboolean is_free(const GPtrArray *nodes, const CorosyncNode *node, GError
 {
     for (guint i = 0; i < nodes->len; i++) {
         const CorosyncNode *other = nodes->pdata[i];
-        if (g_str_equal(other->name, node->name) || other->id == node->id) {
-            wire_error_set(error, WIRE_ERROR_BUSY,
-                           "the cluster has a node %s with number %u already", other->name,
-                           other->id);
-            return FALSE;
-        }
+        if (g_str_equal(other->name, node->name) || other->id == node->id)
+            return wire_fail(error, WIRE_ERROR_BUSY,
+                             "the cluster has a node %s with number %u already", other->name,
+                             other->id);
         for (guint l = 0; l < corosync_node_links(node); l++)
             for (guint m = 0; m < corosync_node_links(other); m++)
                 if (node->addresses[l] &&
-                    g_strcmp0(node->addresses[l], other->addresses[m]) == 0) {
-                    wire_error_set(error, WIRE_ERROR_BUSY, "%s has the address %s already",
-                                   other->name, other->addresses[m]);
-                    return FALSE;
-                }
+                    g_strcmp0(node->addresses[l], other->addresses[m]) == 0)
+                    return wire_fail(error, WIRE_ERROR_BUSY, "%s has the address %s already",
+                                     other->name, other->addresses[m]);
     }
     return TRUE;
 }
@@ -227,11 +223,9 @@ static void write_node(CorosyncText *conf, const CorosyncNode *node)
 gboolean corosync_conf_add_node(CorosyncText *conf, const CorosyncNode *node, GError **error)
 {
     g_autoptr(GPtrArray) nodes = corosync_conf_nodes(conf);
-    if (nodes->len >= COROSYNC_NODES_MAX) {
-        wire_error_set(error, WIRE_ERROR_LIMIT, "a cluster has at most %d nodes",
-                       COROSYNC_NODES_MAX);
-        return FALSE;
-    }
+    if (nodes->len >= COROSYNC_NODES_MAX)
+        return wire_fail(error, WIRE_ERROR_LIMIT, "a cluster has at most %d nodes",
+                         COROSYNC_NODES_MAX);
     if (!is_free(nodes, node, error))
         return FALSE;
     g_autoptr(CorosyncText) changed = corosync_text_copy(conf);
@@ -248,21 +242,18 @@ gboolean corosync_conf_remove_node(CorosyncText *conf, const char *name, GError 
     for (guint i = 0; i < count; i++) {
         if (g_strcmp0(corosync_text_get(conf, "nodelist.node", i, "name", NULL), name) != 0)
             continue;
-        if (count == 1) {
-            wire_error_set(
+        if (count == 1)
+            return wire_fail(
                 error, WIRE_ERROR_STATE,
                 "%s is the last node of the cluster: it can leave, but not be removed", name);
-            return FALSE;
-        }
         corosync_conf_adjust_expected(
             conf, 0, (guint)number_of(conf, "nodelist.node", i, "quorum_votes", 1));
         corosync_text_remove(conf, "nodelist.node", i);
         corosync_text_set(conf, "quorum", 0, "two_node", NULL);
         return TRUE;
     }
-    wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "node", "the cluster has no node %s",
-                         name);
-    return FALSE;
+    return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "node", "the cluster has no node %s",
+                           name);
 }
 
 /* ---- links ---- */

@@ -13,9 +13,8 @@
 static gboolean failed(GError **error, const char *doing, const char *name)
 {
     int code = errno;
-    wire_error_set(error, code == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_STORAGE,
-                   "%s %s: %s", doing, name, g_strerror(code));
-    return FALSE;
+    return wire_fail(error, code == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_STORAGE,
+                     "%s %s: %s", doing, name, g_strerror(code));
 }
 
 int corosync_directory_open(const char *path, GError **error)
@@ -62,10 +61,9 @@ static GBytes *load(int directory, const char *name, size_t max, GError **error)
     (void)close(file);
     if (!good)
         return NULL;
-    if (length > max) {
-        wire_error_set(error, WIRE_ERROR_LIMIT, "%s is larger than %zu bytes", name, max);
-        return NULL;
-    }
+    if (length > max)
+        return wire_fail_null(error, WIRE_ERROR_LIMIT, "%s is larger than %zu bytes", name,
+                              max);
     return g_bytes_new_take(g_steal_pointer(&buffer), length);
 }
 
@@ -155,11 +153,9 @@ gboolean corosync_file_remove(int directory, const char *name, GError **error)
 gboolean corosync_key_make(int directory, GError **error)
 {
     guint8 key[COROSYNC_KEY_BYTES];
-    if (getrandom(key, sizeof key, 0) != (ssize_t)sizeof key) {
-        wire_error_set(error, WIRE_ERROR_FAILED, "the kernel gives no random numbers: %s",
-                       g_strerror(errno));
-        return FALSE;
-    }
+    if (getrandom(key, sizeof key, 0) != (ssize_t)sizeof key)
+        return wire_fail(error, WIRE_ERROR_FAILED, "the kernel gives no random numbers: %s",
+                         g_strerror(errno));
     gboolean good = corosync_key_save(directory, key, sizeof key, error);
     explicit_bzero(key, sizeof key);
     return good;
@@ -169,9 +165,8 @@ static gboolean fits(size_t size, GError **error)
 {
     if (size >= COROSYNC_KEY_MIN && size <= COROSYNC_KEY_MAX)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_CONFIG, "the key has %zu bytes, expected %d to %d", size,
-                   COROSYNC_KEY_MIN, COROSYNC_KEY_MAX);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_CONFIG, "the key has %zu bytes, expected %d to %d", size,
+                     COROSYNC_KEY_MIN, COROSYNC_KEY_MAX);
 }
 
 GBytes *corosync_key_load_from(int directory, const char *name, GError **error)

@@ -35,10 +35,10 @@ gboolean corosync_key_check(int directory, const CorosyncText *conf, GError **er
     if (!name || is_named(directory, COROSYNC_KEY, name) ||
         is_named(directory, COROSYNC_KEY_BESIDE, name))
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_NOT_FOUND,
-                   "the cluster has a new key, which this node did not get: join it once more, "
-                   "with gantry cluster join");
-    return FALSE;
+    return wire_fail(
+        error, WIRE_ERROR_NOT_FOUND,
+        "the cluster has a new key, which this node did not get: join it once more, "
+        "with gantry cluster join");
 }
 
 gboolean corosync_key_follow(int directory, const CorosyncText *conf, GError **error)
@@ -52,9 +52,8 @@ gboolean corosync_key_follow(int directory, const CorosyncText *conf, GError **e
             0 &&
         fsync(directory) == 0)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_STORAGE, "the cluster's key can't be changed: %s",
-                   g_strerror(errno));
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STORAGE, "the cluster's key can't be changed: %s",
+                     g_strerror(errno));
 }
 
 gboolean corosync_key_note(int directory, CorosyncText *conf, GError **error)

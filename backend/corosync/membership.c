@@ -239,22 +239,18 @@ static gboolean submit(Membership *self, Order *order, GError **error)
         return TRUE;
     }
     membership_order_free(order);
-    wire_error_set(error, WIRE_ERROR_LIMIT, "%d messages wait for corosync already",
-                   MEMBERSHIP_QUEUE_MAX);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_LIMIT, "%d messages wait for corosync already",
+                     MEMBERSHIP_QUEUE_MAX);
 }
 
 gboolean membership_send(Membership *self, guint group, const void *data, size_t size,
                          GError **error)
 {
-    if (self->state != MEMBERSHIP_UP) {
-        wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "corosync does not answer on this node");
-        return FALSE;
-    }
-    if (size > MEMBERSHIP_MESSAGE_MAX - 1024) {
-        wire_error_set(error, WIRE_ERROR_LIMIT, "a message of %zu bytes is too large", size);
-        return FALSE;
-    }
+    if (self->state != MEMBERSHIP_UP)
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                         "corosync does not answer on this node");
+    if (size > MEMBERSHIP_MESSAGE_MAX - 1024)
+        return wire_fail(error, WIRE_ERROR_LIMIT, "a message of %zu bytes is too large", size);
     Order *order = g_new0(Order, 1);
     order->kind = ORDER_SEND;
     order->group = group;

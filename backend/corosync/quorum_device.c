@@ -63,17 +63,13 @@ gboolean corosync_quorum_device_add(CorosyncText *conf, const char *host, const 
 {
     char text[16];
     g_autoptr(CorosyncQuorumDevice) present = corosync_quorum_device_read(conf);
-    if (present) {
-        wire_error_set(error, WIRE_ERROR_STATE,
-                       "the cluster has the quorum device %s: remove it first, with gantry "
-                       "cluster device remove",
-                       *present->host ? present->host : present->model);
-        return FALSE;
-    }
-    if (!corosync_address_is_valid(host)) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "host", "\"%s\" is no host", host);
-        return FALSE;
-    }
+    if (present)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "the cluster has the quorum device %s: remove it first, with gantry "
+                         "cluster device remove",
+                         *present->host ? present->host : present->model);
+    if (!corosync_address_is_valid(host))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "host", "\"%s\" is no host", host);
     guint votes = votes_for(algorithm, corosync_text_count(conf, "nodelist.node"), error);
     if (!votes)
         return FALSE;
@@ -91,10 +87,8 @@ gboolean corosync_quorum_device_add(CorosyncText *conf, const char *host, const 
 gboolean corosync_quorum_device_remove(CorosyncText *conf, GError **error)
 {
     g_autoptr(CorosyncQuorumDevice) present = corosync_quorum_device_read(conf);
-    if (!present) {
-        wire_error_set(error, WIRE_ERROR_STATE, "the cluster has no quorum device");
-        return FALSE;
-    }
+    if (!present)
+        return wire_fail(error, WIRE_ERROR_STATE, "the cluster has no quorum device");
     corosync_text_remove(conf, "quorum.device", 0);
     corosync_conf_adjust_expected(conf, 0, present->votes);
     return TRUE;

@@ -50,8 +50,7 @@ static const Line *line_at(const CorosyncText *self, guint index)
 
 static gboolean wrong(GError **error, guint number, const char *what)
 {
-    wire_error_set(error, WIRE_ERROR_CONFIG, "corosync.conf:%u: %s", number, what);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_CONFIG, "corosync.conf:%u: %s", number, what);
 }
 
 static gboolean is_word(const char *text)
@@ -131,12 +130,10 @@ CorosyncText *corosync_text_parse(const char *text, size_t length, GError **erro
 {
     g_autoptr(CorosyncText) self = text_new();
     guint depth = 0;
-    if (length > COROSYNC_TEXT_MAX) {
-        wire_error_set(error, WIRE_ERROR_LIMIT,
-                       "corosync.conf: %zu bytes are more than the %u that are read", length,
-                       COROSYNC_TEXT_MAX);
-        return NULL;
-    }
+    if (length > COROSYNC_TEXT_MAX)
+        return wire_fail_null(error, WIRE_ERROR_LIMIT,
+                              "corosync.conf: %zu bytes are more than the %u that are read",
+                              length, COROSYNC_TEXT_MAX);
     while (length > 0) {
         const char *end = memchr(text, '\n', length);
         size_t size = end ? (size_t)(end - text) : length;

@@ -49,9 +49,8 @@ gboolean guest_restore_permits(const GuestRestore *restore, const char *what, GE
 {
     if (!what || restore->trusted)
         return TRUE;
-    wire_error_set_field(error, WIRE_ERROR_STATE, "trust",
-                         "the guest in %s reaches into this node, by '%.200s'. If you "
-                         "know that, restore it with --trust",
-                         restore->backup, what);
-    return FALSE;
+    return wire_fail_field(error, WIRE_ERROR_STATE, "trust",
+                           "the guest in %s reaches into this node, by '%.200s'. If you "
+                           "know that, restore it with --trust",
+                           restore->backup, what);
 }

@@ -192,13 +192,12 @@ gboolean guest_fields_check_addresses(const json_t *fields, GError **error)
         for (size_t i = 0; text && i < G_N_ELEMENTS(forms); i++) {
             if (strcmp(forms[i].base, base) != 0 || forms[i].fits(text))
                 continue;
-            wire_error_set_field(error, WIRE_ERROR_PARAMS, base, "%s must be as %s, not '%s'%s",
-                                 base, forms[i].example, text,
-                                 guest_field_is_address(base) && !strchr(base, '6') &&
-                                         strchr(text, ':')
-                                     ? "; for IPv6 use address6 and gateway6"
-                                     : "");
-            return FALSE;
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, base,
+                                   "%s must be as %s, not '%s'%s", base, forms[i].example, text,
+                                   guest_field_is_address(base) && !strchr(base, '6') &&
+                                           strchr(text, ':')
+                                       ? "; for IPv6 use address6 and gateway6"
+                                       : "");
         }
     }
     return TRUE;

@@ -20,9 +20,8 @@ gboolean guest_file_read(const char *path, GuestFile *file, gboolean *regular)
 
 static gboolean fail(const char *path, GError **error)
 {
-    wire_error_set(error, WIRE_ERROR_STORAGE, "%s can't be deleted: %s", path,
-                   g_strerror(errno));
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be deleted: %s", path,
+                     g_strerror(errno));
 }
 
 gboolean guest_file_remove(const char *path, GuestFile meant, GError **error)

@@ -165,9 +165,8 @@ char *move_offer_text(const MoveOffer *offer)
 
 static gboolean wrong(GError **error, const char *what)
 {
-    wire_error_set_field(error, WIRE_ERROR_PARAMS, "offer",
-                         "the offer of the other node makes no sense: %s", what);
-    return FALSE;
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, "offer",
+                           "the offer of the other node makes no sense: %s", what);
 }
 
 static gboolean is_word(const char *text)
@@ -274,14 +273,12 @@ MoveOffer *move_offer_parse(const char *text, size_t length, GError **error)
         wrong(error, "it is no JSON object");
         return NULL;
     }
-    if (wire_get_integer(object, "version", 1) > MOVE_VERSION) {
-        wire_error_set(
+    if (wire_get_integer(object, "version", 1) > MOVE_VERSION)
+        return wire_fail_null(
             error, WIRE_ERROR_VERSION,
             "the guest comes from a newer Gantry, by version %" G_GINT64_FORMAT
             " of the migration protocol, and this node knows version %d: upgrade it first",
             wire_get_integer(object, "version", 1), MOVE_VERSION);
-        return NULL;
-    }
     if (!guest_kind_from_name(wire_get_string(object, "kind", NULL), &offer->kind) ||
         !move_mode_from_name(wire_get_string(object, "mode", NULL), &offer->mode) ||
         number < GUEST_NUMBER_MIN || number > GUEST_NUMBER_MAX ||
@@ -402,11 +399,8 @@ MoveVerdict *move_verdict_parse(const json_t *json, GError **error)
     const json_t *places = json_object_get(json, "disks");
     g_autoptr(MoveVerdict) verdict = move_verdict_new();
     if (!json_is_array(obstacles) || !json_is_array(places) ||
-        json_array_size(obstacles) > OBSTACLES_MAX ||
-        json_array_size(places) > MOVE_DISKS_MAX) {
-        wire_error_set(error, WIRE_ERROR_PARSE, "the other node's verdict is none");
-        return NULL;
-    }
+        json_array_size(obstacles) > OBSTACLES_MAX || json_array_size(places) > MOVE_DISKS_MAX)
+        return wire_fail_null(error, WIRE_ERROR_PARSE, "the other node's verdict is none");
     for (size_t i = 0; i < json_array_size(obstacles); i++) {
         const json_t *one = json_array_get(obstacles, i);
         move_verdict_add(verdict, wire_get_string(one, "fix", ""), "%s",
@@ -416,10 +410,9 @@ MoveVerdict *move_verdict_parse(const json_t *json, GError **error)
         const json_t *one = json_array_get(places, i);
         const char *target = wire_get_string(one, "target", NULL);
         const char *path = wire_get_string(one, "path", NULL);
-        if (!is_word(target) || !is_path(path)) {
-            wire_error_set(error, WIRE_ERROR_PARSE, "the other node's verdict names no disk");
-            return NULL;
-        }
+        if (!is_word(target) || !is_path(path))
+            return wire_fail_null(error, WIRE_ERROR_PARSE,
+                                  "the other node's verdict names no disk");
         move_verdict_place(verdict, target, wire_get_boolean(one, "copy", FALSE), path);
     }
     return g_steal_pointer(&verdict);
@@ -436,6 +429,5 @@ gboolean move_verdict_allows(const MoveVerdict *verdict, const char *what, GErro
                                *obstacle->fix ? " (" : "", obstacle->fix,
                                *obstacle->fix ? ")" : "");
     }
-    wire_error_set(error, WIRE_ERROR_STATE, "%s: %s", what, text->str);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STATE, "%s: %s", what, text->str);
 }

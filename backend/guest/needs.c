@@ -402,11 +402,9 @@ GPtrArray *guest_needs_ask(const GuestSettings *settings, const GuestNeedsQuesti
                            GError **error)
 {
     for (guint i = 0; i < question->paths->len; i++)
-        if (!g_utf8_validate(question->paths->pdata[i], -1, NULL)) {
-            wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
-                           "who needs it can't be asked: its path is not UTF-8");
-            return NULL;
-        }
+        if (!g_utf8_validate(question->paths->pdata[i], -1, NULL))
+            return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE,
+                                  "who needs it can't be asked: its path is not UTF-8");
     if (settings->needs)
         return settings->needs->ask(question, settings->needs->user, error);
     g_autoptr(GuestNeeds) needs =
@@ -427,11 +425,9 @@ gboolean guest_needs_allow(const GuestSettings *settings, const GuestNeedsQuesti
     if (!answer)
         return FALSE;
     for (guint i = 0; i < answer->len; i++)
-        if (answer->pdata[i]) {
-            wire_error_set(error, WIRE_ERROR_BUSY, "%s is also used by %s",
-                           (const char *)question->paths->pdata[i],
-                           (const char *)answer->pdata[i]);
-            return FALSE;
-        }
+        if (answer->pdata[i])
+            return wire_fail(error, WIRE_ERROR_BUSY, "%s is also used by %s",
+                             (const char *)question->paths->pdata[i],
+                             (const char *)answer->pdata[i]);
     return TRUE;
 }

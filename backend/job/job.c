@@ -37,6 +37,5 @@ gboolean job_continue(const Job *job, GError **error)
 {
     if (!job || !job->events->cancelled || !job->events->cancelled(job->user))
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_CANCELLED, "cancelled");
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_CANCELLED, "cancelled");
 }

@@ -20,9 +20,8 @@
 static gboolean failed(GError **error, const char *doing, const char *path)
 {
     int code = errno;
-    wire_error_set(error, code == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_STORAGE,
-                   "%s %s: %s", doing, path, g_strerror(code));
-    return FALSE;
+    return wire_fail(error, code == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_STORAGE,
+                     "%s %s: %s", doing, path, g_strerror(code));
 }
 
 /* ---- one file ---- */
@@ -52,20 +51,15 @@ char *net_file_read(const char *path, GError **error)
         failed(error, "reading", path);
         return NULL;
     }
-    if (!S_ISREG(status.st_mode) || status.st_size > INTERFACES_MAX) {
-        wire_error_set(error, WIRE_ERROR_LIMIT, "%s is no file of at most %u bytes", path,
-                       INTERFACES_MAX);
-        return NULL;
-    }
-    if (!g_file_get_contents(path, &text, &length, &failure)) {
-        wire_error_set(error, WIRE_ERROR_STORAGE, "%s", failure->message);
-        return NULL;
-    }
+    if (!S_ISREG(status.st_mode) || status.st_size > INTERFACES_MAX)
+        return wire_fail_null(error, WIRE_ERROR_LIMIT, "%s is no file of at most %u bytes",
+                              path, INTERFACES_MAX);
+    if (!g_file_get_contents(path, &text, &length, &failure))
+        return wire_fail_null(error, WIRE_ERROR_STORAGE, "%s", failure->message);
     if (strlen(text) == length)
         return text;
     g_free(text);
-    wire_error_set(error, WIRE_ERROR_CONFIG, "%s is no text", path);
-    return NULL;
+    return wire_fail_null(error, WIRE_ERROR_CONFIG, "%s is no text", path);
 }
 
 static gboolean sync_directory(const char *path, GError **error)
@@ -85,10 +79,8 @@ static gboolean write_whole(const char *path, const char *text, mode_t mode, GEr
     g_autofree char *parent = g_path_get_dirname(path);
     if (!g_file_set_contents_full(path, text, -1,
                                   G_FILE_SET_CONTENTS_CONSISTENT | G_FILE_SET_CONTENTS_DURABLE,
-                                  (int)mode, &failure)) {
-        wire_error_set(error, WIRE_ERROR_STORAGE, "%s", failure->message);
-        return FALSE;
-    }
+                                  (int)mode, &failure))
+        return wire_fail(error, WIRE_ERROR_STORAGE, "%s", failure->message);
     /* The umask does not count for what people expect to read. */
     if (chmod(path, mode) < 0)
         return failed(error, "writing", path);
@@ -181,12 +173,10 @@ gboolean net_trial_begin(const char *state, const char *task, const GPtrArray *f
     g_autofree char *pending = place_of(state, "pending");
     g_autofree char *fresh = place_of(state, "new");
     g_autofree char *undoing = place_of(state, "undoing");
-    if (g_file_test(pending, G_FILE_TEST_EXISTS) || g_file_test(undoing, G_FILE_TEST_EXISTS)) {
-        wire_error_set(error, WIRE_ERROR_BUSY,
-                       "another change of the networks waits for its confirmation, or for "
-                       "being undone: see gantry task ls");
-        return FALSE;
-    }
+    if (g_file_test(pending, G_FILE_TEST_EXISTS) || g_file_test(undoing, G_FILE_TEST_EXISTS))
+        return wire_fail(error, WIRE_ERROR_BUSY,
+                         "another change of the networks waits for its confirmation, or for "
+                         "being undone: see gantry task ls");
     remove_directory(fresh);
     if (g_mkdir_with_parents(fresh, 0700) < 0)
         return failed(error, "making", fresh);
@@ -205,8 +195,7 @@ gboolean net_trial_open(const char *state, guint seconds, GError **error)
     if (g_file_set_contents_full(path, text, -1, G_FILE_SET_CONTENTS_CONSISTENT, 0600,
                                  &failure))
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_STORAGE, "%s", failure->message);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STORAGE, "%s", failure->message);
 }
 
 gboolean net_trial_find(const char *state, NetTrial *trial)
@@ -229,17 +218,13 @@ gboolean net_trial_confirm(const char *state, const char *task, GError **error)
     gboolean same = found && (!task || strcmp(trial.task, task) == 0);
     if (found)
         g_free(trial.task);
-    if (!same) {
-        wire_error_set(
+    if (!same)
+        return wire_fail(
             error, WIRE_ERROR_STATE,
             "no such change waits for a confirmation: it has been undone, or confirmed "
             "before");
-        return FALSE;
-    }
-    if (!trial.deadline) {
-        wire_error_set(error, WIRE_ERROR_STATE, "the new network is not in force yet");
-        return FALSE;
-    }
+    if (!trial.deadline)
+        return wire_fail(error, WIRE_ERROR_STATE, "the new network is not in force yet");
     remove_directory(confirmed);
     return rename_place(pending, confirmed, error);
 }

@@ -92,8 +92,7 @@ NetLinkState net_link_state_from(unsigned flags)
 
 static gboolean refuse(GError **error, const char *what, int code)
 {
-    wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "can't %s: %s", what, nl_geterror(code));
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "can't %s: %s", what, nl_geterror(code));
 }
 
 static char *mac_of(struct rtnl_link *link)

@@ -132,12 +132,12 @@ NetConfig *net_manager_load(const json_t *kernel, GError **error)
     }
     if (config && installed)
         return g_steal_pointer(&config);
-    wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "%s",
-                   installed ? "this node has no " NET_INTERFACES ": create it with a stanza "
-                               "for each link that has an address; see interfaces(5)"
-                             : "nothing on this node applies " NET_INTERFACES
-                               ": install the package ifupdown or ifupdown2");
-    return NULL;
+    return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE, "%s",
+                          installed ? "this node has no " NET_INTERFACES
+                                      ": create it with a stanza "
+                                      "for each link that has an address; see interfaces(5)"
+                                    : "nothing on this node applies " NET_INTERFACES
+                                      ": install the package ifupdown or ifupdown2");
 }
 
 /* ---- what the installed one can do ---- */

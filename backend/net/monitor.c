@@ -76,11 +76,9 @@ NetMonitor *net_monitor_new(GMainContext *context, NetMonitorChanged changed, gp
                             GError **error)
 {
     int descriptor = open_socket();
-    if (descriptor < 0) {
-        wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "can't watch the links over netlink: %s",
-                       g_strerror(errno));
-        return NULL;
-    }
+    if (descriptor < 0)
+        return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE,
+                              "can't watch the links over netlink: %s", g_strerror(errno));
     NetMonitor *monitor = g_new(NetMonitor, 1);
     *monitor = (NetMonitor){
         .descriptor = descriptor,

@@ -41,11 +41,10 @@ NetRates *net_rates_new(GError **error)
     };
     if (rates->socket < 0 ||
         bind(rates->socket, (const struct sockaddr *)(const void *)&address, sizeof address) <
-            0) {
-        wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
-                       "can't ask for the links' counters over netlink: %s", g_strerror(errno));
-        return NULL;
-    }
+            0)
+        return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE,
+                              "can't ask for the links' counters over netlink: %s",
+                              g_strerror(errno));
     return g_steal_pointer(&rates);
 }
 
@@ -223,11 +222,9 @@ static void name_links(NetRates *rates)
 static gboolean read_all(NetRates *rates, gint64 now, GError **error)
 {
     g_array_set_size(rates->spare, 0);
-    if (!ask(rates, 0, now)) {
-        wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
-                       "the kernel does not tell the links' counters over netlink");
-        return FALSE;
-    }
+    if (!ask(rates, 0, now))
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                         "the kernel does not tell the links' counters over netlink");
     name_links(rates);
     GArray *last = rates->links;
     rates->links = rates->spare;

@@ -44,11 +44,9 @@ gboolean node_clock_read(guint seconds, NodeClock *clock, GError **error)
             return TRUE;
     }
     struct timex state = {0};
-    if (adjtimex(&state) < 0) {
-        wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "can't read the state of the clock: %s",
-                       g_strerror(errno));
-        return FALSE;
-    }
+    if (adjtimex(&state) < 0)
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "can't read the state of the clock: %s",
+                         g_strerror(errno));
     gboolean synchronised = !(state.status & STA_UNSYNC);
     double unit = state.status & STA_NANO ? 1e9 : 1e6;
     *clock = (NodeClock){

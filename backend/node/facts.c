@@ -152,11 +152,9 @@ gboolean node_mount_measure(const char *path, NodeUse *use, GError **error)
     do
         result = statvfs(path, &status);
     while (result < 0 && errno == EINTR);
-    if (result < 0) {
-        wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "can't measure %s: %s", path,
-                       g_strerror(errno));
-        return FALSE;
-    }
+    if (result < 0)
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "can't measure %s: %s", path,
+                         g_strerror(errno));
     guint64 block = status.f_frsize ? status.f_frsize : status.f_bsize;
     guint64 blocks = status.f_blocks, unused = MIN((guint64)status.f_bfree, blocks);
     *use = (NodeUse){

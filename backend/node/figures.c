@@ -123,10 +123,8 @@ static gboolean read_processors(NodeReader *reader, NodeFigures *figures, GError
         memset(reader->cores_now, 0, reader->core_room * sizeof *reader->cores_now);
     size_t count = node_parse_stat(reader->stat.text, &total, reader->cores_now,
                                    reader->core_room, &figures->cpus);
-    if (!count) {
-        wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "/proc/stat has no processors");
-        return FALSE;
-    }
+    if (!count)
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "/proc/stat has no processors");
     if (count > reader->core_room) { /* the first read, or processors were added */
         make_room(reader, count);
         (void)node_parse_stat(reader->stat.text, &total, reader->cores_now, count,
@@ -153,10 +151,8 @@ static gboolean read_memory(NodeReader *reader, NodeFigures *figures, GError **e
     NodeMemory memory;
     if (!proc_file_read(&reader->memory, error))
         return FALSE;
-    if (!node_parse_memory(reader->memory.text, &memory)) {
-        wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "/proc/meminfo has no MemTotal");
-        return FALSE;
-    }
+    if (!node_parse_memory(reader->memory.text, &memory))
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "/proc/meminfo has no MemTotal");
     figures->mem_total = memory.total;
     figures->mem_used = memory.total - memory.available;
     figures->swap_total = memory.swap_total;

@@ -202,21 +202,18 @@ gboolean history_add(History *history, HistoryKind kind, const char *name, Histo
 {
     gint64 time = history_time(history, now);
     HistoryObject *object = find(history, name, place);
-    if (object && object->kind != kind) {
-        wire_error_set(error, WIRE_ERROR_CONFLICT, "the history of %s is of another kind",
-                       name);
-        return FALSE;
-    }
+    if (object && object->kind != kind)
+        return wire_fail(error, WIRE_ERROR_CONFLICT, "the history of %s is of another kind",
+                         name);
     if (!object) {
         size_t length = strlen(name);
         if (length == 0 || length > HISTORY_NAME_MAX ||
-            g_hash_table_size(history->objects) >= HISTORY_OBJECTS_MAX) {
-            wire_error_set(error, WIRE_ERROR_LIMIT,
-                           "no history is kept for %s: there is room for %d objects with names "
-                           "of 1 to %d bytes",
-                           name, HISTORY_OBJECTS_MAX, HISTORY_NAME_MAX);
-            return FALSE;
-        }
+            g_hash_table_size(history->objects) >= HISTORY_OBJECTS_MAX)
+            return wire_fail(
+                error, WIRE_ERROR_LIMIT,
+                "no history is kept for %s: there is room for %d objects with names "
+                "of 1 to %d bytes",
+                name, HISTORY_OBJECTS_MAX, HISTORY_NAME_MAX);
         object = history_object_new(kind, time);
         g_hash_table_insert(history->objects, g_strdup(name), object);
     }
@@ -254,10 +251,8 @@ gboolean history_query(History *history, const char *name, HistorySpan span, gin
                        HistoryTime now, HistoryAnswer *answer, GError **error)
 {
     const HistoryObject *object = g_hash_table_lookup(history->objects, name);
-    if (!object) {
-        wire_error_set(error, WIRE_ERROR_NOT_FOUND, "there is no history of %s yet", name);
-        return FALSE;
-    }
+    if (!object)
+        return wire_fail(error, WIRE_ERROR_NOT_FOUND, "there is no history of %s yet", name);
     gint64 time = history_time(history, now);
     gint64 shift_ms = now.wall - time;
     if (ABS(shift_ms - history->shift * MS) >= MS)

@@ -193,8 +193,7 @@ static guint64 take(Reader *reader, size_t size)
 
 static gboolean damaged(GError **error, const char *what)
 {
-    wire_error_set(error, WIRE_ERROR_STORAGE, "the history is damaged: %s", what);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STORAGE, "the history is damaged: %s", what);
 }
 
 /* The points of one series, into the ring, or past it when series is -1. */
@@ -293,12 +292,11 @@ static gboolean check_header(const guint8 *data, size_t length, GError **error)
         return damaged(error, "it does not begin as one");
     Reader reader = {.at = data + sizeof magic, .left = length - sizeof magic};
     guint64 version = take(&reader, 4);
-    if (version != VERSION) {
-        wire_error_set(error, WIRE_ERROR_STORAGE,
-                       "the history is of version %" G_GUINT64_FORMAT ", this program reads %d",
-                       version, VERSION);
-        return FALSE;
-    }
+    if (version != VERSION)
+        return wire_fail(error, WIRE_ERROR_STORAGE,
+                         "the history is of version %" G_GUINT64_FORMAT
+                         ", this program reads %d",
+                         version, VERSION);
     if (take(&reader, 4) > HISTORY_OBJECTS_MAX)
         return damaged(error, "it has too many records");
     if (take(&reader, 8) != length || length > HISTORY_FILE_MAX)
@@ -340,9 +338,8 @@ History *history_load_bytes(const guint8 *data, size_t length, HistoryTime now,
 
 static gboolean refuse_file(GError **error, const char *doing, const char *name)
 {
-    wire_error_set(error, errno == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_STORAGE,
-                   "can't %s the history %s: %s", doing, name, g_strerror(errno));
-    return FALSE;
+    return wire_fail(error, errno == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_STORAGE,
+                     "can't %s the history %s: %s", doing, name, g_strerror(errno));
 }
 
 static gboolean write_all(int descriptor, const guint8 *data, size_t length)
@@ -392,9 +389,8 @@ GBytes *history_file_read(int directory, const char *name, GError **error)
     }
     if (!S_ISREG(status.st_mode) || status.st_size > HISTORY_FILE_MAX) {
         (void)close(descriptor);
-        wire_error_set(error, WIRE_ERROR_STORAGE, "%s is no file of at most %u bytes", name,
-                       HISTORY_FILE_MAX);
-        return NULL;
+        return wire_fail_null(error, WIRE_ERROR_STORAGE, "%s is no file of at most %u bytes",
+                              name, HISTORY_FILE_MAX);
     }
     size_t length = (size_t)status.st_size, have = 0;
     g_autofree guint8 *data = g_malloc(MAX(length, 1));

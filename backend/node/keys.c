@@ -71,8 +71,7 @@ static gboolean make_directory(const char *path, GError **error)
     g_autofree char *directory = g_path_get_dirname(path);
     if (mkdir(directory, 0700) == 0 || errno == EEXIST)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_STORAGE, "making %s: %s", directory, g_strerror(errno));
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STORAGE, "making %s: %s", directory, g_strerror(errno));
 }
 
 gboolean node_keys_add(const char *path, const char *source, guint *added, GError **error)
@@ -98,12 +97,10 @@ gboolean node_keys_add(const char *path, const char *source, guint *added, GErro
         }
         ssh_key_clear(&key);
     }
-    if (!found) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "key",
-                             "there is no public key in it: it is a line such as ssh-ed25519 "
-                             "AAAA... anna@laptop, or a web address that has some");
-        return FALSE;
-    }
+    if (!found)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "key",
+                               "there is no public key in it: it is a line such as ssh-ed25519 "
+                               "AAAA... anna@laptop, or a web address that has some");
     if (fresh && (!make_directory(path, error) || !net_file_write(path, text->str, error)))
         return FALSE;
     *added = fresh;
@@ -129,7 +126,6 @@ gboolean node_keys_remove(const char *path, const char *print, GError **error)
     }
     if (gone)
         return net_file_write(path, text->str, error);
-    wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "key",
-                         "no key of root has the fingerprint %s", wanted);
-    return FALSE;
+    return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "key",
+                           "no key of root has the fingerprint %s", wanted);
 }

@@ -24,8 +24,7 @@ static gboolean has_systemd(void)
 
 static gboolean failed(GError **error, const char *doing, const char *path)
 {
-    wire_error_set(error, WIRE_ERROR_STORAGE, "%s %s: %s", doing, path, g_strerror(errno));
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STORAGE, "%s %s: %s", doing, path, g_strerror(errno));
 }
 
 /* ---- its name ---- */
@@ -155,13 +154,11 @@ static gboolean link_zone(const char *zone, GError **error)
 gboolean node_zone_set(const char *zone, GError **error)
 {
     const char *const words[] = {"timedatectl", "set-timezone", zone, NULL};
-    if (!is_zone(zone)) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "zone",
-                             "there is no time zone %s here: they are called Europe/Berlin, "
-                             "America/New_York, UTC",
-                             zone);
-        return FALSE;
-    }
+    if (!is_zone(zone))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "zone",
+                               "there is no time zone %s here: they are called Europe/Berlin, "
+                               "America/New_York, UTC",
+                               zone);
     return has_systemd() ? program_run(words, SECONDS, NULL, error) : link_zone(zone, error);
 }
 
@@ -170,11 +167,9 @@ static gboolean check_servers(const char *const *servers, GError **error)
     static const char letters[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-:";
     for (; *servers; servers++)
-        if (!**servers || **servers == '-' || strspn(*servers, letters) != strlen(*servers)) {
-            wire_error_set_field(error, WIRE_ERROR_PARAMS, "servers",
-                                 "'%s' is neither a name nor an address", *servers);
-            return FALSE;
-        }
+        if (!**servers || **servers == '-' || strspn(*servers, letters) != strlen(*servers))
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, "servers",
+                                   "'%s' is neither a name nor an address", *servers);
     return TRUE;
 }
 
@@ -215,7 +210,6 @@ gboolean node_time_servers_set(const char *const *servers, GError **error)
         return tell_chrony(servers, error);
     if (has_systemd() && access("/usr/lib/systemd/systemd-timesyncd", X_OK) == 0)
         return tell_timesyncd(servers, error);
-    wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
-                   "nothing keeps the time here: install it with apt install chrony");
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                     "nothing keeps the time here: install it with apt install chrony");
 }

@@ -181,11 +181,10 @@ PeerStream *peer_book_dial(const PeerBook *book, const char *own, const char *na
     const CorosyncNode *node = find(book, name);
     PeerKey key;
     int reason = EHOSTUNREACH, made = -1;
-    if (!node) {
-        wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "node",
-                             "%s is no node of this cluster: see gantry cluster status", name);
-        return NULL;
-    }
+    if (!node)
+        return wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "node",
+                                    "%s is no node of this cluster: see gantry cluster status",
+                                    name);
     if (!peer_key_derive(book->authkey, own, name, &key, error))
         return NULL;
     /* There may be no link 0, nor the one that is wished for. */
@@ -198,14 +197,12 @@ PeerStream *peer_book_dial(const PeerBook *book, const char *own, const char *na
         tried = node->addresses[link];
         made = connect_link(tried, port, &reason);
     }
-    if (made < 0) {
-        wire_error_set(
+    if (made < 0)
+        return wire_fail_null(
             error, WIRE_ERROR_UNREACHABLE,
             "the agent of %s can't be reached on TCP port %u of %s: %s; does gantryd "
             "run there, and is the port open between the nodes?",
             name, port, tried, g_strerror(reason));
-        return NULL;
-    }
     PeerStream *stream = peer_stream_client(made, own, name, &key, error);
     if (!stream)
         g_prefix_error(error, "%s: ", name);
@@ -217,9 +214,8 @@ gboolean peer_answer_is_granted(const json_t *answer, const char *node, GError *
     const json_t *refusal = json_object_get(answer, "error");
     if (!refusal)
         return TRUE;
-    wire_error_set(error, wire_error_from_name(wire_get_string(refusal, "code", "failed")),
-                   "%s: %s", node, wire_get_string(refusal, "message", "refused"));
-    return FALSE;
+    return wire_fail(error, wire_error_from_name(wire_get_string(refusal, "code", "failed")),
+                     "%s: %s", node, wire_get_string(refusal, "message", "refused"));
 }
 
 /* *answer is granted, and a new reference. */

@@ -60,17 +60,14 @@ PeerSealer *peer_sealer_new(GBytes *authkey, guint32 number, const char *from, c
     guint32 big = GUINT32_TO_BE(number);
     sealer->head[0] = VERSION;
     memcpy(sealer->head + NUMBER_AT, &big, sizeof big);
-    if (RAND_bytes(sealer->head + SALT_AT, SALT) != 1) {
-        wire_error_set(error, WIRE_ERROR_INTERNAL, "OpenSSL has no random numbers");
-        return NULL;
-    }
+    if (RAND_bytes(sealer->head + SALT_AT, SALT) != 1)
+        return wire_fail_null(error, WIRE_ERROR_INTERNAL, "OpenSSL has no random numbers");
     if (!peer_key_derive_salted(authkey, sealer->head + SALT_AT, SALT, from, to, &key, error))
         return NULL;
     sealer->cipher = cipher_new(&key, TRUE);
     if (sealer->cipher)
         return g_steal_pointer(&sealer);
-    wire_error_set(error, WIRE_ERROR_INTERNAL, "OpenSSL has no AES-256-GCM");
-    return NULL;
+    return wire_fail_null(error, WIRE_ERROR_INTERNAL, "OpenSSL has no AES-256-GCM");
 }
 
 void peer_sealer_free(PeerSealer *sealer)

@@ -29,10 +29,8 @@ struct PeerRelay {
 static gboolean fill(struct sockaddr_un *address, const char *path, GError **error)
 {
     *address = (struct sockaddr_un){.sun_family = AF_UNIX};
-    if (strlen(path) >= sizeof address->sun_path) {
-        wire_error_set(error, WIRE_ERROR_LIMIT, "the path of a socket is too long: %s", path);
-        return FALSE;
-    }
+    if (strlen(path) >= sizeof address->sun_path)
+        return wire_fail(error, WIRE_ERROR_LIMIT, "the path of a socket is too long: %s", path);
     memcpy(address->sun_path, path, strlen(path) + 1);
     return TRUE;
 }
@@ -129,10 +127,8 @@ PeerRelay *peer_relay_new(const PeerBook *book, const PeerRelayAsk *ask, const c
                           uid_t uid, gid_t gid, GError **error)
 {
     int wake[2];
-    if (pipe2(wake, O_CLOEXEC) < 0) {
-        wire_error_set(error, WIRE_ERROR_FAILED, "making a pipe: %s", g_strerror(errno));
-        return NULL;
-    }
+    if (pipe2(wake, O_CLOEXEC) < 0)
+        return wire_fail_null(error, WIRE_ERROR_FAILED, "making a pipe: %s", g_strerror(errno));
     int listening = peer_socket_listen(path, uid, gid, error);
     if (listening < 0) {
         (void)close(wake[0]);

@@ -104,23 +104,17 @@ static gboolean wait_for(const PeerStream *stream, int result, gint64 deadline,
         int slice = SLICE;
         if (deadline) {
             gint64 left = (deadline - g_get_monotonic_time()) / 1000;
-            if (left <= 0) {
-                wire_error_set(error, WIRE_ERROR_TIMEOUT, "the other node does not answer");
-                return FALSE;
-            }
+            if (left <= 0)
+                return wire_fail(error, WIRE_ERROR_TIMEOUT, "the other node does not answer");
             slice = (int)MIN(left, SLICE);
         }
-        if (patience && patience->cancelled && patience->cancelled(patience->user)) {
-            wire_error_set(error, WIRE_ERROR_CANCELLED, "it was cancelled");
-            return FALSE;
-        }
+        if (patience && patience->cancelled && patience->cancelled(patience->user))
+            return wire_fail(error, WIRE_ERROR_CANCELLED, "it was cancelled");
         int ready = poll(&poll_one, 1, slice);
         if (ready > 0)
             return TRUE;
-        if (ready < 0 && errno != EINTR) {
-            wire_error_set(error, WIRE_ERROR_FAILED, "poll: %s", g_strerror(errno));
-            return FALSE;
-        }
+        if (ready < 0 && errno != EINTR)
+            return wire_fail(error, WIRE_ERROR_FAILED, "poll: %s", g_strerror(errno));
     }
 }
 
@@ -191,19 +185,17 @@ static gboolean shake_hands(PeerStream *stream, int (*step)(SSL *), GError **err
         if (!peer_stream_is_waiting(stream, result)) {
             gboolean tls = SSL_get_error(stream->ssl, result) == SSL_ERROR_SSL;
             ERR_clear_error();
-            wire_error_set(error, tls ? WIRE_ERROR_AUTH : WIRE_ERROR_UNREACHABLE,
-                           tls ? "the nodes do not have the same cluster key "
-                                 "(/etc/corosync/authkey), or names differ"
-                               : "the other node hung up before it said who it is");
-            return FALSE;
+            return wire_fail(error, tls ? WIRE_ERROR_AUTH : WIRE_ERROR_UNREACHABLE,
+                             tls ? "the nodes do not have the same cluster key "
+                                   "(/etc/corosync/authkey), or names differ"
+                                 : "the other node hung up before it said who it is");
         }
         if (!wait_for(stream, result, deadline, NULL, error))
             return FALSE;
     }
     if (SSL_session_reused(stream->ssl)) /* by the key, and by nothing else */
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_AUTH, "the other node did not prove the cluster's key");
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_AUTH, "the other node did not prove the cluster's key");
 }
 
 PeerStream *peer_stream_client(int socket, const char *own, const char *server,
@@ -286,8 +278,8 @@ json_t *peer_line_parse(const char *text, size_t length, GError **error)
     if (json_is_object(object))
         return object;
     json_decref(object);
-    wire_error_set(error, WIRE_ERROR_PARSE, "the other node sent a line that is no JSON");
-    return NULL;
+    return wire_fail_null(error, WIRE_ERROR_PARSE,
+                          "the other node sent a line that is no JSON");
 }
 
 static json_t *take_line(PeerStream *stream, GError **error)
@@ -306,11 +298,9 @@ json_t *peer_stream_receive(PeerStream *stream, guint seconds, const PeerPatienc
     char piece[4096];
     while (!memchr(stream->input->str, '\n', stream->input->len)) {
         size_t got = 0;
-        if (stream->input->len > PEER_LINE_MAX) {
-            wire_error_set(error, WIRE_ERROR_LIMIT,
-                           "the other node sent a line of over %u bytes", PEER_LINE_MAX);
-            return NULL;
-        }
+        if (stream->input->len > PEER_LINE_MAX)
+            return wire_fail_null(error, WIRE_ERROR_LIMIT,
+                                  "the other node sent a line of over %u bytes", PEER_LINE_MAX);
         errno = 0;
         int result = SSL_read_ex(stream->ssl, piece, sizeof piece, &got);
         if (result == 1) {
@@ -361,8 +351,7 @@ static gboolean read_descriptor(Pump *pump, GError **error)
     } else if (got == 0 || gone(errno)) {
         pump->out_ended = TRUE;
     } else if (errno != EAGAIN && errno != EINTR) {
-        wire_error_set(error, WIRE_ERROR_FAILED, "reading: %s", g_strerror(errno));
-        return FALSE;
+        return wire_fail(error, WIRE_ERROR_FAILED, "reading: %s", g_strerror(errno));
     }
     return TRUE;
 }
@@ -447,10 +436,8 @@ static gboolean pump_once(Pump *pump, GError **error)
     struct pollfd polls[] = {{tls ? pump->stream->socket : -1, tls, 0},
                              {local ? pump->descriptor : -1, local, 0}};
     gboolean ready = buffered || (out_full && !pump->tls_wants_out);
-    if (poll(polls, 2, ready ? 0 : -1) < 0 && errno != EINTR) {
-        wire_error_set(error, WIRE_ERROR_FAILED, "poll: %s", g_strerror(errno));
-        return FALSE;
-    }
+    if (poll(polls, 2, ready ? 0 : -1) < 0 && errno != EINTR)
+        return wire_fail(error, WIRE_ERROR_FAILED, "poll: %s", g_strerror(errno));
     short seen = polls[1].revents;
     if (!out_full && !pump->out_ended && seen & (POLLIN | POLLHUP | POLLERR) &&
         !read_descriptor(pump, error))

@@ -19,22 +19,18 @@ enum {
 gboolean proc_file_open(ProcFile *file, const char *path, GError **error)
 {
     int descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
-    if (descriptor < 0) {
-        wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "can't open %s: %s", path,
-                       g_strerror(errno));
-        return FALSE;
-    }
+    if (descriptor < 0)
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "can't open %s: %s", path,
+                         g_strerror(errno));
     *file = (ProcFile){.descriptor = descriptor};
     return TRUE;
 }
 
 static gboolean grow(ProcFile *file, GError **error)
 {
-    if (file->capacity >= PROC_FILE_MAX) {
-        wire_error_set(error, WIRE_ERROR_LIMIT, "a file of the kernel is over %u bytes",
-                       PROC_FILE_MAX);
-        return FALSE;
-    }
+    if (file->capacity >= PROC_FILE_MAX)
+        return wire_fail(error, WIRE_ERROR_LIMIT, "a file of the kernel is over %u bytes",
+                         PROC_FILE_MAX);
     file->capacity = file->capacity ? file->capacity * 2 : CAPACITY_FIRST;
     file->text = g_realloc(file->text, file->capacity);
     return TRUE;
@@ -50,11 +46,9 @@ gboolean proc_file_read(ProcFile *file, GError **error)
                             (off_t)length);
         if (got < 0 && errno == EINTR)
             continue;
-        if (got < 0) {
-            wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "can't read the kernel's figures: %s",
-                           g_strerror(errno));
-            return FALSE;
-        }
+        if (got < 0)
+            return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                             "can't read the kernel's figures: %s", g_strerror(errno));
         length += (size_t)got;
         if (got < LAST_READ_BELOW && length + 1 < file->capacity)
             break;

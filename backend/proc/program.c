@@ -108,9 +108,8 @@ static gboolean set_timeout(const Program *program, GError **error)
     if (program->job && !job_continue(program->job, error))
         return FALSE;
     g_autofree char *line = g_strjoinv(" ", (char **)(gintptr)program->words);
-    wire_error_set(error, WIRE_ERROR_TIMEOUT, "%s: not done after %u s", line,
-                   program->seconds);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_TIMEOUT, "%s: not done after %u s", line,
+                     program->seconds);
 }
 
 /* The last percentage in what it just said; the text itself is not kept. */
@@ -154,11 +153,9 @@ static gboolean take_output(Program *program, GError **error)
         for (int i = 0; i < 2; i++)
             if (both[i].fd >= 0 && both[i].revents)
                 read_piece(program, i);
-        if (program->texts[0]->len > PROGRAM_OUTPUT_MAX) {
-            wire_error_set(error, WIRE_ERROR_LIMIT, "%s says more than %u bytes",
-                           program->words[0], PROGRAM_OUTPUT_MAX);
-            return FALSE;
-        }
+        if (program->texts[0]->len > PROGRAM_OUTPUT_MAX)
+            return wire_fail(error, WIRE_ERROR_LIMIT, "%s says more than %u bytes",
+                             program->words[0], PROGRAM_OUTPUT_MAX);
     }
     return TRUE;
 }

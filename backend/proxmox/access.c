@@ -45,12 +45,11 @@ static json_t *permissions(const ProxmoxCall *call, GError **error)
     g_autofree char *own = proxmox_user_id(wire_get_string(call->greeting, "user", ""));
     WireRole role = WIRE_ROLE_NONE;
     (void)wire_role_from_name(wire_get_string(call->greeting, "role", ""), &role);
-    if (who && g_strcmp0(who, own) != 0) {
-        wire_error_set_field(error, WIRE_ERROR_NOT_ALLOWED, "userid",
-                             "only what you may yourself is told here; gantry role list has "
-                             "the others");
-        return NULL;
-    }
+    if (who && g_strcmp0(who, own) != 0)
+        return wire_fail_field_null(
+            error, WIRE_ERROR_NOT_ALLOWED, "userid",
+            "only what you may yourself is told here; gantry role list has "
+            "the others");
     json_t *made = json_object();
     for (size_t i = 0; !wanted && i < G_N_ELEMENTS(paths); i++)
         json_object_set_new(made, paths[i], privileges_of(role));

@@ -107,10 +107,8 @@ json_t *proxmox_finish(const ProxmoxCall *call, const char *method, json_t *para
         g_propagate_error(error, g_steal_pointer(&late));
         return NULL;
     }
-    if (why && strcmp(wire_get_string(task, "state", ""), "done") != 0) {
-        wire_error_set(error, WIRE_ERROR_FAILED, "%s", why);
-        return NULL;
-    }
+    if (why && strcmp(wire_get_string(task, "state", ""), "done") != 0)
+        return wire_fail_null(error, WIRE_ERROR_FAILED, "%s", why);
     json_t *made = json_object_get(task, "result");
     return json_is_object(made) ? json_incref(made) : json_object();
 }

@@ -14,11 +14,9 @@ static gboolean add_retention(json_t *params, const char *text, GError **error)
         gint64 count = equals ? g_ascii_strtoll(equals + 1, NULL, 10) : 0;
         if (!**part || strcmp(*part, "keep-all=0") == 0)
             continue;
-        if (!equals || count < 0 || count > 1000 || !g_str_has_prefix(*part, "keep-")) {
-            wire_error_set_field(error, WIRE_ERROR_PARAMS, "prune-backups",
-                                 "'%s' is no rule like keep-last=3", *part);
-            return FALSE;
-        }
+        if (!equals || count < 0 || count > 1000 || !g_str_has_prefix(*part, "keep-"))
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, "prune-backups",
+                                   "'%s' is no rule like keep-last=3", *part);
         *equals = '\0';
         g_strdelimit(*part, "-", '_');
         json_object_set_new(params, *part, json_integer(count));

@@ -166,11 +166,10 @@ static json_t *find_number(const ProxmoxCall *call, int wanted, GError **error)
     if (!found)
         return NULL;
     while (is_taken(guests, number, &kind)) {
-        if (wanted) {
-            wire_error_set_field(error, WIRE_ERROR_PARAMS, "vmid", "%s %d already exists",
-                                 kind == GUEST_KIND_CT ? "CT" : "VM", wanted);
-            return NULL;
-        }
+        if (wanted)
+            return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "vmid",
+                                        "%s %d already exists",
+                                        kind == GUEST_KIND_CT ? "CT" : "VM", wanted);
         number++;
     }
     return json_sprintf("%d", number);

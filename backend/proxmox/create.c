@@ -44,9 +44,8 @@ static gboolean read_disk(const char *key, const json_t *value, Disk *disk, GErr
         disk->size = -1;
     if (colon || *disk->file == '/' || (disk->drive && strcmp(disk->file, "none") == 0))
         return TRUE;
-    wire_error_set_field(error, WIRE_ERROR_PARAMS, key, "'%s' is no volume like local:32",
-                         disk->file);
-    return FALSE;
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, key, "'%s' is no volume like local:32",
+                           disk->file);
 }
 
 /* Media have their short names in Gantry: local:iso/x.iso is local:x.iso. */
@@ -60,8 +59,7 @@ static json_t *medium(const char *volume)
 
 static gboolean refuse(const char *key, const char *why, GError **error)
 {
-    wire_error_set_field(error, WIRE_ERROR_PARAMS, key, "%s", why);
-    return FALSE;
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, key, "%s", why);
 }
 
 /* Every part has an effect, says what Gantry does anyway, or is refused. */
@@ -78,9 +76,8 @@ static gboolean check_parts(const char *key, const Disk *disk, GError **error)
         g_autofree char *whole = g_strdup_printf("%s=%s", part, json_string_value(value));
         if (g_regex_match_simple(known, whole, 0, 0))
             continue;
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, key, "%s has no counterpart in Gantry",
-                             whole);
-        return FALSE;
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, key, "%s has no counterpart in Gantry",
+                               whole);
     }
     return TRUE;
 }

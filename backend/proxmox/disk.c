@@ -55,16 +55,12 @@ static json_t *resize(const ProxmoxCall *call, GError **error)
     gint64 size;
     if (!disk)
         return NULL;
-    if (*text == '+' && !wire_get_integer(disk, "size", 0)) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "size",
-                             "the disk has no size to add to: give its new total size");
-        return NULL;
-    }
-    if (!read_size(text, wire_get_integer(disk, "size", 0), &size)) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "size", "'%s' is no size like +10G",
-                             text);
-        return NULL;
-    }
+    if (*text == '+' && !wire_get_integer(disk, "size", 0))
+        return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "size",
+                                    "the disk has no size to add to: give its new total size");
+    if (!read_size(text, wire_get_integer(disk, "size", 0), &size))
+        return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "size",
+                                    "'%s' is no size like +10G", text);
     json_t *params = address(call, disk);
     json_object_set_new(params, "size", json_integer(size));
     return proxmox_start(call, "guest.disk_resize", params, call->guest, error);

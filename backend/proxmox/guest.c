@@ -207,9 +207,9 @@ json_t *proxmox_guest_config(const ProxmoxCall *call, gboolean now, json_t *disk
     if (!made || !digest || json_equal(digest, json_object_get(made, "digest")))
         return made;
     json_decref(made);
-    wire_error_set(error, WIRE_ERROR_FAILED,
-                   "detected modified configuration - file changed by other user? Try again.");
-    return NULL;
+    return wire_fail_null(
+        error, WIRE_ERROR_FAILED,
+        "detected modified configuration - file changed by other user? Try again.");
 }
 
 static json_t *config(const ProxmoxCall *call, GError **error)

@@ -12,11 +12,10 @@ static const char *content_of(const char *name)
 static json_t *read_image(const ProxmoxCall *call, GError **error)
 {
     const char *name = wire_get_string(call->params, "filename", "");
-    if (strcmp(content_of(name), wire_get_string(call->params, "content", "")) != 0) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "content",
-                             "a file named %s has the content %s here", name, content_of(name));
-        return NULL;
-    }
+    if (strcmp(content_of(name), wire_get_string(call->params, "content", "")) != 0)
+        return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "content",
+                                    "a file named %s has the content %s here", name,
+                                    content_of(name));
     json_t *params = json_pack("{s:s}", "image", name);
     proxmox_pass(params, "storage", call, "storage");
     proxmox_pass(params, "checksum", call, "checksum");
@@ -27,12 +26,11 @@ static json_t *read_image(const ProxmoxCall *call, GError **error)
  * tells why the node has not taken it. */
 static json_t *upload(const ProxmoxCall *call, GError **error)
 {
-    if (!call->file) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "filename",
-                             "the file comes over HTTPS, as multipart/form-data; over SSH use "
-                             "'gantry image put'");
-        return NULL;
-    }
+    if (!call->file)
+        return wire_fail_field_null(
+            error, WIRE_ERROR_PARAMS, "filename",
+            "the file comes over HTTPS, as multipart/form-data; over SSH use "
+            "'gantry image put'");
     json_t *params = read_image(call, error);
     (void)json_object_set_new(params, "size", json_integer((json_int_t)call->file->size));
     g_autoptr(json_t) stream = params ? proxmox_ask(call, "image.put", params, error) : NULL;

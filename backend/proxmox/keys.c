@@ -230,13 +230,11 @@ static gboolean take(GuestKind kind, const char *name, const char *part, const c
     while (key && (!is_named(key->key, name) || g_strcmp0(key->part, part) != 0))
         key = next_key(kind, key);
     g_autoptr(json_t) value = key ? turn(key, text) : NULL;
-    if (!value) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, name,
-                             key ? "%s%s%s can't be '%s' in Gantry"
-                                 : "%s%s%s=%s has no counterpart in Gantry",
-                             name, part ? ": " : "", part ? part : "", text);
-        return FALSE;
-    }
+    if (!value)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, name,
+                               key ? "%s%s%s can't be '%s' in Gantry"
+                                   : "%s%s%s=%s has no counterpart in Gantry",
+                               name, part ? ": " : "", part ? part : "", text);
     if (!json_is_null(value))
         json_object_set(params, key->gives, is_nothing(key, text) ? json_null() : value);
     return TRUE;

@@ -60,10 +60,9 @@ static gboolean move_guest(const ProxmoxCall *call, const json_t *guests, const 
             continue;
         const char *now = wire_get_string(guest, "pool", pool);
         if (strcmp(now, pool) != 0 &&
-            (out || !wire_get_boolean(call->params, "allow-move", FALSE))) {
-            wire_error_set(error, WIRE_ERROR_STATE, "VM %s belongs to pool '%s'", number, now);
-            return FALSE;
-        }
+            (out || !wire_get_boolean(call->params, "allow-move", FALSE)))
+            return wire_fail(error, WIRE_ERROR_STATE, "VM %s belongs to pool '%s'", number,
+                             now);
         ProxmoxCall there = *call;
         there.node = wire_get_string(guest, "node", NULL);
         g_autoptr(json_t) done = proxmox_ask(
@@ -71,8 +70,7 @@ static gboolean move_guest(const ProxmoxCall *call, const json_t *guests, const 
             json_pack("{s:s,s:s}", "guest", number, "pool", out ? "" : pool), error);
         return done != NULL;
     }
-    wire_error_set(error, WIRE_ERROR_NOT_FOUND, "VM %s does not exist", number);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_NOT_FOUND, "VM %s does not exist", number);
 }
 
 static json_t *change(const ProxmoxCall *call, GError **error)

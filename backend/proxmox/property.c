@@ -20,11 +20,9 @@ json_t *proxmox_property_parse(const char *text, const char *first, GError **err
         if (equals)
             *equals = '\0';
         if (!name || !*name || !*value || json_object_get(parts, name) ||
-            word - words >= PARTS_MAX) {
-            wire_error_set(error, WIRE_ERROR_PARAMS, "invalid format - '%s' in '%s'", *word,
-                           text);
-            return NULL;
-        }
+            word - words >= PARTS_MAX)
+            return wire_fail_null(error, WIRE_ERROR_PARAMS, "invalid format - '%s' in '%s'",
+                                  *word, text);
         json_object_set_new(parts, name, wire_string(value));
     }
     return g_steal_pointer(&parts);

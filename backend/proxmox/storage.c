@@ -84,9 +84,8 @@ static json_t *status(const ProxmoxCall *call, GError **error)
         return NULL;
     if (json_array_size(all) > 0)
         return json_incref(json_array_get(all, 0));
-    wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "storage", "storage '%s' does not exist",
-                         name);
-    return NULL;
+    return wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "storage",
+                                "storage '%s' does not exist", name);
 }
 
 /* ---- volumes ---- */

@@ -106,11 +106,9 @@ gboolean proxmox_upid_parse(const char *upid, ProxmoxTask *task, GError **error)
     guint64 pid, pstart, start;
     if (g_strv_length(parts) != PARTS || strcmp(parts[0], "UPID") != 0 || !*parts[1] ||
         !parse_hex(parts[2], &pid) || pid >= G_USEC_PER_SEC || !parse_hex(parts[3], &pstart) ||
-        !parse_hex(parts[4], &start) || start > G_MAXUINT32 || *parts[PARTS - 1]) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "upid",
-                             "unable to parse worker upid '%s'", upid);
-        return FALSE;
-    }
+        !parse_hex(parts[4], &start) || start > G_MAXUINT32 || *parts[PARTS - 1])
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "upid",
+                               "unable to parse worker upid '%s'", upid);
     g_autoptr(GDateTime) time = g_date_time_new_from_unix_utc((gint64)start);
     g_autofree char *stamp = g_date_time_format(time, "%Y%m%dT%H%M%S");
     *task = (ProxmoxTask){

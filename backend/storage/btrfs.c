@@ -77,13 +77,12 @@ G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Spot, spot_clear)
 static gboolean fail(const StoragePlace *place, const char *act, const char *name, int problem,
                      GError **error)
 {
-    wire_error_set(error, problem == EEXIST ? WIRE_ERROR_STATE : WIRE_ERROR_STORAGE,
-                   problem == ENOTCONN
-                       ? "storage %s can't %s %s: limits of size want btrfs's quotas, which "
-                         "'btrfs quota enable' turns on"
-                       : "storage %s can't %s %s: %s",
-                   place->name, act, name, g_strerror(problem));
-    return FALSE;
+    return wire_fail(error, problem == EEXIST ? WIRE_ERROR_STATE : WIRE_ERROR_STORAGE,
+                     problem == ENOTCONN
+                         ? "storage %s can't %s %s: limits of size want btrfs's quotas, which "
+                           "'btrfs quota enable' turns on"
+                         : "storage %s can't %s %s: %s",
+                     place->name, act, name, g_strerror(problem));
 }
 
 /* wish: of a volume that is to be made; its folder is made for it. Else NULL. */

@@ -38,11 +38,9 @@ gboolean storage_dir_measure(const StoragePlace *place, StorageRoom *room, GErro
         return FALSE;
     g_autofree char *path = storage_files_path(place);
     g_autoptr(Storage) storage = storage_measure(place->name, path);
-    if (storage->state != STORAGE_AVAILABLE) {
-        wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "storage %s: %s", place->name,
-                       storage->reason);
-        return FALSE;
-    }
+    if (storage->state != STORAGE_AVAILABLE)
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "storage %s: %s", place->name,
+                         storage->reason);
     *room = (StorageRoom){.total = storage->total,
                           .used = storage->used,
                           .filesystem = g_steal_pointer(&storage->filesystem)};
@@ -85,11 +83,9 @@ gboolean storage_dir_locate(const StoragePlace *place, const char *volume,
         return FALSE;
     g_autofree char *path = full_path(place, volume);
     struct stat status;
-    if (lstat(path, &status) < 0) {
-        wire_error_set(error, errno == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_UNAVAILABLE,
-                       "%s:%s: %s", place->name, volume, g_strerror(errno));
-        return FALSE;
-    }
+    if (lstat(path, &status) < 0)
+        return wire_fail(error, errno == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_UNAVAILABLE,
+                         "%s:%s: %s", place->name, volume, g_strerror(errno));
     *address = (StorageAddress){STORAGE_AT_FILE, g_steal_pointer(&path), NULL,
                                 S_ISDIR(status.st_mode) ? STORAGE_TREE : format_of(volume)};
     return TRUE;
@@ -142,8 +138,8 @@ static gboolean make_tree(const StorageWish *wish, const char *path, GError **er
     if (mkdir(path, 0755) == 0 && chmod(path, 0755) == 0 &&
         chown(path, wish->uid, wish->gid) == 0)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_STORAGE, "%s can't be made: %s", path, g_strerror(errno));
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be made: %s", path,
+                     g_strerror(errno));
 }
 
 static gboolean make_volume(const StoragePlace *place, const StorageWish *wish,
@@ -192,9 +188,8 @@ gboolean storage_dir_release(const StoragePlace *place, const char *volume, GErr
     g_autofree char *hidden = storage_files_temporary(path);
     if (rename(path, hidden) == 0 || errno == ENOENT)
         return tree_remove(hidden, error);
-    wire_error_set(error, WIRE_ERROR_STORAGE, "%s can't be removed: %s", path,
-                   g_strerror(errno));
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be removed: %s", path,
+                     g_strerror(errno));
 }
 
 gboolean storage_dir_resize(const StoragePlace *place, const char *volume, guint64 size,
@@ -212,12 +207,10 @@ static gboolean change_snapshot(const StoragePlace *place, const char *volume,
     g_auto(StorageAddress) address = {0};
     if (!storage_dir_locate(place, volume, &address, error))
         return FALSE;
-    if (address.format != STORAGE_QCOW2) {
-        wire_error_set(error, WIRE_ERROR_STATE,
-                       "%s:%s has no snapshots: only qcow2 images have them here", place->name,
-                       volume);
-        return FALSE;
-    }
+    if (address.format != STORAGE_QCOW2)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s:%s has no snapshots: only qcow2 images have them here",
+                         place->name, volume);
     const char *words[] = {"qemu-img", "snapshot", "-q", option, snapshot, address.path, NULL};
     return program_run(words, QUICK, NULL, error);
 }

@@ -135,10 +135,9 @@ static gboolean load(const StoragePlace *place, const char *url, const char *par
     if (!found)
         return job_continue(job, error) && storage_file_sum(part, sum, job, error) != NULL;
     (void)unlink(part);
-    wire_error_set(error, WIRE_ERROR_FAILED,
-                   "%s is not what its publisher made: its sum is %s, not %s; it was removed",
-                   url, found, sum);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_FAILED,
+                     "%s is not what its publisher made: its sum is %s, not %s; it was removed",
+                     url, found, sum);
 }
 
 /* Two that write to one file would spoil it: the second waits, and finds it whole. */
@@ -165,11 +164,9 @@ gboolean storage_download(const StoragePlace *place, const char *url, const char
 {
     g_autofree char *part = storage_files_temporary(path);
     g_autofree char *sum = checksum ? g_ascii_strdown(checksum, -1) : NULL;
-    if (g_file_test(path, G_FILE_TEST_EXISTS)) {
-        wire_error_set(error, WIRE_ERROR_STATE,
-                       "%s is there already: delete that volume first to have it anew", path);
-        return FALSE;
-    }
+    if (g_file_test(path, G_FILE_TEST_EXISTS))
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s is there already: delete that volume first to have it anew", path);
     if (!sum && checksums && !(sum = fetch_sum(url, checksums, error)))
         return FALSE;
     int held = take_part(part, job, error);

@@ -70,10 +70,10 @@ gboolean storage_driver_permits(const StorageDriver *driver, StorageFormat forma
     if (can(ability, act, running))
         return TRUE;
     g_autofree char *instead = way_out(driver, ability, act, running);
-    wire_error_set(error, WIRE_ERROR_STATE, "a storage of the kind %s can't %s a %s volume%s%s",
-                   driver->kind, storage_act_name(act), storage_format_name(format),
-                   running ? " whose guest runs" : "", instead);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STATE,
+                     "a storage of the kind %s can't %s a %s volume%s%s", driver->kind,
+                     storage_act_name(act), storage_format_name(format),
+                     running ? " whose guest runs" : "", instead);
 }
 
 static json_t *act_names(unsigned set)
@@ -108,11 +108,11 @@ gboolean storage_room_suffices(const StoragePlace *place, guint64 left, guint64 
         return TRUE;
     g_autofree char *needed = g_format_size_full(wanted, G_FORMAT_SIZE_IEC_UNITS);
     g_autofree char *free = g_format_size_full(left, G_FORMAT_SIZE_IEC_UNITS);
-    wire_error_set_field(error, WIRE_ERROR_STORAGE, "storage",
-                         "storage %s has %s free and %s are needed: free some, or take another "
-                         "storage",
-                         place->name, free, needed);
-    return FALSE;
+    return wire_fail_field(
+        error, WIRE_ERROR_STORAGE, "storage",
+        "storage %s has %s free and %s are needed: free some, or take another "
+        "storage",
+        place->name, free, needed);
 }
 
 guint64 storage_place_limit(const StoragePlace *place)
@@ -133,11 +133,10 @@ json_t *storage_driver_parameters(const StorageDriver *driver, const json_t *par
 {
     g_auto(GStrv) wanted = g_strsplit(driver->parameters, " ", -1);
     for (unsigned i = 0; i < driver->needed; i++)
-        if (!json_object_get(params, wanted[i])) {
-            wire_error_set_field(error, WIRE_ERROR_PARAMS, wanted[i],
-                                 "a storage of the kind %s needs %s", driver->kind, wanted[i]);
-            return NULL;
-        }
+        if (!json_object_get(params, wanted[i]))
+            return wire_fail_field_null(error, WIRE_ERROR_PARAMS, wanted[i],
+                                        "a storage of the kind %s needs %s", driver->kind,
+                                        wanted[i]);
     g_autoptr(json_t) taken = json_object();
     const char *name;
     json_t *value;
@@ -146,9 +145,9 @@ json_t *storage_driver_parameters(const StorageDriver *driver, const json_t *par
         if (g_strv_contains((const char *const *)wanted, name) || g_str_equal(name, "limit")) {
             json_object_set(taken, name, value);
         } else if (!is_common(name)) {
-            wire_error_set_field(error, WIRE_ERROR_PARAMS, name,
-                                 "a storage of the kind %s has no %s", driver->kind, name);
-            return NULL;
+            return wire_fail_field_null(error, WIRE_ERROR_PARAMS, name,
+                                        "a storage of the kind %s has no %s", driver->kind,
+                                        name);
         }
     }
     return g_steal_pointer(&taken);
@@ -177,8 +176,7 @@ const StorageDriver *storage_place_find(const json_t *catalog, const char *name,
     const char *trouble = wire_get_string(json_object_get(catalog, name), "trouble", NULL);
     if (!trouble)
         return storage_place_name(catalog, name, place, error);
-    wire_error_set_field(error, WIRE_ERROR_UNAVAILABLE, "storage", "%s", trouble);
-    return NULL;
+    return wire_fail_field_null(error, WIRE_ERROR_UNAVAILABLE, "storage", "%s", trouble);
 }
 
 const char *storage_location(const json_t *parameters)

@@ -152,8 +152,7 @@ gboolean storage_files_check_name(const StorageWish *wish, GError **error)
     size_t length = strlen(wish->name);
     if (length > 0 && length <= 128 && wish->name[0] != '.' && !strpbrk(wish->name, "/@"))
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_PARAMS, "'%s' is no name for a volume", wish->name);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_PARAMS, "'%s' is no name for a volume", wish->name);
 }
 
 char *storage_files_temporary(const char *path)
@@ -172,9 +171,8 @@ gboolean storage_files_has_room(const StoragePlace *place, guint64 size, GError 
     if (statvfs(path, &status) == 0)
         return storage_room_suffices(place, (guint64)status.f_bavail * status.f_frsize, size,
                                      error);
-    wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "storage %s: its room is not known: %s",
-                   place->name, g_strerror(errno));
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "storage %s: its room is not known: %s",
+                     place->name, g_strerror(errno));
 }
 
 /* Users of the node don't get at a container's files: whoever is root in there can leave a
@@ -195,9 +193,8 @@ gboolean storage_files_make_parent(const char *path, const StorageWish *wish, GE
         (wish->format == STORAGE_TREE ? shield(parent, wish)
                                       : !made || chmod(parent, 0755) == 0))
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_STORAGE, "%s can't be made: %s", parent,
-                   g_strerror(errno));
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be made: %s", parent,
+                     g_strerror(errno));
 }
 
 /* What NFS has instead of RENAME_NOREPLACE: a second name of a file, and a directory that takes
@@ -240,10 +237,9 @@ gboolean storage_files_put(const char *temporary, const char *path, GError **err
         problem = settle_names(path);
     if (!problem)
         return TRUE;
-    wire_error_set(error, problem == EEXIST ? WIRE_ERROR_STATE : WIRE_ERROR_STORAGE,
-                   problem == EEXIST ? "%s exists already" : "%s can't be made: %s", path,
-                   g_strerror(problem));
-    return FALSE;
+    return wire_fail(error, problem == EEXIST ? WIRE_ERROR_STATE : WIRE_ERROR_STORAGE,
+                     problem == EEXIST ? "%s exists already" : "%s can't be made: %s", path,
+                     g_strerror(problem));
 }
 
 static void add_tree(StorageListing *listing, const char *folder, const char *name,

@@ -88,11 +88,9 @@ static gboolean lvmthin_measure(const StoragePlace *place, StorageRoom *room, GE
     const json_t *row = json_array_get(rows, 0);
     if (!rows)
         return FALSE;
-    if (*wire_get_string(row, "lv_attr", "-") != 't') {
-        wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "storage %s: %s is no thin pool",
-                       place->name, pool);
-        return FALSE;
-    }
+    if (*wire_get_string(row, "lv_attr", "-") != 't')
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "storage %s: %s is no thin pool",
+                         place->name, pool);
     double size = number(row, "lv_size"), data = number(row, "data_percent") / 100;
     *room = (StorageRoom){.total = (guint64)size,
                           .used = (guint64)(size * data),

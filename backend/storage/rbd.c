@@ -201,14 +201,13 @@ static gboolean rbd_measure(const StoragePlace *place, StorageRoom *room, GError
         return FALSE;
     const json_t *pool = find_pool(json_object_get(answer, "pools"), pool_of(place));
     gint64 total = wire_get_integer(answer, "total_space", 0);
-    if (!pool) {
-        wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
-                       total ? "storage %s: the cluster has no pool %s that this user sees"
+    if (!pool)
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                         total
+                             ? "storage %s: the cluster has no pool %s that this user sees"
                              : "storage %s: the cluster does not tell the room of the pool %s: "
                                "is a ceph-mgr running, and an OSD?",
-                       place->name, pool_of(place));
-        return FALSE;
-    }
+                         place->name, pool_of(place));
     gint64 objects = wire_get_integer(pool, "num_objects", 0);
     gint64 copies = objects > 0 ? wire_get_integer(pool, "num_object_copies", 0) / objects : 1;
     guint64 used = (guint64)wire_get_integer(pool, "size_bytes", 0);

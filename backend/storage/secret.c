@@ -45,19 +45,16 @@ SecretKey *secret_key_load(const char *path, GError **error)
     g_autoptr(GError) failure = NULL;
     g_autofree char *seed = NULL;
     gsize size = 0;
-    if (sodium_init() < 0) {
-        wire_error_set(error, WIRE_ERROR_INTERNAL, "libsodium does not start");
-        return NULL;
-    }
+    if (sodium_init() < 0)
+        return wire_fail_null(error, WIRE_ERROR_INTERNAL, "libsodium does not start");
     if (access(path, F_OK) != 0 && !make_seed(path, error))
         return NULL;
-    if (!g_file_get_contents(path, &seed, &size, &failure) || size != crypto_box_SEEDBYTES) {
-        wire_error_set(error, WIRE_ERROR_STORAGE,
-                       "this node's key, %s, can't be used: %s. Restore the file, or remove it "
-                       "to get the secrets from the other nodes again",
-                       path, failure ? failure->message : "it is damaged");
-        return NULL;
-    }
+    if (!g_file_get_contents(path, &seed, &size, &failure) || size != crypto_box_SEEDBYTES)
+        return wire_fail_null(
+            error, WIRE_ERROR_STORAGE,
+            "this node's key, %s, can't be used: %s. Restore the file, or remove it "
+            "to get the secrets from the other nodes again",
+            path, failure ? failure->message : "it is damaged");
     SecretKey *key = g_new(SecretKey, 1);
     (void)crypto_box_seed_keypair(key->public, key->private, (const guchar *)seed);
     sodium_memzero(seed, size);

@@ -46,9 +46,8 @@ gboolean storage_tool_check_name(const StoragePlace *place, const char *volume, 
     if (length > 0 && length <= 100 && g_ascii_isalnum(*volume) &&
         strspn(volume, G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "-_.") == length)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_PARAMS, "storage %s has no volume '%s'", place->name,
-                   volume);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_PARAMS, "storage %s has no volume '%s'", place->name,
+                     volume);
 }
 
 char *storage_tool_part(const char *volume)
@@ -63,9 +62,8 @@ gboolean storage_tool_await_device(const char *device, GError **error)
             return TRUE;
         g_usleep(DEVICE_PAUSE);
     }
-    wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
-                   "the device %s does not come: is udev running?", device);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                     "the device %s does not come: is udev running?", device);
 }
 
 gboolean storage_tool_fill(const StoragePlace *place, const char *device,

@@ -57,11 +57,10 @@ static gboolean zfs_measure(const StoragePlace *place, StorageRoom *room, GError
     if (!RUN(place, LOOK, &said, &failure, "get", "-Hp", "-o", "value", "used,available",
              pool_of(place))) {
         /* An object that is not there is one thing, a storage another. */
-        wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "%s%s", failure->message,
-                       g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND)
-                           ? ": is the pool imported? zpool import lists those that are not"
-                           : "");
-        return FALSE;
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "%s%s", failure->message,
+                         g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND)
+                             ? ": is the pool imported? zpool import lists those that are not"
+                             : "");
     }
     char *rest = said;
     guint64 used = g_ascii_strtoull(said, &rest, 10), left = g_ascii_strtoull(rest, NULL, 10);
@@ -212,9 +211,8 @@ static gboolean give_to(const char *path, const StorageWish *wish, GError **erro
 {
     if (chmod(path, 0755) == 0 && chown(path, wish->uid, wish->gid) == 0)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_STORAGE, "%s can't be given to its container: %s", path,
-                   g_strerror(errno));
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be given to its container: %s", path,
+                     g_strerror(errno));
 }
 
 /* What is at from (NULL: nothing) comes into the one of that name. */

@@ -193,20 +193,18 @@ static gboolean check_schema(DatabaseFile *file, const DatabaseSettings *setting
     }
     if (*version > known || *version < 0) {
         file->permanent = TRUE;
-        wire_error_set(error, WIRE_ERROR_STORAGE,
-                       "%s has schema version %" G_GINT64_FORMAT
-                       ", this gantryd knows up to %" G_GINT64_FORMAT
-                       ": it is not written; install the version of gantryd that wrote it",
-                       settings->path, *version, known);
-        return FALSE;
+        return wire_fail(error, WIRE_ERROR_STORAGE,
+                         "%s has schema version %" G_GINT64_FORMAT
+                         ", this gantryd knows up to %" G_GINT64_FORMAT
+                         ": it is not written; install the version of gantryd that wrote it",
+                         settings->path, *version, known);
     }
     if (*version == 0 && tables > 0) {
         file->permanent = TRUE;
-        wire_error_set(error, WIRE_ERROR_STORAGE,
-                       "%s is the database of another program; move it away, then restart "
-                       "gantryd",
-                       settings->path);
-        return FALSE;
+        return wire_fail(error, WIRE_ERROR_STORAGE,
+                         "%s is the database of another program; move it away, then restart "
+                         "gantryd",
+                         settings->path);
     }
     return TRUE;
 }

@@ -297,13 +297,11 @@ static gboolean read_entry(sqlite3_stmt *statement, gpointer data, GError **erro
     guint64 kind = column_number(statement, 5);
     if (position != durable->base.index + durable->entries->len + 1 ||
         (kind != REPLICA_TRANSACTION && kind != REPLICA_CHANGE) ||
-        sqlite3_column_bytes(statement, 6) != REPLICA_HASH_SIZE) {
-        wire_error_set(error, WIRE_ERROR_STORAGE,
-                       "the log of the store is not what gantryd wrote, at entry "
-                       "%" G_GUINT64_FORMAT,
-                       position);
-        return FALSE;
-    }
+        sqlite3_column_bytes(statement, 6) != REPLICA_HASH_SIZE)
+        return wire_fail(error, WIRE_ERROR_STORAGE,
+                         "the log of the store is not what gantryd wrote, at entry "
+                         "%" G_GUINT64_FORMAT,
+                         position);
     g_autoptr(GBytes) content = column_bytes(statement, 7);
     ReplicaEntry *entry =
         replica_entry_new((ReplicaEntryKind)kind, (guint32)column_number(statement, 2),
@@ -335,10 +333,8 @@ static gboolean read_replica(sqlite3 *handle, StoreSnapshot *snapshot, GError **
     gboolean row = FALSE;
     if (!statement || !database_next(statement, &row, error))
         return FALSE;
-    if (!row) {
-        wire_error_set(error, WIRE_ERROR_STORAGE, "the store's file says of no node's state");
-        return FALSE;
-    }
+    if (!row)
+        return wire_fail(error, WIRE_ERROR_STORAGE, "the store's file says of no node's state");
     ReplicaDurable *durable = &snapshot->durable;
     durable->cluster = column_number(statement, 1);
     durable->birth = column_number(statement, 2);
@@ -350,12 +346,10 @@ static gboolean read_replica(sqlite3 *handle, StoreSnapshot *snapshot, GError **
     g_autoptr(GBytes) bytes = column_bytes(statement, 8);
     ReplicaCodec codec = replica_codec_reader(bytes);
     replica_code_base(&codec, &durable->base);
-    if (!replica_codec_end(&codec)) {
-        wire_error_set(error, WIRE_ERROR_STORAGE,
-                       "the state of the store is not what gantryd "
-                       "wrote");
-        return FALSE;
-    }
+    if (!replica_codec_end(&codec))
+        return wire_fail(error, WIRE_ERROR_STORAGE,
+                         "the state of the store is not what gantryd "
+                         "wrote");
     snapshot->node = (guint32)column_number(statement, 0);
     return read_log(handle, durable, error);
 }

@@ -177,10 +177,9 @@ static gboolean check_size(const StoreDocuments *documents, GHashTable *changes,
     }
     if (after <= STORE_TOTAL_MAX || after <= documents->size)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_LIMIT,
-                   "the store is full: it takes up to %llu MiB; delete documents first",
-                   STORE_TOTAL_MAX >> 20);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_LIMIT,
+                     "the store is full: it takes up to %llu MiB; delete documents first",
+                     STORE_TOTAL_MAX >> 20);
 }
 
 static StoreContent *content_from(GBytes *bytes)

@@ -119,10 +119,9 @@ gboolean store_knows(const Store *store, GError **error)
     }
     if (!store->grouped || !is_blank(store) || store->documents.size > 0)
         return TRUE;
-    wire_error_set(
+    return wire_fail(
         error, WIRE_ERROR_UNAVAILABLE,
         "this node has not got what the cluster knows yet: see gantry cluster status");
-    return FALSE;
 }
 
 static void refuse_foreign(Store *store)
@@ -191,21 +190,17 @@ void store_part(Store *store)
 
 gboolean store_resync(Store *store, GError **error)
 {
-    if (!store->grouped || store->reading) {
-        wire_error_set(error, WIRE_ERROR_STATE,
-                       "this node is in no cluster whose documents it could take");
-        return FALSE;
-    }
+    if (!store->grouped || store->reading)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "this node is in no cluster whose documents it could take");
     if (store->replica && store->health == REPLICA_DIVERGED) {
         store_feed(store, &(ReplicaEvent){.kind = REPLICA_RESYNC_ASKED});
         store_drain(store);
         return TRUE;
     }
-    if (store->replica) {
-        wire_error_set(error, WIRE_ERROR_STATE,
-                       "the store of this node is the cluster's: nothing is to be taken");
-        return FALSE;
-    }
+    if (store->replica)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "the store of this node is the cluster's: nothing is to be taken");
     /* A foreign store's documents are put aside, a damaged one's are the cluster's. */
     GArray *alone = store->foreign ? store_documents_list(&store->documents) : NULL;
     g_clear_error(&store->foreign);

@@ -200,18 +200,17 @@ ReplicaMessage *replica_message_decode(GBytes *bytes, GError **error)
     ReplicaCodec codec = replica_codec_reader(bytes);
     guint8 version = 0;
     replica_code_u8(&codec, &version);
-    if (version != REPLICA_VERSION) {
-        wire_error_set(error, WIRE_ERROR_VERSION,
-                       "a node of the cluster speaks version %u of the store's protocol, this "
-                       "one version %d: update the older of the two",
-                       version, REPLICA_VERSION);
-        return NULL;
-    }
+    if (version != REPLICA_VERSION)
+        return wire_fail_null(
+            error, WIRE_ERROR_VERSION,
+            "a node of the cluster speaks version %u of the store's protocol, this "
+            "one version %d: update the older of the two",
+            version, REPLICA_VERSION);
     g_autoptr(ReplicaMessage) message = replica_message_new(0);
     code_message(&codec, message);
     if (size <= REPLICA_MESSAGE_MAX && replica_codec_end(&codec))
         return g_steal_pointer(&message);
-    wire_error_set(error, WIRE_ERROR_PARSE,
-                   "a message of the store's protocol of %zu bytes makes no sense", size);
-    return NULL;
+    return wire_fail_null(error, WIRE_ERROR_PARSE,
+                          "a message of the store's protocol of %zu bytes makes no sense",
+                          size);
 }

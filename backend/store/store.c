@@ -165,10 +165,9 @@ static gboolean can_take(const Store *store, gsize size, GError **error)
     guint count = g_hash_table_size(store->pending);
     if (count < STORE_PENDING_MAX && store->pending_size + size <= STORE_PENDING_SIZE_MAX)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_LIMIT,
-                   "%u changes wait for the disk of %s: try again when it answers", count,
-                   database_path(store->database));
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_LIMIT,
+                     "%u changes wait for the disk of %s: try again when it answers", count,
+                     database_path(store->database));
 }
 
 /* Takes the error, with which it is refused at once. */

@@ -27,9 +27,8 @@ gboolean store_path_check(const char *path, GError **error)
     if (!wrong)
         return TRUE;
     g_autofree char *shown = g_utf8_make_valid(path ? path : "", (gssize)MIN(length, 300));
-    wire_error_set_field(error, WIRE_ERROR_PARAMS, "path", "the store's path '%s' %s", shown,
-                         wrong);
-    return FALSE;
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, "path", "the store's path '%s' %s", shown,
+                           wrong);
 }
 
 static void clear_operation(gpointer data)
@@ -62,21 +61,18 @@ static StoreOperation *add_operation(StoreTransaction *transaction, StoreOperati
 {
     if (transaction->error || !store_path_check(path, &transaction->error))
         return NULL;
-    if (size > STORE_DOCUMENT_MAX) {
-        wire_error_set(&transaction->error, WIRE_ERROR_LIMIT,
-                       "the document %s has %zu bytes, the store takes up to %u", path, size,
-                       STORE_DOCUMENT_MAX);
-        return NULL;
-    }
+    if (size > STORE_DOCUMENT_MAX)
+        return wire_fail_null(&transaction->error, WIRE_ERROR_LIMIT,
+                              "the document %s has %zu bytes, the store takes up to %u", path,
+                              size, STORE_DOCUMENT_MAX);
     transaction->size += strlen(path) + size;
     if (transaction->size > STORE_TRANSACTION_MAX ||
-        transaction->operations->len >= STORE_OPERATIONS_MAX) {
-        wire_error_set(&transaction->error, WIRE_ERROR_LIMIT,
-                       "a transaction of the store takes up to %u bytes and %d operations; "
-                       "split the change",
-                       STORE_TRANSACTION_MAX, STORE_OPERATIONS_MAX);
-        return NULL;
-    }
+        transaction->operations->len >= STORE_OPERATIONS_MAX)
+        return wire_fail_null(
+            &transaction->error, WIRE_ERROR_LIMIT,
+            "a transaction of the store takes up to %u bytes and %d operations; "
+            "split the change",
+            STORE_TRANSACTION_MAX, STORE_OPERATIONS_MAX);
     StoreOperation operation = {.kind = kind, .path = g_strdup(path)};
     g_array_append_val(transaction->operations, operation);
     return &g_array_index(transaction->operations, StoreOperation,
@@ -158,8 +154,8 @@ StoreTransaction *store_transaction_decode(GBytes *bytes, GError **error)
     }
     if (good && replica_codec_end(&codec) && transaction->size <= STORE_TRANSACTION_MAX)
         return g_steal_pointer(&transaction);
-    wire_error_set(error, WIRE_ERROR_PARSE,
-                   "an entry of the store's log is no transaction that this gantryd knows: "
-                   "update it");
-    return NULL;
+    return wire_fail_null(
+        error, WIRE_ERROR_PARSE,
+        "an entry of the store's log is no transaction that this gantryd knows: "
+        "update it");
 }

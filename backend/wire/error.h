@@ -53,6 +53,9 @@ void wire_error_set_field(GError **error, WireErrorCode code, const char *field,
  * Macros, so that the compiler and the analyzer see the value. */
 #define wire_fail(...)       (wire_error_set(__VA_ARGS__), FALSE)
 #define wire_fail_field(...) (wire_error_set_field(__VA_ARGS__), FALSE)
+/* For functions that return a pointer. */
+#define wire_fail_null(...)       (wire_error_set(__VA_ARGS__), NULL)
+#define wire_fail_field_null(...) (wire_error_set_field(__VA_ARGS__), NULL)
 
 /* The parameter at fault, or NULL. Owned by the error. */
 const char *wire_error_field(const GError *error);

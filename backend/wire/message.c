@@ -45,15 +45,11 @@ static gboolean classify(WireMessage *message, GError **error)
     json_t *result = json_object_get(root, "result");
     json_t *failure = json_object_get(root, "error");
 
-    if (!json_is_object(root) ||
-        g_strcmp0(wire_get_string(root, "jsonrpc", NULL), "2.0") != 0) {
-        wire_error_set(error, WIRE_ERROR_PARSE, "not a JSON-RPC 2.0 message");
-        return FALSE;
-    }
-    if (id && !json_is_null(id) && (!json_is_integer(id) || json_integer_value(id) <= 0)) {
-        wire_error_set_field(error, WIRE_ERROR_PARSE, "id", "the id is not a positive integer");
-        return FALSE;
-    }
+    if (!json_is_object(root) || g_strcmp0(wire_get_string(root, "jsonrpc", NULL), "2.0") != 0)
+        return wire_fail(error, WIRE_ERROR_PARSE, "not a JSON-RPC 2.0 message");
+    if (id && !json_is_null(id) && (!json_is_integer(id) || json_integer_value(id) <= 0))
+        return wire_fail_field(error, WIRE_ERROR_PARSE, "id",
+                               "the id is not a positive integer");
     message->id = json_is_integer(id) ? json_integer_value(id) : 0;
     message->method = wire_get_string(root, "method", NULL);
     if (message->method) {
@@ -62,10 +58,9 @@ static gboolean classify(WireMessage *message, GError **error)
             message->params = json_object();
             json_object_set_new(root, "params", message->params);
         }
-        if (!json_is_object(message->params)) {
-            wire_error_set_field(error, WIRE_ERROR_PARSE, "params", "params is not an object");
-            return FALSE;
-        }
+        if (!json_is_object(message->params))
+            return wire_fail_field(error, WIRE_ERROR_PARSE, "params",
+                                   "params is not an object");
         message->kind = message->id ? WIRE_REQUEST : WIRE_NOTIFICATION;
     } else if (json_is_object(failure)) {
         message->kind = WIRE_FAILURE;
@@ -74,33 +69,26 @@ static gboolean classify(WireMessage *message, GError **error)
         message->kind = WIRE_RESPONSE;
         message->result = result;
     } else {
-        wire_error_set(error, WIRE_ERROR_PARSE,
-                       "neither a request nor a response: no method, result or error");
-        return FALSE;
+        return wire_fail(error, WIRE_ERROR_PARSE,
+                         "neither a request nor a response: no method, result or error");
     }
     return TRUE;
 }
 
 WireMessage *wire_message_parse(const char *line, size_t length, GError **error)
 {
-    if (length > WIRE_MESSAGE_MAX) {
-        wire_error_set(error, WIRE_ERROR_LIMIT, "a message is larger than %u MiB",
-                       WIRE_MESSAGE_MAX >> 20);
-        return NULL;
-    }
-    if (!depth_is_sane(line, length)) {
-        wire_error_set(error, WIRE_ERROR_PARSE, "a message is nested deeper than %d",
-                       WIRE_DEPTH_MAX);
-        return NULL;
-    }
+    if (length > WIRE_MESSAGE_MAX)
+        return wire_fail_null(error, WIRE_ERROR_LIMIT, "a message is larger than %u MiB",
+                              WIRE_MESSAGE_MAX >> 20);
+    if (!depth_is_sane(line, length))
+        return wire_fail_null(error, WIRE_ERROR_PARSE, "a message is nested deeper than %d",
+                              WIRE_DEPTH_MAX);
     json_error_t where;
     g_autoptr(WireMessage) message = g_new0(WireMessage, 1);
     message->root = json_loadb(line, length, JSON_REJECT_DUPLICATES, &where);
-    if (!message->root) {
-        wire_error_set(error, WIRE_ERROR_PARSE, "not JSON: %s at byte %d", where.text,
-                       where.position);
-        return NULL;
-    }
+    if (!message->root)
+        return wire_fail_null(error, WIRE_ERROR_PARSE, "not JSON: %s at byte %d", where.text,
+                              where.position);
     if (!classify(message, error))
         return NULL;
     return g_steal_pointer(&message);

@@ -176,10 +176,9 @@ static gboolean check_lines(const WireMethod *method, const WireParameter *param
 static gboolean refuse(const WireMethod *method, const WireParameter *parameter, GError **error)
 {
     g_autofree char *expected = wire_parameter_describe(parameter);
-    wire_error_set_field(error, WIRE_ERROR_PARAMS, parameter->name,
-                         "%s: parameter '%s' must be %s", method->name, parameter->name,
-                         expected);
-    return FALSE;
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, parameter->name,
+                           "%s: parameter '%s' must be %s", method->name, parameter->name,
+                           expected);
 }
 
 const WireParameter *wire_parameter_find(const WireMethod *method, const char *name)
@@ -217,10 +216,9 @@ static gboolean check_applies(const WireMethod *method, const WireParameter *par
 {
     if (wire_parameter_applies(parameter, params))
         return TRUE;
-    wire_error_set_field(error, WIRE_ERROR_PARAMS, parameter->name,
-                         "%s: parameter '%s' is only for %s", method->name, parameter->name,
-                         parameter->when);
-    return FALSE;
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, parameter->name,
+                           "%s: parameter '%s' is only for %s", method->name, parameter->name,
+                           parameter->when);
 }
 
 void wire_method_fill(const WireMethod *method, json_t *params)
@@ -240,11 +238,9 @@ gboolean wire_method_check(const WireMethod *method, const json_t *params, GErro
     json_object_foreach((json_t *)(gintptr)params, key, value)
     {
         const WireParameter *parameter = wire_parameter_find(method, key);
-        if (!parameter) {
-            wire_error_set_field(error, WIRE_ERROR_PARAMS, key, "%s has no parameter '%s'",
-                                 method->name, key);
-            return FALSE;
-        }
+        if (!parameter)
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, key, "%s has no parameter '%s'",
+                                   method->name, key);
         if (!value_fits(parameter, value))
             return refuse(method, parameter, error);
         if (!check_lines(method, parameter, value, error) ||
@@ -255,10 +251,9 @@ gboolean wire_method_check(const WireMethod *method, const json_t *params, GErro
         if (p->required && !json_object_get(params, p->name) &&
             wire_parameter_applies(p, params)) {
             g_autofree char *expected = wire_parameter_describe(p);
-            wire_error_set_field(error, WIRE_ERROR_PARAMS, p->name,
-                                 "%s needs the parameter '%s': %s", method->name, p->name,
-                                 expected);
-            return FALSE;
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, p->name,
+                                   "%s needs the parameter '%s': %s", method->name, p->name,
+                                   expected);
         }
     }
     return TRUE;
@@ -349,12 +344,11 @@ json_t *wire_parameter_from_text(const WireParameter *parameter, const char *tex
         return value;
     json_decref(value);
     g_autofree char *expected = wire_parameter_describe(parameter);
-    wire_error_set_field(error, WIRE_ERROR_PARAMS, parameter->name, "%s must be %s%s",
-                         parameter->name, expected,
-                         parameter->type == WIRE_TYPE_BYTES && *text == '+'
-                             ? "; it is a total here, so leave out the +"
-                             : "");
-    return NULL;
+    return wire_fail_field_null(error, WIRE_ERROR_PARAMS, parameter->name, "%s must be %s%s",
+                                parameter->name, expected,
+                                parameter->type == WIRE_TYPE_BYTES && *text == '+'
+                                    ? "; it is a total here, so leave out the +"
+                                    : "");
 }
 
 char *wire_parameter_to_text(const WireParameter *row, const json_t *value)

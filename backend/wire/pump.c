@@ -30,8 +30,7 @@ static gboolean read_some(Direction *way, GError **error)
     else if (got == 0 || is_peer_gone(errno))
         way->ended = TRUE;
     else if (errno != EAGAIN && errno != EINTR) {
-        wire_error_set(error, WIRE_ERROR_FAILED, "reading: %s", g_strerror(errno));
-        return FALSE;
+        return wire_fail(error, WIRE_ERROR_FAILED, "reading: %s", g_strerror(errno));
     }
     return TRUE;
 }
@@ -98,10 +97,8 @@ gboolean pump_run(PumpEnd left, PumpEnd right, GError **error)
             polls[3].fd = left.output;
         if (half && ways[1].end == ways[1].begin)
             polls[3].events = 0;
-        if (poll(polls, 4, -1) < 0 && errno != EINTR) {
-            wire_error_set(error, WIRE_ERROR_FAILED, "poll: %s", g_strerror(errno));
-            return FALSE;
-        }
+        if (poll(polls, 4, -1) < 0 && errno != EINTR)
+            return wire_fail(error, WIRE_ERROR_FAILED, "poll: %s", g_strerror(errno));
         if (half && polls[3].revents & (POLLERR | POLLHUP | POLLNVAL))
             return TRUE;
         for (size_t i = 0; i < 2; i++) {

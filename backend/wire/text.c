@@ -23,7 +23,6 @@ gboolean wire_text_is_argument(const char *word, GError **error)
 {
     if (*word != '-')
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_PARAMS,
-                   "'%s' begins with a dash, so a program would take it for an option", word);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_PARAMS,
+                     "'%s' begins with a dash, so a program would take it for an option", word);
 }

@@ -451,14 +451,12 @@ static bool parse_keys(const char *text, Key *keys, GError **error)
     for (char **word = words; *word; word++) {
         if (!**word)
             continue;
-        if (count == ACTION_KEYS_MAX || !key_parse(*word, &keys[count])) {
-            wire_error_set(error, WIRE_ERROR_CONFIG,
-                           count == ACTION_KEYS_MAX
-                               ? "%s is one key too many"
-                               : "%s is not a key: g, G, F5, Ctrl-P, Alt-x, Enter, PgDn ...",
-                           *word);
-            return false;
-        }
+        if (count == ACTION_KEYS_MAX || !key_parse(*word, &keys[count]))
+            return wire_fail(error, WIRE_ERROR_CONFIG,
+                             count == ACTION_KEYS_MAX
+                                 ? "%s is one key too many"
+                                 : "%s is not a key: g, G, F5, Ctrl-P, Alt-x, Enter, PgDn ...",
+                             *word);
         count++;
     }
     return true;
@@ -472,17 +470,13 @@ ActionKeys *action_keys_new(const ActionBinding *bindings, guint count, GError *
             return NULL;
     for (guint i = 0; i < count; i++) {
         const Action *action = action_find(bindings[i].action);
-        if (!action) {
-            wire_error_set(error, WIRE_ERROR_CONFIG, "there is no action %s to give a key to",
-                           bindings[i].action);
-            return NULL;
-        }
+        if (!action)
+            return wire_fail_null(error, WIRE_ERROR_CONFIG,
+                                  "there is no action %s to give a key to", bindings[i].action);
         if (action->danger != DANGER_NONE && bindings[i].keys && *bindings[i].keys &&
-            action->danger == DANGER_NAME) {
-            wire_error_set(error, WIRE_ERROR_CONFIG, "%s destroys and may not be on one key",
-                           action->name);
-            return NULL;
-        }
+            action->danger == DANGER_NAME)
+            return wire_fail_null(error, WIRE_ERROR_CONFIG,
+                                  "%s destroys and may not be on one key", action->name);
         if (!parse_keys(bindings[i].keys, keys->keys[action - table], error))
             return NULL;
     }

@@ -25,8 +25,7 @@ static bool create(const char *path, GError **error)
     if (g_mkdir_with_parents(directory, 0700) == 0)
         return g_file_set_contents_full(path, first_text, -1, G_FILE_SET_CONTENTS_NONE, 0600,
                                         error);
-    wire_error_set(error, WIRE_ERROR_FAILED, "%s: %s", directory, g_strerror(errno));
-    return false;
+    return wire_fail(error, WIRE_ERROR_FAILED, "%s: %s", directory, g_strerror(errno));
 }
 
 /* The editor gets the file itself and no copy, for many people keep a link to it here. */

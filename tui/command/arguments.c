@@ -48,8 +48,7 @@ static const char *take_value(Parser *parser, const char *equals, const char *op
         return equals + 1;
     if (*parser->cursor)
         return *parser->cursor++;
-    wire_error_set(error, WIRE_ERROR_PARAMS, "%s needs a value", option);
-    return NULL;
+    return wire_fail_null(error, WIRE_ERROR_PARAMS, "%s needs a value", option);
 }
 
 static const WireParameter *find_option(const Parser *parser, const char *name, size_t length)
@@ -124,11 +123,9 @@ static gboolean take_option(Parser *parser, const char *word, GError **error)
         return global > 0;
     const WireParameter *parameter =
         length > 2 ? find_option(parser, word + 2, length - 2) : NULL;
-    if (!parameter) {
-        wire_error_set(error, WIRE_ERROR_PARAMS, "there is no option %.*s here", (int)length,
-                       word);
-        return FALSE;
-    }
+    if (!parameter)
+        return wire_fail(error, WIRE_ERROR_PARAMS, "there is no option %.*s here", (int)length,
+                         word);
     if (parameter->type == WIRE_TYPE_BOOLEAN && !equals)
         return put(parser, parameter, "true", error);
     const char *value = take_value(parser, equals, word, error);
@@ -162,8 +159,7 @@ static gboolean take_word(Parser *parser, const char *word, GError **error)
             g_propagate_error(error, g_steal_pointer(&wrong));
             return FALSE;
         }
-        wire_error_set(error, WIRE_ERROR_PARAMS, "'%s' is one word too many", word);
-        return FALSE;
+        return wire_fail(error, WIRE_ERROR_PARAMS, "'%s' is one word too many", word);
     }
     if (parameter->type != WIRE_TYPE_STRINGS) {
         parser->next++;
@@ -176,11 +172,9 @@ static gboolean take_word(Parser *parser, const char *word, GError **error)
         list = json_array();
         json_object_set_new(parser->out->params, parameter->name, list);
     }
-    if (json_array_append_new(list, json_string(word)) != 0) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, parameter->name, "%s is not UTF-8",
-                             parameter->name);
-        return FALSE;
-    }
+    if (json_array_append_new(list, json_string(word)) != 0)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, parameter->name, "%s is not UTF-8",
+                               parameter->name);
     return TRUE;
 }
 
@@ -192,9 +186,8 @@ static gboolean check(const Parser *parser, GError **error)
         if (!arguments_is_positional(p) || json_object_get(parser->out->params, p->name))
             continue;
         g_autofree char *expected = wire_parameter_describe(p);
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, p->name, "%s is missing: %s", p->name,
-                             expected);
-        return FALSE;
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, p->name, "%s is missing: %s", p->name,
+                               expected);
     }
     g_autoptr(GError) failure = NULL;
     if (wire_method_check(parser->method, parser->out->params, &failure) ||

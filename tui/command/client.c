@@ -97,8 +97,7 @@ gboolean client_iterate(Client *client, GError **error)
         g_main_context_iteration(NULL, TRUE);
     if (!client->interrupted)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_CANCELLED, "interrupted");
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_CANCELLED, "interrupted");
 }
 
 gboolean client_resume(Client *client)
@@ -137,12 +136,11 @@ Client *client_new(const CommandOptions *options, GError **error)
         client->sources[i] =
             g_unix_signal_add(signals[i], signals[i] == SIGINT ? on_signal : on_end, client);
     if (options->targets->len == 0) {
-        if (access(TARGET_LOCAL_SOCKET, F_OK) != 0) {
-            wire_error_set(error, WIRE_ERROR_UNREACHABLE,
-                           "no agent runs on this machine (there is no " TARGET_LOCAL_SOCKET
-                           "): name a node with -H user@host");
-            return NULL;
-        }
+        if (access(TARGET_LOCAL_SOCKET, F_OK) != 0)
+            return wire_fail_null(
+                error, WIRE_ERROR_UNREACHABLE,
+                "no agent runs on this machine (there is no " TARGET_LOCAL_SOCKET
+                "): name a node with -H user@host");
         if (!add_node(client, "local", NULL, error))
             return NULL;
     }
@@ -356,9 +354,8 @@ json_t *client_call(Client *client, Connection *connection, const char *method, 
     RpcClient *rpc = connection_rpc(connection);
     if (!rpc) {
         json_decref(params);
-        wire_error_set(error, WIRE_ERROR_UNREACHABLE, "%s is not connected",
-                       connection_name(connection));
-        return NULL;
+        return wire_fail_null(error, WIRE_ERROR_UNREACHABLE, "%s is not connected",
+                              connection_name(connection));
     }
     Answer answer = {0};
     gint64 call = rpc_call(rpc, method, params, deadline, on_answer, &answer);

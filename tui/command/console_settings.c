@@ -83,10 +83,8 @@ static char *edit_well(const char *before, GError **error)
             return g_steal_pointer(&edited);
         (void)act_complain(wrong);
         g_autofree char *answer = ask_line("Edit it again? [Y/n] ");
-        if (!answer || g_ascii_strncasecmp(answer, "n", 1) == 0) {
-            wire_error_set(error, WIRE_ERROR_CANCELLED, "nothing was changed");
-            return NULL;
-        }
+        if (!answer || g_ascii_strncasecmp(answer, "n", 1) == 0)
+            return wire_fail_null(error, WIRE_ERROR_CANCELLED, "nothing was changed");
         g_free(text);
         text = g_steal_pointer(&edited);
     }
@@ -114,12 +112,10 @@ gboolean act_console_settings(const Act *act, GError **error)
     const char *verb = json_string_value(json_array_get(words, 0));
     const char *file = json_string_value(json_array_get(words, 1));
     gboolean sets = strcmp(verb, "set") == 0;
-    if (sets != (file != NULL)) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "act",
-                             sets ? "set needs a file, or - for standard input"
-                                  : "only set takes a file");
-        return FALSE;
-    }
+    if (sets != (file != NULL))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "act",
+                               sets ? "set needs a file, or - for standard input"
+                                    : "only set takes a file");
     Connection *connection = act_find_connection(act, error);
     if (!connection)
         return FALSE;
@@ -131,7 +127,6 @@ gboolean act_console_settings(const Act *act, GError **error)
         return edit(act, connection, error);
     if (strcmp(verb, "remove") == 0)
         return put(act, connection, "", -1, error);
-    wire_error_set_field(error, WIRE_ERROR_PARAMS, "act",
-                         "say show, edit, set FILE or remove, not %s", verb);
-    return FALSE;
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, "act",
+                           "say show, edit, set FILE or remove, not %s", verb);
 }

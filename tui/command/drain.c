@@ -29,9 +29,8 @@ static Connection *find_node(const Act *act, const char *name, GError **error)
         if (round == 0 && !client_add_peers(act->client, act->options, error))
             return NULL;
     }
-    wire_error_set(error, WIRE_ERROR_UNREACHABLE, "%s is not reached: name it with -H %s", name,
-                   name);
-    return NULL;
+    return wire_fail_null(error, WIRE_ERROR_UNREACHABLE,
+                          "%s is not reached: name it with -H %s", name, name);
 }
 
 /* Of the task: what was given, but for what is this command's own. */

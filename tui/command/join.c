@@ -65,12 +65,11 @@ static gboolean choose_all(const Join *join, Joiner *joiner, const json_t *conne
             given ? g_strdup(given) : choose(join, connections, join->addresses[i]);
         if (joiner->addresses[i])
             continue;
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, options[i],
-                             "%s has no address in the network of %s (link %d of %s): give one "
-                             "with --link%d",
-                             joiner->name, join->addresses[i], join->links[i],
-                             connection_name(join->member), i);
-        return FALSE;
+        return wire_fail_field(
+            error, WIRE_ERROR_PARAMS, options[i],
+            "%s has no address in the network of %s (link %d of %s): give one "
+            "with --link%d",
+            joiner->name, join->addresses[i], join->links[i], connection_name(join->member), i);
     }
     return TRUE;
 }
@@ -182,14 +181,12 @@ static gboolean look_at_member(Join *join, GError **error)
     if (!join->connections || !steps_check_member(join->member, join->status, error))
         return FALSE;
     join->cluster = wire_get_string(join->status, "cluster", "");
-    if (json_is_object(json_object_get(join->status, "device"))) {
-        wire_error_set(error, WIRE_ERROR_STATE,
-                       "cluster %s has a quorum device, which suits its number of nodes and "
-                       "whose certificates a new node does not have: remove it first (gantry "
-                       "cluster device remove), and add it again for an even number of nodes",
-                       join->cluster);
-        return FALSE;
-    }
+    if (json_is_object(json_object_get(join->status, "device")))
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "cluster %s has a quorum device, which suits its number of nodes and "
+                         "whose certificates a new node does not have: remove it first (gantry "
+                         "cluster device remove), and add it again for an even number of nodes",
+                         join->cluster);
     join->guests = ask_guests(join, join->member, NULL);
     numbers_take(join->taken, join->guests);
     return take_links(join, error);
@@ -218,12 +215,11 @@ static gboolean has_free_name(const Join *join, const char *name, GError **error
             whose = "would get two nodes of that name";
     if (!whose)
         return TRUE;
-    wire_error_set(
+    return wire_fail(
         error, WIRE_ERROR_STATE,
         "a machine that is called %s can't join, as the cluster %s %s: give it another "
         "name with hostnamectl set-hostname NAME, and restart gantryd there",
         name, join->cluster, whose);
-    return FALSE;
 }
 
 static gboolean look_at_joiner(Join *join, const char *target, GError **error)
@@ -244,11 +240,9 @@ static gboolean look_at_joiner(Join *join, const char *target, GError **error)
         return FALSE;
     const char *present = wire_get_string(status, "cluster", NULL);
     if (present &&
-        (strcmp(present, join->cluster) != 0 || wire_get_boolean(status, "quorate", FALSE))) {
-        wire_error_set(error, WIRE_ERROR_STATE, "%s is in the cluster %s already", joiner->name,
-                       present);
-        return FALSE;
-    }
+        (strcmp(present, join->cluster) != 0 || wire_get_boolean(status, "quorate", FALSE)))
+        return wire_fail(error, WIRE_ERROR_STATE, "%s is in the cluster %s already",
+                         joiner->name, present);
     if (!present && !has_free_name(join, joiner->name, error))
         return FALSE;
     g_autoptr(json_t) guests = ask_guests(join, joiner->connection, joiner->name);
@@ -269,11 +263,9 @@ static gboolean look(Join *join, GError **error)
     size_t index;
     const json_t *node;
     if (json_array_size(nodes) > 1 &&
-        (json_object_get(params, "link0") || json_object_get(params, "link1"))) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "link0",
-                             "addresses can be given for one node at a time");
-        return FALSE;
-    }
+        (json_object_get(params, "link0") || json_object_get(params, "link1")))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "link0",
+                               "addresses can be given for one node at a time");
     if (!look_at_member(join, error))
         return FALSE;
     json_array_foreach(nodes, index, node)

@@ -71,11 +71,9 @@ static gboolean read_mode(const json_t *given, json_t *params, GError **error)
     for (size_t i = 0; i < G_N_ELEMENTS(modes); i++) {
         if (!wire_get_boolean(given, modes[i], FALSE))
             continue;
-        if (json_object_get(params, "mode")) {
-            wire_error_set(error, WIRE_ERROR_PARAMS,
-                           "--live, --offline and --restart exclude each other");
-            return FALSE;
-        }
+        if (json_object_get(params, "mode"))
+            return wire_fail(error, WIRE_ERROR_PARAMS,
+                             "--live, --offline and --restart exclude each other");
         json_object_set_new(params, "mode", json_string(modes[i]));
     }
     return TRUE;
@@ -115,9 +113,8 @@ static json_t *run_task(const Move *move, const Mover *mover, const char *method
         return NULL;
     if (strcmp(wire_get_string(ended, "state", ""), "done") == 0)
         return g_steal_pointer(&ended);
-    wire_error_set(error, WIRE_ERROR_FAILED, "%s: %s", mover->guest,
-                   wire_get_string(ended, "error", "see gantry task log"));
-    return NULL;
+    return wire_fail_null(error, WIRE_ERROR_FAILED, "%s: %s", mover->guest,
+                          wire_get_string(ended, "error", "see gantry task log"));
 }
 
 static gboolean find_connection(const Move *move, Mover *mover, GError **error)
@@ -228,10 +225,9 @@ static gboolean print_plan(const Move *move)
 
 gboolean move_refuse(guint obstacles, GError **error)
 {
-    wire_error_set(error, WIRE_ERROR_STATE,
-                   "nothing was moved: %u obstacle%s in the way, see above and --plan",
-                   obstacles, obstacles == 1 ? " is" : "s are");
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STATE,
+                     "nothing was moved: %u obstacle%s in the way, see above and --plan",
+                     obstacles, obstacles == 1 ? " is" : "s are");
 }
 
 /* ---- moving ---- */

@@ -147,11 +147,11 @@ static gboolean wait_in_force(Trial *trial, gboolean *open, GError **error)
         if (!fresh && !rest(trial->act, error))
             return FALSE;
     }
-    wire_error_set(error, WIRE_ERROR_UNREACHABLE,
-                   "%s is not reached, neither over the new network nor over the earlier one, "
-                   "which it has put back by itself by now: look at it from another machine",
-                   connection_name(trial->connection));
-    return FALSE;
+    return wire_fail(
+        error, WIRE_ERROR_UNREACHABLE,
+        "%s is not reached, neither over the new network nor over the earlier one, "
+        "which it has put back by itself by now: look at it from another machine",
+        connection_name(trial->connection));
 }
 
 static gboolean is_kept(const Trial *trial)

@@ -84,10 +84,9 @@ static char *choose_address(const Device *device, const char *line, GError **err
     }
     if (known[0] && *known[0])
         return g_strdup(known[0]);
-    wire_error_set_field(error, WIRE_ERROR_PARAMS, "address",
-                         "%s says no address of its own: give one with --address",
-                         device->host);
-    return NULL;
+    return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "address",
+                                "%s says no address of its own: give one with --address",
+                                device->host);
 }
 
 static gboolean look_at_host(Device *device, GError **error)
@@ -99,11 +98,9 @@ static gboolean look_at_host(Device *device, GError **error)
     if (!said)
         return FALSE;
     char *end = strchr(said, '\n');
-    if (!end || !strstr(end, "BEGIN CERTIFICATE")) {
-        wire_error_set(error, WIRE_ERROR_FAILED, "%s: its certificate can't be read",
-                       device->host);
-        return FALSE;
-    }
+    if (!end || !strstr(end, "BEGIN CERTIFICATE"))
+        return wire_fail(error, WIRE_ERROR_FAILED, "%s: its certificate can't be read",
+                         device->host);
     *end++ = '\0';
     device->authority = g_base64_encode((const guchar *)end, strlen(end));
     const char *given = option(device, "address");
@@ -167,22 +164,20 @@ static gboolean certify(const Device *device, GError **error)
 
 static gboolean add(Device *device, GError **error)
 {
-    if (json_is_object(json_object_get(device->status, "device"))) {
-        wire_error_set(error, WIRE_ERROR_STATE,
-                       "the cluster has the quorum device %s: remove it first, with gantry "
-                       "cluster device remove",
-                       wire_get_string(json_object_get(device->status, "device"), "host", "?"));
-        return FALSE;
-    }
+    if (json_is_object(json_object_get(device->status, "device")))
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "the cluster has the quorum device %s: remove it first, with gantry "
+            "cluster device remove",
+            wire_get_string(json_object_get(device->status, "device"), "host", "?"));
     size_t size = json_array_size(json_object_get(device->status, "nodes"));
-    if (size % 2 != 0 && g_str_equal(device->algorithm, "ffsplit")) {
-        wire_error_set_field(error, WIRE_ERROR_STATE, "algorithm",
-                             "a device is for an even number of nodes, here are %zu: they have "
-                             "a majority by themselves. gantry help cluster device tells of "
-                             "--algorithm lms",
-                             size);
-        return FALSE;
-    }
+    if (size % 2 != 0 && g_str_equal(device->algorithm, "ffsplit"))
+        return wire_fail_field(
+            error, WIRE_ERROR_STATE, "algorithm",
+            "a device is for an even number of nodes, here are %zu: they have "
+            "a majority by themselves. gantry help cluster device tells of "
+            "--algorithm lms",
+            size);
     device->others = steps_others(device->act, device->status,
                                   "all nodes get certificates of the device", error);
     if (!device->others || !look_at_host(device, error))

@@ -46,10 +46,9 @@ static gboolean has_address(const Act *act, const json_t *node, const char *addr
         return FALSE;
     if (network_has(connections, address) || !g_hostname_is_ip_address(address))
         return TRUE;
-    wire_error_set_field(error, WIRE_ERROR_STATE, "address",
-                         "%s does not have the address %s: give it to the machine first", name,
-                         address);
-    return FALSE;
+    return wire_fail_field(error, WIRE_ERROR_STATE, "address",
+                           "%s does not have the address %s: give it to the machine first",
+                           name, address);
 }
 
 /* Another one must carry the cluster meanwhile. */
@@ -105,12 +104,10 @@ static gboolean have_addresses(const Act *act, const json_t *status, const json_
     {
         g_auto(GStrv) halves = g_strsplit(json_string_value(word), "=", 2);
         const json_t *node = halves[0] ? node_of(status, halves[0]) : NULL;
-        if (!node || !halves[1]) {
-            wire_error_set_field(error, WIRE_ERROR_PARAMS, "also",
-                                 "\"%s\" is not NODE=ADDRESS with a node of the cluster",
-                                 json_string_value(word));
-            return FALSE;
-        }
+        if (!node || !halves[1])
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, "also",
+                                   "\"%s\" is not NODE=ADDRESS with a node of the cluster",
+                                   json_string_value(word));
         if (!has_address(act, node, halves[1], error))
             return FALSE;
         g_autofree char *line = g_strdup_printf("%s: %s\n", halves[0], halves[1]);
@@ -130,11 +127,9 @@ gboolean act_cluster_address(const Act *act, GError **error)
     if (!status)
         return FALSE;
     const json_t *node = node_of(status, name);
-    if (!node) {
-        wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "node", "the cluster has no node %s",
-                             name);
-        return FALSE;
-    }
+    if (!node)
+        return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "node",
+                               "the cluster has no node %s", name);
     json_t *also = json_object_get(params, "also");
     if (!has_connection(node, number, error) || !has_address(act, node, address, error) ||
         !have_addresses(act, status, also, error))
@@ -155,9 +150,8 @@ static gboolean read_number(const json_t *words, guint64 *number, GError **error
     const char *word = json_string_value(json_array_get(words, 0));
     if (json_array_size(words) == 1 && g_ascii_string_to_unsigned(word, 10, 0, 7, number, NULL))
         return TRUE;
-    wire_error_set_field(error, WIRE_ERROR_PARAMS, "what",
-                         "which link is to go: a number of gantry cluster status");
-    return FALSE;
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, "what",
+                           "which link is to go: a number of gantry cluster status");
 }
 
 static void plan_link(const Act *act, const json_t *words, gboolean adding)
@@ -230,11 +224,10 @@ static gboolean all_are_there(const json_t *status, GError **error)
     {
         if (wire_get_boolean(node, "member", FALSE))
             continue;
-        wire_error_set(error, WIRE_ERROR_STATE,
-                       "%s is not seen in the cluster: start it first, it would keep the "
-                       "earlier name",
-                       wire_get_string(node, "name", ""));
-        return FALSE;
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s is not seen in the cluster: start it first, it would keep the "
+                         "earlier name",
+                         wire_get_string(node, "name", ""));
     }
     return TRUE;
 }

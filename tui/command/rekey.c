@@ -14,10 +14,8 @@ enum { KEY_BYTES = 256 /* at most what getrandom() gives whole */ };
 static char *make_key(GError **error)
 {
     guint8 key[KEY_BYTES];
-    if (getrandom(key, sizeof key, 0) != (ssize_t)sizeof key) {
-        wire_error_set(error, WIRE_ERROR_FAILED, "this machine gives no random numbers");
-        return NULL;
-    }
+    if (getrandom(key, sizeof key, 0) != (ssize_t)sizeof key)
+        return wire_fail_null(error, WIRE_ERROR_FAILED, "this machine gives no random numbers");
     char *text = g_base64_encode(key, sizeof key);
     explicit_bzero(key, sizeof key);
     return text;

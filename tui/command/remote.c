@@ -73,11 +73,9 @@ Remote *remote_open(Client *client, const char *target, const CommandOptions *op
     g_autoptr(Target) parsed = target_parse(target, error);
     if (!parsed)
         return NULL;
-    if (!parsed->host) {
-        wire_error_set(error, WIRE_ERROR_PARAMS, "\"%s\" is no machine to reach by SSH",
-                       target);
-        return NULL;
-    }
+    if (!parsed->host)
+        return wire_fail_null(error, WIRE_ERROR_PARAMS, "\"%s\" is no machine to reach by SSH",
+                              target);
     g_autoptr(Remote) self = g_new0(Remote, 1);
     self->client = client;
     self->name = g_strdup(target);
@@ -126,11 +124,9 @@ static gboolean write_input(const Remote *self, int fd, const char *input, GErro
         ssize_t size = write(fd, input + done, length - done);
         if (size < 0 && errno == EINTR)
             continue;
-        if (size < 0) {
-            wire_error_set(error, WIRE_ERROR_FAILED, "%s: can't send: %s", self->name,
-                           g_strerror(errno));
-            return FALSE;
-        }
+        if (size < 0)
+            return wire_fail(error, WIRE_ERROR_FAILED, "%s: can't send: %s", self->name,
+                             g_strerror(errno));
         done += (size_t)size;
     }
     (void)shutdown(fd, SHUT_WR);
@@ -158,10 +154,8 @@ char *remote_run(Remote *self, const char *command, const char *input, GError **
     g_string_set_size(self->output, 0);
     self->ended = self->closed = FALSE;
     int fd = tunnel_open_command(self->tunnel, command, &self->channel);
-    if (fd < 0) {
-        wire_error_set(error, WIRE_ERROR_FAILED, "%s: can't run a command", self->name);
-        return NULL;
-    }
+    if (fd < 0)
+        return wire_fail_null(error, WIRE_ERROR_FAILED, "%s: can't run a command", self->name);
     guint source = g_unix_fd_add(fd, G_IO_IN | G_IO_HUP | G_IO_ERR, on_output, self);
     good = write_input(self, fd, input, error);
     while (good && !self->failure && !(self->ended && self->closed))

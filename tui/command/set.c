@@ -41,8 +41,7 @@ static gboolean agree(const Act *act, GError **error)
     g_autofree char *answer = ask_line("Change it? [y/N] ");
     if (answer && g_ascii_tolower(*answer) == 'y')
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_CANCELLED, "nothing was changed");
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_CANCELLED, "nothing was changed");
 }
 
 /* Somebody else may change the guest while the question stands: the digest tells. */

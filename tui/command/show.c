@@ -92,13 +92,11 @@ static Connection *search(const Act *act, const WireParameter *parameter, const 
             result = client_call(act->client, node->connection, look_up, params,
                                  ANSWER_DEADLINE, &failure);
         }
-        if (result && found) {
-            wire_error_set_field(error, WIRE_ERROR_AMBIGUOUS, parameter->name,
-                                 "both %s and %s have '%s': name one of them with -H",
-                                 connection_name(found), connection_name(node->connection),
-                                 json_string_value(name));
-            return NULL;
-        }
+        if (result && found)
+            return wire_fail_field_null(
+                error, WIRE_ERROR_AMBIGUOUS, parameter->name,
+                "both %s and %s have '%s': name one of them with -H", connection_name(found),
+                connection_name(node->connection), json_string_value(name));
         if (result)
             found = node->connection;
         /* A node that could not say weighs more than one that has it not. */
@@ -192,11 +190,9 @@ Connection *act_find_connection(const Act *act, GError **error)
         return search_cluster(act, parameter, look_up, error);
     if (named && client_count(act->client) > 1)
         return search(act, parameter, look_up, error);
-    if (client_count(act->client) > 1) {
-        wire_error_set(error, WIRE_ERROR_PARAMS, "%s is for one node: give -H once",
-                       act->method->name);
-        return NULL;
-    }
+    if (client_count(act->client) > 1)
+        return wire_fail_null(error, WIRE_ERROR_PARAMS, "%s is for one node: give -H once",
+                              act->method->name);
     const ClientNode *node = client_node(act->client, 0);
     if (!node->error)
         return node->connection;
@@ -414,19 +410,16 @@ static json_t *read_parameters(const char *text, GError **error)
 
 gboolean act_api(const Act *act, char *const *words, GError **error)
 {
-    if (!words[0] || (words[1] && words[2])) {
-        wire_error_set(error, WIRE_ERROR_PARAMS,
-                       "api needs METHOD and at most one JSON object");
-        return FALSE;
-    }
+    if (!words[0] || (words[1] && words[2]))
+        return wire_fail(error, WIRE_ERROR_PARAMS,
+                         "api needs METHOD and at most one JSON object");
     /* Any name goes: the agent may know methods that this program does not. */
     json_t *params = read_parameters(words[1], error);
     if (!params)
         return FALSE;
     if (client_count(act->client) > 1) {
         json_decref(params);
-        wire_error_set(error, WIRE_ERROR_PARAMS, "api is for one node: give -H once");
-        return FALSE;
+        return wire_fail(error, WIRE_ERROR_PARAMS, "api is for one node: give -H once");
     }
     const ClientNode *node = client_node(act->client, 0);
     if (node->error) {

@@ -31,9 +31,8 @@ gboolean steps_finish(const Act *act, Connection *connection, const char *task, 
         return FALSE;
     if (strcmp(wire_get_string(ended, "state", ""), "done") == 0)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_FAILED, "%s: %s", connection_name(connection),
-                   wire_get_string(ended, "error", "see gantry task log"));
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_FAILED, "%s: %s", connection_name(connection),
+                     wire_get_string(ended, "error", "see gantry task log"));
 }
 
 gboolean steps_do(const Act *act, Connection *connection, const char *method, json_t *params,
@@ -62,9 +61,8 @@ gboolean steps_confirm(const Act *act, const char *done, GError **error)
     if (answer &&
         (g_ascii_strcasecmp(answer, "y") == 0 || g_ascii_strcasecmp(answer, "yes") == 0))
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_CANCELLED, "nothing was %s%s", done,
-                   answer ? "" : ": say --yes to go on without being asked");
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_CANCELLED, "nothing was %s%s", done,
+                     answer ? "" : ": say --yes to go on without being asked");
 }
 
 /* By its name, or, where that leads nowhere any more, at the address. */
@@ -95,10 +93,9 @@ Connection *steps_member(const Act *act, const char *name, const char *address, 
         return NULL;
     if (strcmp(connection_name(node->connection), name) == 0)
         return node->connection;
-    wire_error_set(error, WIRE_ERROR_CONFLICT,
-                   "%s leads to the node %s: what does ~/.ssh/config say of it?", name,
-                   connection_name(node->connection));
-    return NULL;
+    return wire_fail_null(error, WIRE_ERROR_CONFLICT,
+                          "%s leads to the node %s: what does ~/.ssh/config say of it?", name,
+                          connection_name(node->connection));
 }
 
 GPtrArray *steps_others(const Act *act, const json_t *status, const char *why, GError **error)
@@ -111,13 +108,12 @@ GPtrArray *steps_others(const Act *act, const json_t *status, const char *why, G
         const char *name = wire_get_string(node, "name", "");
         if (wire_get_boolean(node, "local", FALSE))
             continue;
-        if (!wire_get_boolean(node, "member", FALSE)) {
-            wire_error_set(error, WIRE_ERROR_STATE,
-                           "%s is not seen in the cluster: %s, so start it, or remove it from "
-                           "the cluster",
-                           name, why);
-            return NULL;
-        }
+        if (!wire_get_boolean(node, "member", FALSE))
+            return wire_fail_null(
+                error, WIRE_ERROR_STATE,
+                "%s is not seen in the cluster: %s, so start it, or remove it from "
+                "the cluster",
+                name, why);
         Connection *connection = steps_member(act, name, NULL, error);
         if (!connection)
             return NULL;

@@ -60,12 +60,10 @@ static gboolean take_end(const Act *act, Connection *connection, const json_t *a
 
 gboolean act_console(const Act *act, GError **error)
 {
-    if (!isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO)) {
-        wire_error_set(error, WIRE_ERROR_PARAMS,
-                       "guest console and guest shell need a terminal; for programs there is "
-                       "guest exec");
-        return FALSE;
-    }
+    if (!isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO))
+        return wire_fail(error, WIRE_ERROR_PARAMS,
+                         "guest console and guest shell need a terminal; for programs there is "
+                         "guest exec");
     Connection *connection = act_find_connection(act, error);
     if (!connection)
         return FALSE;

@@ -191,10 +191,9 @@ gboolean act_follow_task(const Act *act, Connection *connection, const char *tas
     }
     WireErrorCode code =
         strcmp(state, "cancelled") == 0 ? WIRE_ERROR_CANCELLED : WIRE_ERROR_FAILED;
-    wire_error_set(error, code, "%s: %s %s: %s", connection_name(connection),
-                   wire_get_string(end, "method", act->method->name), state,
-                   wire_get_string(end, "error", "see gantry task log"));
-    return FALSE;
+    return wire_fail(error, code, "%s: %s %s: %s", connection_name(connection),
+                     wire_get_string(end, "method", act->method->name), state,
+                     wire_get_string(end, "error", "see gantry task log"));
 }
 
 /* ---- changes ---- */
@@ -244,9 +243,8 @@ gboolean act_confirm(const Act *act, GError **error)
         json_object_set_new(params, "confirm", value);
         return value != NULL;
     }
-    wire_error_set_field(error, WIRE_ERROR_PARAMS, "confirm", "repeat %s: --confirm NAME",
-                         p->help);
-    return FALSE;
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, "confirm", "repeat %s: --confirm NAME",
+                           p->help);
 }
 
 gboolean act_change(const Act *act, GError **error)
@@ -395,6 +393,5 @@ gboolean act_events(const Act *act, GError **error)
     client_listen(act->client, NULL, NULL);
     if (*act->status == 0 || watching > 0)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_UNREACHABLE, "no node is left to hear from");
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_UNREACHABLE, "no node is left to hear from");
 }

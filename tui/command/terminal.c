@@ -181,9 +181,7 @@ gboolean terminal_join(Client *client, int descriptor, const TerminalOptions *op
         good = client_iterate(client, error);
     end(&joined);
     *left = joined.left;
-    if (good && joined.broken) {
-        wire_error_set(error, WIRE_ERROR_FAILED, "standard output can't be written");
-        return FALSE;
-    }
+    if (good && joined.broken)
+        return wire_fail(error, WIRE_ERROR_FAILED, "standard output can't be written");
     return good;
 }

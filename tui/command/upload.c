@@ -20,8 +20,7 @@ enum {
 
 static gboolean fail(GError **error, const char *path, const char *why)
 {
-    wire_error_set(error, WIRE_ERROR_PARAMS, "%s can't be sent: %s", path, why);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_PARAMS, "%s can't be sent: %s", path, why);
 }
 
 static void show_progress(const char *doing, gint64 done, gint64 size)

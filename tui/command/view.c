@@ -45,10 +45,9 @@ static gboolean show(const Act *act, int screen, GError **error)
     View view = {.screen = screen,
                  .full = colours && (strstr(colours, "truecolor") || strstr(colours, "24bit"))};
     terminal_size(&view.size.rows, &view.size.columns);
-    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0) {
-        wire_error_set(error, WIRE_ERROR_FAILED, "the screen can't be joined to the terminal");
-        return FALSE;
-    }
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
+        return wire_fail(error, WIRE_ERROR_FAILED,
+                         "the screen can't be joined to the terminal");
     view.terminal = pair[1];
     (void)g_unix_set_fd_nonblocking(screen, FALSE, NULL); /* a thread of its own may wait */
     GThread *thread = g_thread_new("view", run_view, &view);
@@ -67,11 +66,9 @@ static gboolean show(const Act *act, int screen, GError **error)
 
 gboolean act_view(const Act *act, GError **error)
 {
-    if (!isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO)) {
-        wire_error_set(error, WIRE_ERROR_PARAMS,
-                       "guest view needs a terminal; 'gantry guest screenshot' makes a file");
-        return FALSE;
-    }
+    if (!isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO))
+        return wire_fail(error, WIRE_ERROR_PARAMS,
+                         "guest view needs a terminal; 'gantry guest screenshot' makes a file");
     Connection *connection = act_find_connection(act, error);
     g_autoptr(json_t) answer =
         connection ? client_call(act->client, connection, act->method->name,

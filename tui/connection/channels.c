@@ -19,9 +19,8 @@ static gboolean require_connection(const Connection *connection, GError **error)
 {
     if (connection->state == CONNECTION_CONNECTED && !connection->lost)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_UNREACHABLE, "%s is not connected",
-                   connection_name(connection));
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_UNREACHABLE, "%s is not connected",
+                     connection_name(connection));
 }
 
 /* Identifiers come from the agent, which is not trusted. */

@@ -237,13 +237,11 @@ static gboolean open_jumps(Tunnel *tunnel, const char *config, const char *jumps
     const char *last = strrchr(jumps, ',');
     g_autofree char *before = last ? g_strndup(jumps, (gsize)(last - jumps)) : NULL;
     g_autofree char *what = g_strdup_printf("on the way there, %s", last ? last + 1 : jumps);
-    if (depth > JUMPS_MAX) {
-        wire_error_set(
+    if (depth > JUMPS_MAX)
+        return wire_fail(
             error, WIRE_ERROR_CONFIG,
             "%s: more than %d jump hosts, or they go in circles: see ProxyJump of %s",
             tunnel->target->name, JUMPS_MAX, jumps);
-        return FALSE;
-    }
     if (!before) {
         g_autoptr(Target) target = target_parse(jumps, error);
         g_autoptr(SshConfig) own =

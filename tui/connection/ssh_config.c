@@ -95,9 +95,8 @@ SshConfig *ssh_config_read(const char *file, const Target *target, GError **erro
     }
     if (status != 0) {
         g_autofree char *said = g_utf8_make_valid(g_strstrip(complaint), -1);
-        wire_error_set(error, WIRE_ERROR_CONFIG, "%s: ssh refuses its configuration: %s",
-                       target->name, said);
-        return NULL;
+        return wire_fail_null(error, WIRE_ERROR_CONFIG, "%s: ssh refuses its configuration: %s",
+                              target->name, said);
     }
     take_lines(config, output);
     return g_steal_pointer(&config);

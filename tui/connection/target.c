@@ -11,11 +11,10 @@ enum { NAME_MAX_LENGTH = 255, PORT_MAX = 65535 };
 static gboolean refuse(GError **error, const char *text, const char *why)
 {
     g_autofree char *shown = g_utf8_make_valid(text, -1);
-    wire_error_set_field(error, WIRE_ERROR_PARAMS, "target",
-                         "'%s' is not a target: %s; write node, user@host:port, "
-                         "ssh://user@host:port, unix:/path or local",
-                         shown, why);
-    return FALSE;
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, "target",
+                           "'%s' is not a target: %s; write node, user@host:port, "
+                           "ssh://user@host:port, unix:/path or local",
+                           shown, why);
 }
 
 /* Letters that a host alias or user may have: whatever is visible, but no

@@ -222,10 +222,9 @@ static gboolean connect_session(Tunnel *tunnel, GError **error)
     (void)ssh_options_set(tunnel->session, SSH_OPTIONS_FD, &descriptor);
     if (ssh_connect(tunnel->session) == SSH_OK)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_UNREACHABLE,
-                   "%s: %s port %d does not answer as an SSH server: %s", tunnel->target->name,
-                   tunnel->host, tunnel->port, ssh_get_error(tunnel->session));
-    return FALSE;
+    return wire_fail(
+        error, WIRE_ERROR_UNREACHABLE, "%s: %s port %d does not answer as an SSH server: %s",
+        tunnel->target->name, tunnel->host, tunnel->port, ssh_get_error(tunnel->session));
 }
 
 static void announce_ready(Tunnel *tunnel)

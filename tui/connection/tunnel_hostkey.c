@@ -43,9 +43,8 @@ static gboolean take_shown(Tunnel *tunnel, Shown *shown, GError **error)
     if (ssh_get_server_publickey(tunnel->session, &key) != SSH_OK ||
         ssh_pki_export_pubkey_base64(key, &text) != SSH_OK) {
         ssh_key_free(key);
-        wire_error_set(error, WIRE_ERROR_AUTH, "%s: the server shows no host key",
-                       tunnel->target->name);
-        return FALSE;
+        return wire_fail(error, WIRE_ERROR_AUTH, "%s: the server shows no host key",
+                         tunnel->target->name);
     }
     shown->type = g_strdup(ssh_key_type_to_char(ssh_key_type(key)));
     shown->key = g_strdup(text);
@@ -58,7 +57,7 @@ static gboolean take_shown(Tunnel *tunnel, Shown *shown, GError **error)
 static gboolean refuse_changed(Tunnel *tunnel, const Shown *shown, const char *place,
                                GError **error)
 {
-    wire_error_set(
+    return wire_fail(
         error, WIRE_ERROR_AUTH,
         "%s: THE HOST KEY OF %s HAS CHANGED. Somebody may be listening in, or the "
         "machine was installed anew. It now shows the %s key %s; known is another "
@@ -66,18 +65,17 @@ static gboolean refuse_changed(Tunnel *tunnel, const Shown *shown, const char *p
         "with: ssh-keygen -R '%s'",
         tunnel->target->name, tunnel->known_name, shown->type, shown->print, place,
         tunnel->known_name);
-    return FALSE;
 }
 
 static gboolean refuse_revoked(Tunnel *tunnel, const Shown *shown, const char *place,
                                GError **error)
 {
-    wire_error_set(error, WIRE_ERROR_AUTH,
-                   "%s: THE HOST KEY OF %s IS REVOKED, by %s. Whoever has this key (%s %s) is "
-                   "not to be trusted: somebody may pretend to be that machine. Ask its "
-                   "administrator",
-                   tunnel->target->name, tunnel->known_name, place, shown->type, shown->print);
-    return FALSE;
+    return wire_fail(
+        error, WIRE_ERROR_AUTH,
+        "%s: THE HOST KEY OF %s IS REVOKED, by %s. Whoever has this key (%s %s) is "
+        "not to be trusted: somebody may pretend to be that machine. Ask its "
+        "administrator",
+        tunnel->target->name, tunnel->known_name, place, shown->type, shown->print);
 }
 
 /* The word yes or the fingerprint, as ssh wants it. */
@@ -101,9 +99,8 @@ static gboolean ask_unknown(Tunnel *tunnel, const Shown *shown, GError **error)
         if (g_ascii_strcasecmp(answer, "no") == 0)
             break;
     }
-    wire_error_set(error, WIRE_ERROR_AUTH, "%s: the unknown host key %s was not accepted", name,
-                   shown->print);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_AUTH, "%s: the unknown host key %s was not accepted",
+                     name, shown->print);
 }
 
 /* Kept in the first of the person's files. That it can't be written there keeps nobody out. */
@@ -123,14 +120,12 @@ static gboolean accept_unknown(Tunnel *tunnel, const Shown *shown, GError **erro
     const char *strict = ssh_config_get(tunnel->config, "stricthostkeychecking");
     gboolean asks = !strict || g_str_equal(strict, "ask");
     gboolean refuses = g_strcmp0(strict, "yes") == 0 || g_strcmp0(strict, "true") == 0;
-    if (refuses || (asks && tunnel->unattended)) {
-        wire_error_set(error, WIRE_ERROR_AUTH,
-                       "%s: the host key of %s is not known (%s %s), and %s",
-                       tunnel->target->name, tunnel->known_name, shown->type, shown->print,
-                       refuses ? "StrictHostKeyChecking is yes: add it to known_hosts"
-                               : "there is no terminal to ask on: it was not accepted");
-        return FALSE;
-    }
+    if (refuses || (asks && tunnel->unattended))
+        return wire_fail(error, WIRE_ERROR_AUTH,
+                         "%s: the host key of %s is not known (%s %s), and %s",
+                         tunnel->target->name, tunnel->known_name, shown->type, shown->print,
+                         refuses ? "StrictHostKeyChecking is yes: add it to known_hosts"
+                                 : "there is no terminal to ask on: it was not accepted");
     if (asks && !ask_unknown(tunnel, shown, error))
         return FALSE;
     remember(tunnel, shown);

@@ -154,8 +154,7 @@ static bool compile_regex(Term *term, const char *token, GError **error)
         g_regex_new(pattern, G_REGEX_CASELESS | G_REGEX_OPTIMIZE, (GRegexMatchFlags)0, &reason);
     if (term->regex)
         return true;
-    wire_error_set(error, WIRE_ERROR_PARAMS, "%s: not a regular expression", token);
-    return false;
+    return wire_fail(error, WIRE_ERROR_PARAMS, "%s: not a regular expression", token);
 }
 
 static bool parse_term(ObjectKind kind, const char *token, Term *term, GError **error)
@@ -175,9 +174,8 @@ static bool parse_term(ObjectKind kind, const char *token, Term *term, GError **
             value = token;
             term->op = OP_HAS;
         } else if (term->field < 0) {
-            wire_error_set(error, WIRE_ERROR_PARAMS, "%.*s is not a field here", (int)name,
-                           token);
-            return false;
+            return wire_fail(error, WIRE_ERROR_PARAMS, "%.*s is not a field here", (int)name,
+                             token);
         }
     } else {
         value = token;
@@ -205,15 +203,11 @@ static bool parse_term(ObjectKind kind, const char *token, Term *term, GError **
     bool numeric = model_field_is_number(field);
     if (numeric)
         term->number = parse_number(field, term->text);
-    if (numeric && isnan(term->number) && *term->text) {
-        wire_error_set(error, WIRE_ERROR_PARAMS, "%s: %s is not a number", token, term->text);
-        return false;
-    }
-    if (!numeric && term->op > OP_IS && field->meaning != MEANS_ID) {
-        wire_error_set(error, WIRE_ERROR_PARAMS, "%s: %s is text, ask with : or =", token,
-                       field->name);
-        return false;
-    }
+    if (numeric && isnan(term->number) && *term->text)
+        return wire_fail(error, WIRE_ERROR_PARAMS, "%s: %s is not a number", token, term->text);
+    if (!numeric && term->op > OP_IS && field->meaning != MEANS_ID)
+        return wire_fail(error, WIRE_ERROR_PARAMS, "%s: %s is text, ask with : or =", token,
+                         field->name);
     if (field->meaning == MEANS_ID)
         term->number = g_ascii_strtod(term->text, NULL);
     return true;
@@ -247,18 +241,14 @@ static guint64 depends_on(ObjectKind kind, int field)
 static bool parse_terms(Filter *filter, ObjectKind kind, const char *text, GError **error)
 {
     guint64 all_texts = text_fields(kind, filter->texts);
-    if (strlen(text) > TEXT_MAX || !g_utf8_validate(text, -1, NULL)) {
-        wire_error_set(error, WIRE_ERROR_LIMIT, "the filter is too long");
-        return false;
-    }
+    if (strlen(text) > TEXT_MAX || !g_utf8_validate(text, -1, NULL))
+        return wire_fail(error, WIRE_ERROR_LIMIT, "the filter is too long");
     char *token;
     while ((token = next_token(&text))) {
         g_autofree char *owned = token;
         Term term;
-        if (filter->terms->len >= TERMS_MAX) {
-            wire_error_set(error, WIRE_ERROR_LIMIT, "the filter has too many terms");
-            return false;
-        }
+        if (filter->terms->len >= TERMS_MAX)
+            return wire_fail(error, WIRE_ERROR_LIMIT, "the filter has too many terms");
         bool parsed = parse_term(kind, owned, &term, error);
         if (!parsed) {
             term_clear(&term);

@@ -108,11 +108,9 @@ static gboolean add_lines(json_t *lines, const WireParameter *row, const char *w
                           GError **error)
 {
     g_autofree char *text = NULL;
-    if (!is_path(word) && check_secrecy(word)) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, row->name, "the text was not sent: %s",
-                             check_secrecy(word));
-        return FALSE;
-    }
+    if (!is_path(word) && check_secrecy(word))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, row->name, "the text was not sent: %s",
+                               check_secrecy(word));
     if (!is_path(word)) {
         json_array_append_new(lines, wire_string(word));
         return TRUE;
@@ -125,9 +123,8 @@ static gboolean add_lines(json_t *lines, const WireParameter *row, const char *w
             json_array_append_new(lines, wire_string(*line));
     if (json_array_size(lines) > before)
         return TRUE;
-    wire_error_set_field(error, WIRE_ERROR_PARAMS, row->name, "%s on this machine: %s", word,
-                         trouble ? trouble : "the file is empty");
-    return FALSE;
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, row->name, "%s on this machine: %s", word,
+                           trouble ? trouble : "the file is empty");
 }
 
 static json_t *join_lines(const json_t *lines)

@@ -188,11 +188,9 @@ gboolean consoles_open(Consoles *consoles, const ConsoleTarget *target, GError *
             return TRUE;
         }
     }
-    if (consoles->tabs->len >= CONSOLES_MAX) {
-        wire_error_set(error, WIRE_ERROR_LIMIT, "%d consoles are open, close one first",
-                       CONSOLES_MAX);
-        return FALSE;
-    }
+    if (consoles->tabs->len >= CONSOLES_MAX)
+        return wire_fail(error, WIRE_ERROR_LIMIT, "%d consoles are open, close one first",
+                         CONSOLES_MAX);
     g_ptr_array_add(consoles->tabs, console_tab_new(&consoles->context, target, consoles->rows,
                                                     consoles->columns));
     consoles_show(consoles, consoles->tabs->len - 1);

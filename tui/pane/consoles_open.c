@@ -56,10 +56,9 @@ void consoles_open_free(ConsolesConnector *opener)
 static Connection *find_connection(const ConsoleStream *stream, GError **error)
 {
     Connection *connection = stream->opener->find(stream->node, stream->opener->user);
-    if (!connection || !connection_rpc(connection)) {
-        wire_error_set(error, WIRE_ERROR_UNREACHABLE, "%s is not connected", stream->node);
-        return NULL;
-    }
+    if (!connection || !connection_rpc(connection))
+        return wire_fail_null(error, WIRE_ERROR_UNREACHABLE, "%s is not connected",
+                              stream->node);
     return connection;
 }
 

@@ -19,11 +19,10 @@ static char **editor_for(const char *path, GError **error)
     g_autoptr(GError) failure = NULL;
     char **words = NULL;
     int count;
-    if (!g_shell_parse_argv(editor, &count, &words, &failure)) {
-        wire_error_set(error, WIRE_ERROR_PARAMS, "the editor \"%s\" ($VISUAL or $EDITOR): %s",
-                       editor, failure->message);
-        return NULL;
-    }
+    if (!g_shell_parse_argv(editor, &count, &words, &failure))
+        return wire_fail_null(error, WIRE_ERROR_PARAMS,
+                              "the editor \"%s\" ($VISUAL or $EDITOR): %s", editor,
+                              failure->message);
     words = g_renew(char *, words, (gsize)count + 2);
     words[count] = g_strdup(path);
     words[count + 1] = NULL;
@@ -41,9 +40,8 @@ gboolean edit_file(const char *path, GError **error)
                      NULL, NULL, NULL, NULL, &status, &failure) &&
         g_spawn_check_wait_status(status, &failure))
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_CANCELLED, "nothing was changed: the editor %s: %s",
-                   words[0], failure->message);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_CANCELLED, "nothing was changed: the editor %s: %s",
+                     words[0], failure->message);
 }
 
 static char *read_whole(int descriptor, const char *path, gsize max, GError **error)
@@ -55,8 +53,7 @@ static char *read_whole(int descriptor, const char *path, gsize max, GError **er
         if (got > 0)
             g_string_append_len(text, piece, got);
         else if (errno != EINTR) {
-            wire_error_set(error, WIRE_ERROR_FAILED, "%s: %s", path, g_strerror(errno));
-            return NULL;
+            return wire_fail_null(error, WIRE_ERROR_FAILED, "%s: %s", path, g_strerror(errno));
         }
     }
     if (text->len > max)
@@ -74,10 +71,8 @@ char *edit_read_file(const char *path, gsize max, GError **error)
     if (strcmp(path, "-") == 0)
         return read_whole(STDIN_FILENO, "standard input", max, error);
     int descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
-    if (descriptor < 0) {
-        wire_error_set(error, WIRE_ERROR_NOT_FOUND, "%s: %s", path, g_strerror(errno));
-        return NULL;
-    }
+    if (descriptor < 0)
+        return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "%s: %s", path, g_strerror(errno));
     char *text = read_whole(descriptor, path, max, error);
     (void)close(descriptor);
     return text;
@@ -88,10 +83,9 @@ char *edit_text(const char *text, const char *name, gsize max, GError **error)
     g_autoptr(GError) failure = NULL;
     g_autofree char *directory = g_dir_make_tmp("gantry-edit-XXXXXX", &failure);
     char *edited = NULL;
-    if (!directory) {
-        wire_error_set(error, WIRE_ERROR_FAILED, "a file for the editor: %s", failure->message);
-        return NULL;
-    }
+    if (!directory)
+        return wire_fail_null(error, WIRE_ERROR_FAILED, "a file for the editor: %s",
+                              failure->message);
     g_autofree char *path = g_build_filename(directory, name, NULL);
     if (!g_file_set_contents_full(path, text, -1, G_FILE_SET_CONTENTS_NONE, 0600, &failure))
         wire_error_set(error, WIRE_ERROR_FAILED, "a file for the editor: %s", failure->message);

@@ -71,10 +71,9 @@ static bool check_terminal(const Screen *screen, GError **error)
 {
     if (isatty(screen->input) && isatty(screen->output))
         return screen_check_term(screen->term, screen->output, error);
-    wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
-                   "the console needs a terminal; use --plain for text, or the commands "
-                   "(gantry help)");
-    return false;
+    return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                     "the console needs a terminal; use --plain for text, or the commands "
+                     "(gantry help)");
 }
 
 /* A description of its own, so that O_NONBLOCK does not reach the shell's. */
@@ -263,11 +262,9 @@ static bool start_curses(Screen *screen, GError **error)
     screen->keys = keys >= 0 ? fdopen(keys, "r") : NULL;
     if (screen->paint && screen->keys)
         screen->curses = newterm(screen->term, screen->paint, screen->keys);
-    if (!screen->curses) {
-        wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "the terminal '%s' cannot be used",
-                       screen->term);
-        return false;
-    }
+    if (!screen->curses)
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "the terminal '%s' cannot be used",
+                         screen->term);
     come_back(screen);
     set_escdelay(ESCAPE_DELAY);
     nonl();

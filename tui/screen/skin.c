@@ -141,11 +141,10 @@ gboolean skin_style_parse(const char *text, SkinStyle *out, GError **error)
         if (strcmp(*word, "on") == 0) {
             background = true;
         } else if (!parse_colour(*word, background ? &style.background : &style.foreground)) {
-            wire_error_set(error, WIRE_ERROR_CONFIG,
-                           "%s is not a colour: a name such as red or bright-blue, a number "
-                           "to 255, or #rrggbb",
-                           *word);
-            return FALSE;
+            return wire_fail(error, WIRE_ERROR_CONFIG,
+                             "%s is not a colour: a name such as red or bright-blue, a number "
+                             "to 255, or #rrggbb",
+                             *word);
         }
     }
     *out = style;

@@ -22,9 +22,8 @@ gboolean kvm_act_permitted(const KvmAct *act, GError **error)
     const char *refusal = guest_act_refusal(GUEST_KIND_VM, state, act->act);
     if (!refusal)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_STATE, "vm %s can't be %s: it %s", act->name,
-                   guest_act_participle(act->act), refusal);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STATE, "vm %s can't be %s: it %s", act->name,
+                     guest_act_participle(act->act), refusal);
 }
 
 /* libvirt's result as ours. */
@@ -64,12 +63,10 @@ static gboolean act_discard(const KvmAct *act, GError **error)
 
 static gboolean act_autostart(const KvmAct *act, GError **error)
 {
-    if (virDomainIsPersistent(act->domain) == 0) {
-        wire_error_set(error, WIRE_ERROR_STATE,
-                       "vm %s can't be set to start by itself: it has no saved definition",
-                       act->name);
-        return FALSE;
-    }
+    if (virDomainIsPersistent(act->domain) == 0)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "vm %s can't be set to start by itself: it has no saved definition",
+                         act->name);
     gboolean enable = wire_get_boolean(act->params, "enable", FALSE);
     return check(act, virDomainSetAutostart(act->domain, enable), error);
 }
@@ -79,19 +76,16 @@ static gboolean act_sendkey(const KvmAct *act, GError **error)
     unsigned codes[VIR_DOMAIN_SEND_KEY_MAX_KEYS];
     const json_t *keys = json_object_get(act->params, "keys");
     size_t count = json_array_size(keys);
-    if (count < 1 || count > G_N_ELEMENTS(codes)) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "keys", "give 1 to %u keys",
-                             (unsigned)G_N_ELEMENTS(codes));
-        return FALSE;
-    }
+    if (count < 1 || count > G_N_ELEMENTS(codes))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "keys", "give 1 to %u keys",
+                               (unsigned)G_N_ELEMENTS(codes));
     for (size_t i = 0; i < count; i++) {
         const char *name = json_string_value(json_array_get(keys, i));
-        if (!name || !kvm_key_from_name(name, &codes[i])) {
-            wire_error_set_field(error, WIRE_ERROR_PARAMS, "keys",
-                                 "'%s' is no key; names are those of the kernel, as KEY_ENTER",
-                                 name ? name : "");
-            return FALSE;
-        }
+        if (!name || !kvm_key_from_name(name, &codes[i]))
+            return wire_fail_field(
+                error, WIRE_ERROR_PARAMS, "keys",
+                "'%s' is no key; names are those of the kernel, as KEY_ENTER",
+                name ? name : "");
     }
     gint64 hold = wire_get_integer(act->params, "hold", HOLD_DEFAULT);
     return check(act,
@@ -120,13 +114,12 @@ static gboolean link_variables(const KvmAct *act, const char *name, char **befor
     g_autofree char *directory = g_path_get_dirname(path), *base = g_path_get_basename(path);
     g_autofree char *renamed =
         g_strdup_printf("%s/%s%s", directory, name, base + strlen(act->name));
-    if (link(path, renamed) < 0) {
-        wire_error_set(error, WIRE_ERROR_STORAGE,
-                       "vm %s can't be renamed: its firmware's variables, %s, can't become %s: "
-                       "%s",
-                       act->name, path, renamed, g_strerror(errno));
-        return FALSE;
-    }
+    if (link(path, renamed) < 0)
+        return wire_fail(
+            error, WIRE_ERROR_STORAGE,
+            "vm %s can't be renamed: its firmware's variables, %s, can't become %s: "
+            "%s",
+            act->name, path, renamed, g_strerror(errno));
     *before = g_steal_pointer(&path);
     *after = g_steal_pointer(&renamed);
     return TRUE;
@@ -146,20 +139,17 @@ static gboolean act_rename(const KvmAct *act, GError **error)
     const char *name = wire_get_string(act->params, "name", "");
     if (strcmp(name, act->name) == 0)
         return TRUE;
-    if (!is_name(name)) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "name",
-                             "vm %s can't be renamed to '%s': a name begins and ends with what "
-                             "can be seen, and has no slash",
-                             act->name, name);
-        return FALSE;
-    }
+    if (!is_name(name))
+        return wire_fail_field(
+            error, WIRE_ERROR_PARAMS, "name",
+            "vm %s can't be renamed to '%s': a name begins and ends with what "
+            "can be seen, and has no slash",
+            act->name, name);
     g_autoptr(KvmDomain) other = virDomainLookupByName(act->connection, name);
-    if (other) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "name",
-                             "vm %s can't be renamed: there is a vm %s already", act->name,
-                             name);
-        return FALSE;
-    }
+    if (other)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "name",
+                               "vm %s can't be renamed: there is a vm %s already", act->name,
+                               name);
     g_autofree char *before = NULL, *after = NULL;
     if (!link_variables(act, name, &before, &after, error))
         return FALSE;
@@ -209,11 +199,9 @@ static void explain(const KvmAct *act, GError **error)
 gboolean kvm_act(const GuestSettings *settings, const char *native, GuestAct which,
                  const json_t *params, const Job *job, json_t **result, GError **error)
 {
-    if ((unsigned)which >= GUEST_ACT_COUNT || !handlers[which]) {
-        wire_error_set(error, WIRE_ERROR_METHOD, "a VM knows no act '%s'",
-                       guest_act_name(which));
-        return FALSE;
-    }
+    if ((unsigned)which >= GUEST_ACT_COUNT || !handlers[which])
+        return wire_fail(error, WIRE_ERROR_METHOD, "a VM knows no act '%s'",
+                         guest_act_name(which));
     g_autoptr(GError) failure = NULL;
     (void)kvm_events_start();
     g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
@@ -246,10 +234,8 @@ static gboolean (*const recoveries[GUEST_ACT_COUNT])(const KvmAct *, char **, GE
 gboolean kvm_recover(const GuestSettings *settings, const char *native, GuestAct which,
                      const json_t *note, const Job *job, char **outcome, GError **error)
 {
-    if ((unsigned)which >= GUEST_ACT_COUNT || !recoveries[which]) {
-        wire_error_set(error, WIRE_ERROR_INTERNAL, "no note of a VM's driver");
-        return FALSE;
-    }
+    if ((unsigned)which >= GUEST_ACT_COUNT || !recoveries[which])
+        return wire_fail(error, WIRE_ERROR_INTERNAL, "no note of a VM's driver");
     (void)kvm_events_start();
     g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
     if (!connection)

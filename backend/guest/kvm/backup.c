@@ -66,8 +66,7 @@ static gboolean add_small(const GuestBackup *backup, const char *name, const cha
         return TRUE;
     if (g_file_get_contents(path, &content, &length, &failure))
         return backup_writer_add_blob(backup->writer, name, content, length, error);
-    wire_error_set(error, WIRE_ERROR_STORAGE, "%s can't be read: %s", path, failure->message);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be read: %s", path, failure->message);
 }
 
 static gboolean add_beside(const GuestBackup *backup, KvmDomain *domain, const KvmXml *xml,
@@ -287,11 +286,9 @@ static gboolean save_image(GuestBackup *backup, KvmConnection *connection, KvmXm
     DiskFigures figures;
     g_auto(StorageAddress) address = {0};
     kvm_disk_locate(connection, xml, disk, &address);
-    if (!address.path && !address.network) {
-        wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "this node does not find the disk %s",
-                       disk->target);
-        return FALSE;
-    }
+    if (!address.path && !address.network)
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "this node does not find the disk %s",
+                         disk->target);
     g_autoptr(BackupIndex) before = guest_backup_known(backup, archive);
     if (!image_server_start(&images, &address, disk->format ? disk->format : "raw", TRUE,
                             error))
@@ -376,10 +373,10 @@ static gboolean save_stopped(const GuestSettings *settings, const char *native,
         return FALSE;
     if (!active && !g_atomic_int_get(&started))
         return guest_backup_finish(backup, error);
-    wire_error_set(error, WIRE_ERROR_STATE,
-                   "the VM was started during its backup: take the backup again; it also works "
-                   "while the VM runs");
-    return FALSE;
+    return wire_fail(
+        error, WIRE_ERROR_STATE,
+        "the VM was started during its backup: take the backup again; it also works "
+        "while the VM runs");
 }
 
 static gboolean kvm_backup(const GuestSettings *settings, const char *native,

@@ -18,13 +18,11 @@ gboolean kvm_volumes(const GuestSettings *settings, const char *native, GuestVol
         domain ? kvm_domain_xml(domain, VIR_DOMAIN_XML_INACTIVE, error) : NULL;
     if (!xml)
         return FALSE;
-    if (virDomainIsActive(domain) == 1 || virDomainHasManagedSaveImage(domain, 0) == 1) {
-        wire_error_set(
+    if (virDomainIsActive(domain) == 1 || virDomainHasManagedSaveImage(domain, 0) == 1)
+        return wire_fail(
             error, WIRE_ERROR_STATE,
             "vm %s can't be copied while it runs or its memory is saved: shut it down",
             virDomainGetName(domain));
-        return FALSE;
-    }
     g_autoptr(GPtrArray) disks = kvm_xml_disks(xml);
     for (guint i = 0; i < disks->len; i++) {
         const KvmXmlDisk *disk = disks->pdata[i];
@@ -32,12 +30,10 @@ gboolean kvm_volumes(const GuestSettings *settings, const char *native, GuestVol
         if (!kvm_disk_is_own(disk))
             continue;
         kvm_disk_locate(connection, xml, disk, &address);
-        if (!address.path && !address.network) {
-            wire_error_set(error, WIRE_ERROR_STATE,
-                           "vm %s can't be copied: this node does not find its disk %s",
-                           virDomainGetName(domain), disk->target);
-            return FALSE;
-        }
+        if (!address.path && !address.network)
+            return wire_fail(error, WIRE_ERROR_STATE,
+                             "vm %s can't be copied: this node does not find its disk %s",
+                             virDomainGetName(domain), disk->target);
         found(&(GuestVolume){disk->seed ? GUEST_VOLUME_SEED : GUEST_VOLUME_DISK, &address},
               user);
     }
@@ -86,9 +82,8 @@ static gboolean copy_variables(KvmXml *xml, const char *before, const char *afte
         g_file_set_contents_full(copy, content, (gssize)length, G_FILE_SET_CONTENTS_CONSISTENT,
                                  0600, &failure))
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_STORAGE, "the firmware's variables can't be copied: %s",
-                   failure->message);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STORAGE, "the firmware's variables can't be copied: %s",
+                     failure->message);
 }
 
 /* What says who it is, but for its disks. */

@@ -206,11 +206,11 @@ static gboolean check_boot(const KvmAct *act, KvmXml *xml, const json_t *changes
     {
         if (kvm_device_find(kvm_edit_root(xml), json_string_value(name)))
             continue;
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "boot",
-                             "vm %s has no '%s' to be started from: 'gantry guest disks' lists "
-                             "its disks, net0 is its first network card",
-                             act->name, json_string_value(name));
-        return FALSE;
+        return wire_fail_field(
+            error, WIRE_ERROR_PARAMS, "boot",
+            "vm %s has no '%s' to be started from: 'gantry guest disks' lists "
+            "its disks, net0 is its first network card",
+            act->name, json_string_value(name));
     }
     return TRUE;
 }
@@ -218,11 +218,9 @@ static gboolean check_boot(const KvmAct *act, KvmXml *xml, const json_t *changes
 gboolean kvm_act_configure(const KvmAct *act, GError **error)
 {
     const json_t *changes = json_object_get(act->params, "changes");
-    if (virDomainIsPersistent(act->domain) != 1) {
-        wire_error_set(error, WIRE_ERROR_STATE,
-                       "vm %s has no saved definition that could be changed", act->name);
-        return FALSE;
-    }
+    if (virDomainIsPersistent(act->domain) != 1)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "vm %s has no saved definition that could be changed", act->name);
     g_autoptr(KvmXml) xml =
         kvm_domain_xml(act->domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, error);
     if (!xml || !check_fields(act, xml, changes, error) ||

@@ -46,10 +46,8 @@ static gboolean delete_file(const KvmAct *act, const json_t *entry, GError **err
 {
     const char *path = wire_get_string(entry, "path", "");
     GuestFile meant = file_of(entry), now;
-    if (*path != '/') {
-        wire_error_set(error, WIRE_ERROR_INTERNAL, "the note names no path");
-        return FALSE;
-    }
+    if (*path != '/')
+        return wire_fail(error, WIRE_ERROR_INTERNAL, "the note names no path");
     if (guest_file_read(path, &now, NULL) && now.device == meant.device &&
         now.inode == meant.inode) {
         virStorageVolPtr volume = virStorageVolLookupByPath(act->connection, path);
@@ -165,10 +163,8 @@ gboolean kvm_delete_recover(const KvmAct *act, char **outcome, GError **error)
 {
     const char *step = wire_get_string(act->params, "step", NULL);
     const json_t *files = json_object_get(act->params, "files");
-    if (!step || !json_is_array(files)) {
-        wire_error_set(error, WIRE_ERROR_INTERNAL, "no note of a deletion");
-        return FALSE;
-    }
+    if (!step || !json_is_array(files))
+        return wire_fail(error, WIRE_ERROR_INTERNAL, "no note of a deletion");
     g_autofree char *text = NULL;
     if (!act->domain || is_still_to_go(act, step, &text)) {
         g_autoptr(GPtrArray) users = find_users(act, files, error);

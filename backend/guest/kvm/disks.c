@@ -267,13 +267,11 @@ static gboolean wait_until_gone(Subject *subject, const char *name, const Job *j
     while (subject->live && kvm_disk_find(subject->live, name)) {
         if (!job_continue(job, error))
             return FALSE;
-        if (g_get_monotonic_time() > end) {
-            wire_error_set(error, WIRE_ERROR_TIMEOUT,
-                           "the system in vm %s does not part with the disk %s: unmount it "
-                           "there, or do this while the VM is off",
-                           subject->name, name);
-            return FALSE;
-        }
+        if (g_get_monotonic_time() > end)
+            return wire_fail(error, WIRE_ERROR_TIMEOUT,
+                             "the system in vm %s does not part with the disk %s: unmount it "
+                             "there, or do this while the VM is off",
+                             subject->name, name);
         g_usleep((gulong)POLL * 1000);
         if (!read_definitions(subject, error))
             return FALSE;
@@ -341,12 +339,11 @@ static gboolean disks_movable(const GuestSettings *settings, const char *native,
     if (kvm_edit_find(kvm_edit_root(record), "snapshot") == NULL &&
         virDomainSnapshotNum(subject.domain, 0) <= 0)
         return TRUE;
-    wire_error_set(
+    return wire_fail(
         error, WIRE_ERROR_STATE,
         "the disk %s of vm %s can't move: its snapshots lie in it and would be lost; "
         "delete them first, 'gantry guest snapshots' lists them",
         disk->name, subject.name);
-    return FALSE;
 }
 
 /* The saved definition, where the disk is still at the old place. */
@@ -444,13 +441,11 @@ static gboolean disks_move(const GuestSettings *settings, const char *native,
     g_auto(Subject) subject = {0};
     if (!subject_open(&subject, settings, native, error))
         return FALSE;
-    if (subject.runs != disk->runs) {
-        wire_error_set(error, WIRE_ERROR_STATE,
-                       "somebody has started or stopped vm %s meanwhile: its disk %s stays "
-                       "where it was",
-                       subject.name, disk->name);
-        return FALSE;
-    }
+    if (subject.runs != disk->runs)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "somebody has started or stopped vm %s meanwhile: its disk %s stays "
+                         "where it was",
+                         subject.name, disk->name);
     if (disk->runs && (!kvm_disk_grow_to(subject.domain, disk, to, job, error) ||
                        !move_live(&subject, disk, to, job, error)))
         return FALSE;
@@ -560,11 +555,9 @@ static gboolean disks_insert(const GuestSettings *settings, const char *native,
         return disks_attach(settings, native, &(GuestVolume){GUEST_VOLUME_CD, medium}, none,
                             job, &made, error);
     }
-    if (!disk || strcmp(kind_of(disk), "disk") == 0) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "drive", "vm %s has no CD drive%s%s",
-                             subject.name, name ? " " : "", name ? name : "");
-        return FALSE;
-    }
+    if (!disk || strcmp(kind_of(disk), "disk") == 0)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "drive", "vm %s has no CD drive%s%s",
+                               subject.name, name ? " " : "", name ? name : "");
     return change(&subject, subject.live, drive, medium, VIR_DOMAIN_AFFECT_LIVE, error) &&
            change(&subject, subject.saved, drive, medium, VIR_DOMAIN_AFFECT_CONFIG, error);
 }

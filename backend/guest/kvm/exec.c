@@ -37,12 +37,10 @@ static json_t *ask_agent(KvmDomain *domain, const char *command, json_t *argumen
     g_autoptr(json_t) parsed = json_loads(answer, 0, NULL);
     free(answer);
     json_t *result = json_object_get(parsed, "return");
-    if (!result) {
-        wire_error_set(error, WIRE_ERROR_FAILED,
-                       "the guest agent of vm %s gave an answer that makes no sense",
-                       virDomainGetName(domain));
-        return NULL;
-    }
+    if (!result)
+        return wire_fail_null(error, WIRE_ERROR_FAILED,
+                              "the guest agent of vm %s gave an answer that makes no sense",
+                              virDomainGetName(domain));
     return json_incref(result);
 }
 
@@ -99,13 +97,11 @@ gboolean kvm_exec(KvmDomain *domain, const GuestStreamRequest *request, int *exi
     g_autoptr(KvmXml) xml = kvm_domain_xml(domain, 0, error);
     if (!xml)
         return FALSE;
-    if (!kvm_xml_brief(xml).agent) {
-        wire_error_set(error, WIRE_ERROR_STATE,
-                       "no guest agent is connected in vm %s; install and start "
-                       "qemu-guest-agent in it",
-                       name);
-        return FALSE;
-    }
+    if (!kvm_xml_brief(xml).agent)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "no guest agent is connected in vm %s; install and start "
+                         "qemu-guest-agent in it",
+                         name);
     if (!start(domain, request->command, &pid, error))
         return FALSE;
     for (int look = LOOK_FIRST;; look = MIN(look * 2, LOOK_MAX)) {
@@ -122,17 +118,13 @@ gboolean kvm_exec(KvmDomain *domain, const GuestStreamRequest *request, int *exi
                 (int)(signal ? 128 + signal : wire_get_integer(status, "exitcode", 0));
             return TRUE;
         }
-        if (g_get_monotonic_time() >= deadline) {
-            wire_error_set(error, WIRE_ERROR_TIMEOUT,
-                           "%s did not end within %d s; it goes on in vm %s as process %d",
-                           request->command[0], (int)timeout, name, (int)pid);
-            return FALSE;
-        }
-        if (!pause_or_hangup(request->data, look)) {
-            wire_error_set(error, WIRE_ERROR_CANCELLED,
-                           "nobody waits for %s any more; it goes on in vm %s as process %d",
-                           request->command[0], name, (int)pid);
-            return FALSE;
-        }
+        if (g_get_monotonic_time() >= deadline)
+            return wire_fail(error, WIRE_ERROR_TIMEOUT,
+                             "%s did not end within %d s; it goes on in vm %s as process %d",
+                             request->command[0], (int)timeout, name, (int)pid);
+        if (!pause_or_hangup(request->data, look))
+            return wire_fail(error, WIRE_ERROR_CANCELLED,
+                             "nobody waits for %s any more; it goes on in vm %s as process %d",
+                             request->command[0], name, (int)pid);
     }
 }

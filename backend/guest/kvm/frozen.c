@@ -73,15 +73,11 @@ static gboolean add_disk(KvmFrozen *frozen, const json_t *drives, const xmlNode 
     const json_t *drive = kvm_monitor_drive(drives, alias);
     const json_t *inserted = json_object_get(drive, "inserted");
     const char *node = wire_get_string(inserted, "node-name", NULL);
-    if (!target || !node) {
-        wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "QEMU does not know the disk %s",
-                       target ? target : "without a name");
-        return FALSE;
-    }
-    if (g_str_has_prefix(node, KVM_NODE_PREFIX)) {
-        wire_error_set(error, WIRE_ERROR_BUSY, "another backup reads the disk %s", target);
-        return FALSE;
-    }
+    if (!target || !node)
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "QEMU does not know the disk %s",
+                         target ? target : "without a name");
+    if (g_str_has_prefix(node, KVM_NODE_PREFIX))
+        return wire_fail(error, WIRE_ERROR_BUSY, "another backup reads the disk %s", target);
     KvmFrozenDisk *disk = g_new0(KvmFrozenDisk, 1);
     disk->target = g_strdup(target);
     disk->device = g_strdup(wire_get_string(drive, "qdev", ""));
@@ -115,11 +111,11 @@ static gboolean survives(const KvmFrozen *frozen, const xmlNode *devices, GError
     gint64 major = wire_get_integer(json_object_get(version, "qemu"), "major", 0);
     if (major >= QEMU_WITH_IOTHREADS || !has_iothread(devices))
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
-                   "QEMU %d can't save disks with an iothread while the VM runs: shut it down "
-                   "for its backup, or take the iothreads out of its definition",
-                   (int)major);
-    return FALSE;
+    return wire_fail(
+        error, WIRE_ERROR_UNAVAILABLE,
+        "QEMU %d can't save disks with an iothread while the VM runs: shut it down "
+        "for its backup, or take the iothreads out of its definition",
+        (int)major);
 }
 
 gboolean kvm_frozen_look(KvmFrozen *frozen, GError **error)
@@ -150,11 +146,9 @@ static char *kvm_frozen_node(const char *kind, const char *target)
 static gboolean add_scratch(KvmFrozen *frozen, KvmFrozenDisk *disk, GError **error)
 {
     disk->scratch = open(frozen->backup->scratch, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
-    if (disk->scratch < 0 || ftruncate(disk->scratch, (off_t)disk->size) != 0) {
-        wire_error_set(error, WIRE_ERROR_STORAGE, "no scratch file can be made in %s: %s",
-                       frozen->backup->scratch, g_strerror(errno));
-        return FALSE;
-    }
+    if (disk->scratch < 0 || ftruncate(disk->scratch, (off_t)disk->size) != 0)
+        return wire_fail(error, WIRE_ERROR_STORAGE, "no scratch file can be made in %s: %s",
+                         frozen->backup->scratch, g_strerror(errno));
     g_autofree char *opaque = g_strdup_printf(KVM_NODE_PREFIX "%s", disk->target);
     g_autoptr(json_t) set = kvm_monitor(
         frozen->domain, "add-fd", json_pack("{s:s}", "opaque", opaque), disk->scratch, error);
@@ -176,12 +170,11 @@ gboolean kvm_frozen_goes_on(const KvmFrozen *frozen, GError **error)
     if (statvfs(frozen->backup->scratch, &status) != 0 ||
         (guint64)status.f_bavail * status.f_frsize >= frozen->reserve)
         return TRUE;
-    wire_error_set(
+    return wire_fail(
         error, WIRE_ERROR_STORAGE,
         "%s is nearly full, and what the VM changes during its backup is kept there: "
         "make room, or take the backup at a quieter time",
         frozen->backup->scratch);
-    return FALSE;
 }
 
 /* ---- the moment ---- */
@@ -215,10 +208,8 @@ static gboolean kvm_frozen_set_drive(KvmDomain *domain, const char *device, cons
                                      GError **error)
 {
     g_autofree char *present = drive_node(domain, device);
-    if (!present || g_str_equal(present, node)) {
-        wire_error_set(error, WIRE_ERROR_CONFLICT, "the disk was changed by somebody else");
-        return FALSE;
-    }
+    if (!present || g_str_equal(present, node))
+        return wire_fail(error, WIRE_ERROR_CONFLICT, "the disk was changed by somebody else");
     return kvm_monitor_do(
         domain, "qom-set",
         json_pack("{s:s,s:s,s:s}", "path", device, "property", "drive", "value", node), error);

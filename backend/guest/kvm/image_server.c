@@ -47,12 +47,10 @@ static gboolean wait_for(const ImageServer *server, const char *image, GError **
 {
     int status;
     while (!listens(server->socket)) {
-        if (waitpid(server->process, &status, WNOHANG) == server->process) {
-            wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
-                           "qemu-nbd can't open the image %s: the task's log has its reason",
-                           image);
-            return FALSE;
-        }
+        if (waitpid(server->process, &status, WNOHANG) == server->process)
+            return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                             "qemu-nbd can't open the image %s: the task's log has its reason",
+                             image);
         g_usleep(POLL_US);
     }
     return TRUE;
@@ -141,6 +139,5 @@ gboolean image_server_stop(ImageServer *server, GError **error)
     remove_place(server);
     if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_FAILED, "qemu-nbd has ended badly");
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_FAILED, "qemu-nbd has ended badly");
 }

@@ -132,11 +132,9 @@ static gboolean wait_for(const KvmAct *act, const char *wanted, gboolean may_sto
             return FALSE;
         if (strcmp(status, wanted) == 0)
             return TRUE;
-        if (strcmp(status, "failed") == 0 || strcmp(status, "cancelled") == 0) {
-            wire_error_set(error, WIRE_ERROR_FAILED, "QEMU gave up writing its memory: %s",
-                           wire_get_string(state, "error-desc", "it gives no reason"));
-            return FALSE;
-        }
+        if (strcmp(status, "failed") == 0 || strcmp(status, "cancelled") == 0)
+            return wire_fail(error, WIRE_ERROR_FAILED, "QEMU gave up writing its memory: %s",
+                             wire_get_string(state, "error-desc", "it gives no reason"));
         report(act, state);
         be_less_patient(act, state, &round);
     }
@@ -198,11 +196,11 @@ static gboolean has_room(const KvmAct *act, const char *path, GError **error)
     if (statvfs(directory, &room) < 0 || (guint64)room.f_bavail * room.f_frsize > memory)
         return TRUE;
     g_autofree char *need = g_format_size_full(memory, G_FORMAT_SIZE_IEC_UNITS);
-    wire_error_set(error, WIRE_ERROR_STORAGE,
-                   "the memory of vm %s may need %s in %s, which has less free: make room, or "
-                   "take the snapshot without memory",
-                   act->name, need, directory);
-    return FALSE;
+    return wire_fail(
+        error, WIRE_ERROR_STORAGE,
+        "the memory of vm %s may need %s in %s, which has less free: make room, or "
+        "take the snapshot without memory",
+        act->name, need, directory);
 }
 
 static gboolean save_into(const KvmAct *act, int file, KvmStill still, gpointer user,
@@ -211,11 +209,9 @@ static gboolean save_into(const KvmAct *act, int file, KvmStill still, gpointer 
     int ends[2];
     if (!write_header(act->domain, file, error))
         return FALSE;
-    if (pipe2(ends, O_CLOEXEC) < 0) {
-        wire_error_set(error, WIRE_ERROR_LIMIT, "no pipe for its memory: %s",
-                       g_strerror(errno));
-        return FALSE;
-    }
+    if (pipe2(ends, O_CLOEXEC) < 0)
+        return wire_fail(error, WIRE_ERROR_LIMIT, "no pipe for its memory: %s",
+                         g_strerror(errno));
     (void)fcntl(ends[0], F_SETPIPE_SZ, PIECE);
     Copy copy = {ends[0], file, 0};
     gboolean begun = begin(act, ends[1], error);
@@ -228,11 +224,9 @@ static gboolean save_into(const KvmAct *act, int file, KvmStill still, gpointer 
     (void)set_capability(act->domain, FALSE, NULL);
     if (copy.failure)
         g_clear_error(error); /* QEMU only knows that the pipe was closed */
-    if (copy.failure || (good && fsync(file) < 0)) {
-        wire_error_set(error, WIRE_ERROR_STORAGE, "its memory can't be written: %s",
-                       g_strerror(copy.failure ? copy.failure : errno));
-        return FALSE;
-    }
+    if (copy.failure || (good && fsync(file) < 0))
+        return wire_fail(error, WIRE_ERROR_STORAGE, "its memory can't be written: %s",
+                         g_strerror(copy.failure ? copy.failure : errno));
     return good;
 }
 
@@ -242,11 +236,9 @@ gboolean kvm_memory_save(const KvmAct *act, const char *path, KvmStill still, gp
     if (!has_room(act, path, error))
         return FALSE;
     int file = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
-    if (file < 0) {
-        wire_error_set(error, WIRE_ERROR_STORAGE, "%s can't be written: %s", path,
-                       g_strerror(errno));
-        return FALSE;
-    }
+    if (file < 0)
+        return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be written: %s", path,
+                         g_strerror(errno));
     gboolean saved = save_into(act, file, still, user, error);
     (void)close(file);
     return saved;

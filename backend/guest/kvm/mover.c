@@ -37,10 +37,8 @@ static gboolean owner(const GuestSettings *settings, uid_t *uid, gid_t *gid, GEr
 static gboolean live(const GuestSettings *settings, const GuestLiveMove *move, json_t **figures,
                      GError **error)
 {
-    if (!kvm_events_start()) {
-        wire_error_set(error, WIRE_ERROR_LIMIT, "libvirt's event loop can't be started");
-        return FALSE;
-    }
+    if (!kvm_events_start())
+        return wire_fail(error, WIRE_ERROR_LIMIT, "libvirt's event loop can't be started");
     g_autofree char *uri = g_strconcat("qemu+unix:///system?socket=", move->target, NULL);
     g_autoptr(KvmConnection) source = kvm_connect(settings->libvirt_uri, error);
     g_autoptr(KvmConnection) target = source ? kvm_connect(uri, error) : NULL;

@@ -97,14 +97,12 @@ static gboolean wait_until(const Wait *wait, gint64 until, GError **error)
     while (!happened && g_get_monotonic_time() < until) {
         if (!job_continue(wait->act->job, error))
             return FALSE;
-        if (virConnectIsAlive(wait->act->connection) != 1) {
-            wire_error_set(
+        if (virConnectIsAlive(wait->act->connection) != 1)
+            return wire_fail(
                 error, WIRE_ERROR_UNAVAILABLE,
                 "libvirt's daemon went away while vm %s was waited for; the guest may "
                 "still do what it was asked for",
                 wait->act->name);
-            return FALSE;
-        }
         gint64 pause = MIN(until, g_get_monotonic_time() + ASK_JOB_EVERY);
         g_mutex_lock(&ear->lock);
         while (!ear->stopped && !(wait->reboot && ear->rebooted) &&
@@ -196,10 +194,9 @@ gboolean kvm_act_shutdown(const KvmAct *act, GError **error)
                 (int)timeout);
         return kvm_act_stop(act, error);
     }
-    wire_error_set(error, WIRE_ERROR_TIMEOUT,
-                   "vm %s did not shut down within %d s; give it longer, or stop it", act->name,
-                   (int)timeout);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_TIMEOUT,
+                     "vm %s did not shut down within %d s; give it longer, or stop it",
+                     act->name, (int)timeout);
 }
 
 gboolean kvm_act_reboot(const KvmAct *act, GError **error)

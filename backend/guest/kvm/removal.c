@@ -53,11 +53,10 @@ static gboolean is_wanted(const json_t *params, const KvmXmlDisk *disk)
 static gboolean refuse(const Removal *removal, const KvmXmlDisk *disk, GError **error,
                        const char *why)
 {
-    wire_error_set_field(error, WIRE_ERROR_PARAMS, "disks",
-                         "disk %s of vm %s can't be deleted: %s; name only the disks to delete",
-                         disk->target ? disk->target : "without a name", removal->act->name,
-                         why);
-    return FALSE;
+    return wire_fail_field(
+        error, WIRE_ERROR_PARAMS, "disks",
+        "disk %s of vm %s can't be deleted: %s; name only the disks to delete",
+        disk->target ? disk->target : "without a name", removal->act->name, why);
 }
 
 static void keep(const Removal *removal, const char *path, const char *why)
@@ -186,9 +185,8 @@ static gboolean check_names(const Removal *removal, GError **error)
                                json_string_value(name)) == 0;
         if (known)
             continue;
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "disks", "vm %s has no disk '%s'",
-                             removal->act->name, json_string_value(name));
-        return FALSE;
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "disks", "vm %s has no disk '%s'",
+                               removal->act->name, json_string_value(name));
     }
     return TRUE;
 }
@@ -252,14 +250,12 @@ static gboolean sort_out(const Removal *removal, GError **error)
         const char *path = wire_get_string(entry, "path", ""), *whom = users->pdata[i - 1];
         if (!whom)
             continue;
-        if (!wire_get_boolean(entry, "layer", FALSE)) {
-            wire_error_set_field(error, WIRE_ERROR_BUSY, "disks",
-                                 "disk %s of vm %s can't be deleted: %s is also used by %s; "
-                                 "delete the vm without this disk",
-                                 wire_get_string(entry, "target", "?"), removal->act->name,
-                                 path, whom);
-            return FALSE;
-        }
+        if (!wire_get_boolean(entry, "layer", FALSE))
+            return wire_fail_field(error, WIRE_ERROR_BUSY, "disks",
+                                   "disk %s of vm %s can't be deleted: %s is also used by %s; "
+                                   "delete the vm without this disk",
+                                   wire_get_string(entry, "target", "?"), removal->act->name,
+                                   path, whom);
         g_autofree char *why = g_strdup_printf("it is also used by %s", whom);
         keep(removal, path, why);
         (void)json_array_remove(removal->files, i - 1);

@@ -124,9 +124,8 @@ static gboolean fill_small(const Restoring *restoring, const json_t *file, GErro
                                  (gssize)g_bytes_get_size(content),
                                  G_FILE_SET_CONTENTS_CONSISTENT, 0600, &failure))
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_STORAGE, "%s can't be written: %s", path,
-                   failure->message);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be written: %s", path,
+                     failure->message);
 }
 
 static gboolean define(const Restoring *restoring, KvmConnection *connection, GError **error)
@@ -171,10 +170,9 @@ static gboolean check_wanted(const Restoring *restoring, GError **error)
         {
             g_string_append_printf(there, " %s", target);
         }
-        wire_error_set_field(
+        return wire_fail_field(
             error, WIRE_ERROR_NOT_FOUND, "disks", "the %s has no disk %s; the backup has%s",
             json_object_get(restoring->archives, wanted) ? "VM" : "backup", wanted, there->str);
-        return FALSE;
     }
     return TRUE;
 }
@@ -311,9 +309,8 @@ static gboolean keep_old(const json_t *file, GError **error)
     if (!kept || access(wire_get_string(file, "from", ""), F_OK) != 0 || link(to, kept) == 0 ||
         errno == ENOENT || errno == EEXIST)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_STORAGE, "%s can't be kept as %s: %s", to, kept,
-                   g_strerror(errno));
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be kept as %s: %s", to, kept,
+                     g_strerror(errno));
 }
 
 /* Each gets its name, if it has not yet. */
@@ -328,11 +325,9 @@ static gboolean name_all(const json_t *files, GError **error)
         unsigned flags = json_object_get(file, "kept") ? 0 : RENAME_NOREPLACE;
         if (!keep_old(file, error))
             return FALSE;
-        if (renameat2(AT_FDCWD, from, AT_FDCWD, to, flags) != 0 && errno != ENOENT) {
-            wire_error_set(error, WIRE_ERROR_STORAGE, "%s can't be renamed to %s: %s", from, to,
-                           g_strerror(errno));
-            return FALSE;
-        }
+        if (renameat2(AT_FDCWD, from, AT_FDCWD, to, flags) != 0 && errno != ENOENT)
+            return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be renamed to %s: %s", from,
+                             to, g_strerror(errno));
     }
     return TRUE;
 }
@@ -477,9 +472,8 @@ gboolean kvm_restore(const GuestSettings *settings, const GuestRestore *restore,
     g_autoptr(KvmDomain) present = virDomainLookupByName(connection, restore->name);
     if (!present)
         return restore_as(restore, connection, NULL, error);
-    wire_error_set_field(error, WIRE_ERROR_CONFLICT, "name",
-                         "there is a VM %s on this node: choose another name", restore->name);
-    return FALSE;
+    return wire_fail_field(error, WIRE_ERROR_CONFLICT, "name",
+                           "there is a VM %s on this node: choose another name", restore->name);
 }
 
 /* Whether the definition is the restored one. */

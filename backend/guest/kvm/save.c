@@ -83,12 +83,10 @@ static gboolean is_saved(virDomainPtr domain)
 
 gboolean kvm_act_save(const KvmAct *act, GError **error)
 {
-    if (virDomainIsPersistent(act->domain) == 0) {
-        wire_error_set(error, WIRE_ERROR_STATE,
-                       "vm %s can't be saved: it has no saved definition to start from again",
-                       act->name);
-        return FALSE;
-    }
+    if (virDomainIsPersistent(act->domain) == 0)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "vm %s can't be saved: it has no saved definition to start from again",
+                         act->name);
     g_autoptr(json_t) note = json_pack("{s:o}", "name", wire_string(act->name));
     if (!job_continue(act->job, error) || !job_note(act->job, note, error))
         return FALSE;
@@ -130,11 +128,9 @@ gboolean kvm_save_recover(const KvmAct *act, char **outcome, GError **error)
         (void)virDomainAbortJob(act->domain);
         g_usleep(ASK_JOB_EVERY);
     }
-    if (act->domain && has_job(act->domain)) {
-        wire_error_set(error, WIRE_ERROR_TIMEOUT,
-                       "libvirt is still saving vm %s and does not give up", act->name);
-        return FALSE;
-    }
+    if (act->domain && has_job(act->domain))
+        return wire_fail(error, WIRE_ERROR_TIMEOUT,
+                         "libvirt is still saving vm %s and does not give up", act->name);
     if (act->domain && is_saved(act->domain))
         *outcome = g_strdup_printf(
             "the memory of vm %s had been saved all the same: start it to go on", act->name);

@@ -68,9 +68,8 @@ static gboolean copy_file(const char *from, const char *to, GError **error)
                                  G_FILE_SET_CONTENTS_CONSISTENT | G_FILE_SET_CONTENTS_DURABLE,
                                  0600, &failure))
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_STORAGE, "the firmware's variables can't be copied: %s",
-                   failure->message);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STORAGE, "the firmware's variables can't be copied: %s",
+                     failure->message);
 }
 
 /* ---- images ---- */
@@ -389,13 +388,11 @@ gboolean kvm_act_snapshot(const KvmAct *act, GError **error)
     if (!work_open(&work, act, wire_get_string(act->params, "name", ""), error) ||
         !check_name(&work, error) || !kvm_state_read(act->domain, &state, NULL, error))
         return FALSE;
-    if (memory && state != GUEST_STATE_RUNNING) {
-        wire_error_set(error, WIRE_ERROR_STATE,
-                       "the memory of vm %s can't be taken while it is paused: resume it, or "
-                       "take the snapshot without memory",
-                       act->name);
-        return FALSE;
-    }
+    if (memory && state != GUEST_STATE_RUNNING)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "the memory of vm %s can't be taken while it is paused: resume it, or "
+                         "take the snapshot without memory",
+                         act->name);
     if (!choose_disks(&work, runs, memory, error) || !leave_note(&work, runs, error) ||
         !add_entry(&work, memory, error))
         return FALSE;
@@ -419,12 +416,11 @@ gboolean kvm_act_snapshot_delete(const KvmAct *act, GError **error)
     g_auto(Work) work = {0};
     if (!work_open(&work, act, wire_get_string(act->params, "snapshot", ""), error))
         return FALSE;
-    if (!work.entry) {
-        wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "snapshot",
-                             "vm %s has no snapshot '%s'; 'gantry guest snapshots' lists them",
-                             act->name, work.name);
-        return FALSE;
-    }
+    if (!work.entry)
+        return wire_fail_field(
+            error, WIRE_ERROR_NOT_FOUND, "snapshot",
+            "vm %s has no snapshot '%s'; 'gantry guest snapshots' lists them", act->name,
+            work.name);
     return leave_note(&work, FALSE, error) && set_state(&work, "deleting", error) &&
            release(&work, error) && job_note(act->job, NULL, error);
 }

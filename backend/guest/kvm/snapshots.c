@@ -142,17 +142,16 @@ GPtrArray *kvm_snapshot_disks(KvmConnection *connection, const KvmXml *xml, cons
         if (disk->readonly || (disk->device && strcmp(disk->device, "disk") != 0))
             continue;
         g_autofree char *path = kvm_disk_path(connection, disk, &file);
-        if (!path || !file || g_strcmp0(disk->format, "qcow2") != 0) {
-            wire_error_set(error, WIRE_ERROR_STATE,
-                           "vm %s can have no snapshots: its disk %s is %s, and only qcow2 "
-                           "files have them; move it to a dir or nfs storage with 'gantry "
-                           "guest disk-move --format qcow2'",
-                           name, disk->target,
-                           !path || !file ? "no file"
-                           : disk->format ? disk->format
-                                          : "raw");
-            return NULL;
-        }
+        if (!path || !file || g_strcmp0(disk->format, "qcow2") != 0)
+            return wire_fail_null(
+                error, WIRE_ERROR_STATE,
+                "vm %s can have no snapshots: its disk %s is %s, and only qcow2 "
+                "files have them; move it to a dir or nfs storage with 'gantry "
+                "guest disk-move --format qcow2'",
+                name, disk->target,
+                !path || !file ? "no file"
+                : disk->format ? disk->format
+                               : "raw");
         KvmSnapshotDisk *one = g_new0(KvmSnapshotDisk, 1);
         *one = (KvmSnapshotDisk){g_strdup(disk->target), g_steal_pointer(&path),
                                  alias_of(xml, disk->target)};
@@ -160,9 +159,9 @@ GPtrArray *kvm_snapshot_disks(KvmConnection *connection, const KvmXml *xml, cons
     }
     if (disks->len)
         return g_steal_pointer(&disks);
-    wire_error_set(error, WIRE_ERROR_STATE,
-                   "vm %s can have no snapshots: it has no disk that it writes to", name);
-    return NULL;
+    return wire_fail_null(error, WIRE_ERROR_STATE,
+                          "vm %s can have no snapshots: it has no disk that it writes to",
+                          name);
 }
 
 gboolean kvm_snapshot_disks_live(KvmDomain *domain, const GPtrArray *disks,

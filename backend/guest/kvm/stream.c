@@ -219,12 +219,10 @@ static virStreamPtr open_console(KvmConnection *connection, KvmDomain *domain, g
                                  GError **error)
 {
     const char *name = virDomainGetName(domain);
-    if (!has_console(domain)) {
-        wire_error_set(error, WIRE_ERROR_STATE,
-                       "vm %s has no serial console; give it a <console type='pty'> device",
-                       name);
-        return NULL;
-    }
+    if (!has_console(domain))
+        return wire_fail_null(
+            error, WIRE_ERROR_STATE,
+            "vm %s has no serial console; give it a <console type='pty'> device", name);
     virStreamPtr stream = virStreamNew(connection, 0);
     unsigned flags = VIR_DOMAIN_CONSOLE_SAFE | (take ? VIR_DOMAIN_CONSOLE_FORCE : 0u);
     if (stream && virDomainOpenConsole(domain, NULL, stream, flags) == 0)
@@ -281,19 +279,15 @@ gboolean kvm_stream(const GuestSettings *settings, const char *native,
     g_autoptr(KvmDomain) domain = kvm_domain_find(connection, native, error);
     if (!domain || !kvm_state_read(domain, &state, NULL, error))
         return FALSE;
-    if (request->kind == GUEST_STREAM_SHELL) {
-        wire_error_set(error, WIRE_ERROR_STATE,
-                       "vm %s has no shell to attach to: VMs have a console only",
-                       virDomainGetName(domain));
-        return FALSE;
-    }
+    if (request->kind == GUEST_STREAM_SHELL)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "vm %s has no shell to attach to: VMs have a console only",
+                         virDomainGetName(domain));
     GuestAct act = request->kind == GUEST_STREAM_EXEC ? GUEST_ACT_EXEC : GUEST_ACT_CONSOLE;
     const char *refusal = guest_act_refusal(GUEST_KIND_VM, state, act);
-    if (refusal) {
-        wire_error_set(error, WIRE_ERROR_STATE, "vm %s can't be %s: it %s",
-                       virDomainGetName(domain), guest_act_participle(act), refusal);
-        return FALSE;
-    }
+    if (refusal)
+        return wire_fail(error, WIRE_ERROR_STATE, "vm %s can't be %s: it %s",
+                         virDomainGetName(domain), guest_act_participle(act), refusal);
     if (request->kind == GUEST_STREAM_EXEC)
         return kvm_exec(domain, request, exit_status, error);
     gboolean good = request->kind == GUEST_STREAM_SCREEN ? kvm_screen(domain, request, error)

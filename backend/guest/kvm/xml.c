@@ -7,11 +7,9 @@
 
 KvmXml *kvm_xml_parse(const char *text, size_t length, GError **error)
 {
-    if (length > KVM_XML_MAX) {
-        wire_error_set(error, WIRE_ERROR_LIMIT, "the domain's XML is over %u MiB",
-                       KVM_XML_MAX >> 20);
-        return NULL;
-    }
+    if (length > KVM_XML_MAX)
+        return wire_fail_null(error, WIRE_ERROR_LIMIT, "the domain's XML is over %u MiB",
+                              KVM_XML_MAX >> 20);
     xmlDoc *xml = xmlReadMemory(text, (int)length, NULL, NULL,
                                 XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING |
                                     XML_PARSE_NOBLANKS | XML_PARSE_NOCDATA | XML_PARSE_COMPACT);

@@ -136,32 +136,27 @@ static gboolean runs_from_copy(void)
 LxcHandle *lxc_act_open(const char *path, const char *name, GuestAct act, GError **error)
 {
     GuestState state;
-    if ((act == GUEST_ACT_START || act == GUEST_ACT_EXEC) && !runs_from_copy()) {
-        wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
-                       "container '%s' can't be %s safely: liblxc did not run gantryd from a "
-                       "copy in memory, so the container could overwrite gantryd on this node; "
-                       "install the liblxc of Debian 12 or later",
-                       name, guest_act_participle(act));
-        return NULL;
-    }
+    if ((act == GUEST_ACT_START || act == GUEST_ACT_EXEC) && !runs_from_copy())
+        return wire_fail_null(
+            error, WIRE_ERROR_UNAVAILABLE,
+            "container '%s' can't be %s safely: liblxc did not run gantryd from a "
+            "copy in memory, so the container could overwrite gantryd on this node; "
+            "install the liblxc of Debian 12 or later",
+            name, guest_act_participle(act));
     g_autoptr(LxcHandle) handle = lxc_handle_open(path, name, error);
     if (!handle)
         return NULL;
-    if (!ask_state(path, name, &state)) {
-        wire_error_set(
+    if (!ask_state(path, name, &state))
+        return wire_fail_null(
             error, WIRE_ERROR_UNAVAILABLE,
             "the LXC monitor of container '%s' does not answer; find it with 'pgrep -f "
             "\"lxc monitor. %s %s$\"', and if it is stopped, let it go on with 'kill "
             "-CONT'",
             name, path, name);
-        return NULL;
-    }
     const char *refusal = guest_act_refusal(GUEST_KIND_CT, state, act);
-    if (refusal) {
-        wire_error_set(error, WIRE_ERROR_STATE, "container '%s' can't be %s: it %s", name,
-                       guest_act_participle(act), refusal);
-        return NULL;
-    }
+    if (refusal)
+        return wire_fail_null(error, WIRE_ERROR_STATE, "container '%s' can't be %s: it %s",
+                              name, guest_act_participle(act), refusal);
     keep_log(handle);
     return g_steal_pointer(&handle);
 }
@@ -178,10 +173,8 @@ static gboolean wait_end(int process, gint64 deadline, const Job *job, GError **
             return TRUE;
         if (!job_continue(job, error))
             return FALSE;
-        if (g_get_monotonic_time() > deadline) {
-            wire_error_set(error, WIRE_ERROR_TIMEOUT, "time is over");
-            return FALSE;
-        }
+        if (g_get_monotonic_time() > deadline)
+            return wire_fail(error, WIRE_ERROR_TIMEOUT, "time is over");
     }
 }
 
@@ -194,14 +187,12 @@ static gint64 in_seconds(gint64 seconds)
 static gboolean wait_monitor(const char *path, const char *name, GError **error)
 {
     for (gint64 deadline = in_seconds(CLEANUP_SECONDS); lxc_monitor_listens(path, name);) {
-        if (g_get_monotonic_time() > deadline) {
-            wire_error_set(
+        if (g_get_monotonic_time() > deadline)
+            return wire_fail(
                 error, WIRE_ERROR_TIMEOUT,
                 "container '%s' ended, but its LXC monitor did not within %d s; is a "
                 "hook of it hung?",
                 name, CLEANUP_SECONDS);
-            return FALSE;
-        }
         g_usleep((gulong)SLICE * 100);
     }
     return TRUE;
@@ -223,11 +214,9 @@ void lxc_act_settle(const char *path, const char *name)
 static gboolean start(const char *path, const char *name, const json_t *params, const Job *job,
                       GError **error)
 {
-    if (wire_get_boolean(params, "paused", FALSE)) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "paused",
-                             "container '%s' can't be started paused; only VMs can", name);
-        return FALSE;
-    }
+    if (wire_get_boolean(params, "paused", FALSE))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "paused",
+                               "container '%s' can't be started paused; only VMs can", name);
     if (!lxc_monitor_listens(path, name))
         lxc_cpuset_prepare_start(path, name, job);
     g_autoptr(LxcHandle) handle = lxc_act_open(path, name, GUEST_ACT_START, error);
@@ -289,13 +278,11 @@ static gboolean shut_down(const char *path, const char *name, const json_t *para
         g_propagate_error(error, g_steal_pointer(&late));
         return FALSE;
     }
-    if (!force) {
-        wire_error_set(error, WIRE_ERROR_TIMEOUT,
-                       "container '%s' did not shut down within %" G_GINT64_FORMAT
-                       " s; it still runs, and can be stopped",
-                       name, seconds);
-        return FALSE;
-    }
+    if (!force)
+        return wire_fail(error, WIRE_ERROR_TIMEOUT,
+                         "container '%s' did not shut down within %" G_GINT64_FORMAT
+                         " s; it still runs, and can be stopped",
+                         name, seconds);
     job_log(job, "it did not shut down within %" G_GINT64_FORMAT " s and is stopped", seconds);
     return stop_now(path, handle, error);
 }
@@ -305,12 +292,10 @@ static gboolean wait_running(const char *path, LxcHandle *handle, pid_t before, 
                              const Job *job, GError **error)
 {
     while (job_continue(job, error)) {
-        if (!lxc_monitor_listens(path, handle->name)) {
-            wire_error_set(error, WIRE_ERROR_STATE,
-                           "container '%s' stopped instead of rebooting; start it",
-                           handle->name);
-            return FALSE;
-        }
+        if (!lxc_monitor_listens(path, handle->name))
+            return wire_fail(error, WIRE_ERROR_STATE,
+                             "container '%s' stopped instead of rebooting; start it",
+                             handle->name);
         pid_t now = handle->init_pid(handle);
         if (now > 0 && now != before &&
             lxc_state_parse(handle->state(handle)) == GUEST_STATE_RUNNING) {
@@ -318,12 +303,10 @@ static gboolean wait_running(const char *path, LxcHandle *handle, pid_t before, 
                     (int)now);
             return TRUE;
         }
-        if (g_get_monotonic_time() > deadline) {
-            wire_error_set(error, WIRE_ERROR_TIMEOUT,
-                           "container '%s' went down, but did not come up again in time",
-                           handle->name);
-            return FALSE;
-        }
+        if (g_get_monotonic_time() > deadline)
+            return wire_fail(error, WIRE_ERROR_TIMEOUT,
+                             "container '%s' went down, but did not come up again in time",
+                             handle->name);
         g_usleep((gulong)SLICE * 500);
     }
     return FALSE;
@@ -436,10 +419,9 @@ gboolean lxc_act(const GuestSettings *settings, const char *native, GuestAct act
     case GUEST_ACT_SNAPSHOT_DELETE:
         return lxc_snapshot_act(settings, native, act, params, job, error);
     default:
-        wire_error_set(error, WIRE_ERROR_STATE, "container '%s' can't be %s: it %s", name,
-                       guest_act_participle(act),
-                       guest_act_refusal(GUEST_KIND_CT, GUEST_STATE_UNKNOWN, act));
-        return FALSE;
+        return wire_fail(error, WIRE_ERROR_STATE, "container '%s' can't be %s: it %s", name,
+                         guest_act_participle(act),
+                         guest_act_refusal(GUEST_KIND_CT, GUEST_STATE_UNKNOWN, act));
     }
 }
 

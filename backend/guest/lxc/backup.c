@@ -423,12 +423,10 @@ static gboolean lxc_backup(const GuestSettings *settings, const char *native,
     g_autoptr(GPtrArray) mounts = lxc_mounts_read(config);
     g_autoptr(GPtrArray) trees = g_ptr_array_new_with_free_func(tree_free);
     Saving saving = {backup, handle, trees};
-    if (!lxc_mounts_find(mounts, "/")) {
-        wire_error_set(
+    if (!lxc_mounts_find(mounts, "/"))
+        return wire_fail(
             error, WIRE_ERROR_UNAVAILABLE,
             "only containers whose root file system is a directory can be saved so far");
-        return FALSE;
-    }
     g_autofree char *uuid = lxc_config_uuid(config);
     if (uuid)
         json_object_set_new(backup->words, "uuid", json_string(uuid));
@@ -642,12 +640,10 @@ static void restore_uuid(const GuestRestore *restore)
 
 static gboolean restore_beside(const GuestRestore *restore, GError **error)
 {
-    if (!lxc_name_valid(restore->name) || (rmdir(restore->native) < 0 && errno != ENOENT)) {
-        wire_error_set_field(error, WIRE_ERROR_CONFLICT, "name",
-                             "%s can't be a new container: choose another name",
-                             restore->native);
-        return FALSE;
-    }
+    if (!lxc_name_valid(restore->name) || (rmdir(restore->native) < 0 && errno != ENOENT))
+        return wire_fail_field(error, WIRE_ERROR_CONFLICT, "name",
+                               "%s can't be a new container: choose another name",
+                               restore->native);
     g_autoptr(GString) config = restore_files(restore, NULL, error);
     /* It would come up beside the old one, with that one's address. */
     g_autofree char *text = config ? lxc_config_drop(config->str, "lxc.start.auto", "1") : NULL;
@@ -667,16 +663,14 @@ static gboolean restore_over(const GuestSettings *settings, const GuestRestore *
     g_autoptr(GPtrArray) snapshots = lxc_snapshot_names(restore->native);
     if (!handle)
         return FALSE;
-    if (g_strcmp0(handle->state(handle), "STOPPED") != 0 || snapshots->len > 0) {
-        wire_error_set(
+    if (g_strcmp0(handle->state(handle), "STOPPED") != 0 || snapshots->len > 0)
+        return wire_fail(
             error, WIRE_ERROR_STATE,
             snapshots->len > 0
                 ? "container '%s' has snapshots, which belong to its files as they are: "
                   "delete them first, or restore the backup as a new container"
                 : "container '%s' is not off: shut it down first",
             restore->name);
-        return FALSE;
-    }
     g_autoptr(GString) config = restore_files(restore, before, error);
     int directory = config ? lxc_directory_open(path, restore->name, error) : -1;
     if (directory < 0)

@@ -31,18 +31,14 @@ gboolean lxc_volumes(const GuestSettings *settings, const char *native, GuestVol
     if (!text)
         return FALSE;
     g_autofree char *above = g_path_get_dirname(native), *name = g_path_get_basename(native);
-    if (lxc_monitor_listens(above, name)) {
-        wire_error_set(error, WIRE_ERROR_STATE,
-                       "container '%s' can't be copied while it runs: shut it down", name);
-        return FALSE;
-    }
+    if (lxc_monitor_listens(above, name))
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "container '%s' can't be copied while it runs: shut it down", name);
     g_autoptr(GPtrArray) mounts = lxc_mounts_read(text);
-    if (!lxc_mounts_find(mounts, "/")) {
-        wire_error_set(error, WIRE_ERROR_STATE,
-                       "container '%s' can't be copied: its root file system is no directory",
-                       name);
-        return FALSE;
-    }
+    if (!lxc_mounts_find(mounts, "/"))
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "container '%s' can't be copied: its root file system is no directory",
+                         name);
     for (guint i = 0; i < mounts->len; i++) {
         const LxcMount *mount = mounts->pdata[i];
         const StorageAddress address = {STORAGE_AT_FILE, mount->source, NULL, STORAGE_TREE};

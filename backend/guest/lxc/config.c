@@ -202,14 +202,12 @@ static char *read_plain(int file, GError **error)
 char *lxc_config_read(int directory, GError **error)
 {
     int file = openat(directory, "config", O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-    if (file < 0) {
-        wire_error_set(error,
-                       errno == ENOENT  ? WIRE_ERROR_NOT_FOUND
-                       : errno == ELOOP ? WIRE_ERROR_CONFIG
-                                        : WIRE_ERROR_FAILED,
-                       "the configuration could not be opened: %s", g_strerror(errno));
-        return NULL;
-    }
+    if (file < 0)
+        return wire_fail_null(error,
+                              errno == ENOENT  ? WIRE_ERROR_NOT_FOUND
+                              : errno == ELOOP ? WIRE_ERROR_CONFIG
+                                               : WIRE_ERROR_FAILED,
+                              "the configuration could not be opened: %s", g_strerror(errno));
     struct stat status;
     char *text = NULL;
     if (fstat(file, &status) < 0 || !S_ISREG(status.st_mode))
@@ -258,10 +256,9 @@ gboolean lxc_config_prepare(int directory, const char *name, const char *text, G
         return TRUE;
     if (file >= 0)
         (void)unlinkat(directory, name, 0);
-    wire_error_set(error, WIRE_ERROR_STORAGE,
-                   "the new configuration could not be written: %s; nothing was changed",
-                   g_strerror(code));
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STORAGE,
+                     "the new configuration could not be written: %s; nothing was changed",
+                     g_strerror(code));
 }
 
 gboolean lxc_config_write(int directory, const char *before, const char *text, GError **error)
@@ -271,9 +268,8 @@ gboolean lxc_config_write(int directory, const char *before, const char *text, G
     g_autofree char *now = lxc_config_read(directory, NULL);
     if (g_strcmp0(now, before) != 0) {
         (void)unlinkat(directory, NEW_CONFIG, 0);
-        wire_error_set(error, WIRE_ERROR_CONFLICT,
-                       "the configuration was changed by somebody else just now; try again");
-        return FALSE;
+        return wire_fail(error, WIRE_ERROR_CONFLICT,
+                         "the configuration was changed by somebody else just now; try again");
     }
     if (renameat(directory, NEW_CONFIG, directory, "config") < 0) {
         wire_error_set(

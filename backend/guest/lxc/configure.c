@@ -140,13 +140,11 @@ gboolean lxc_change(const char *name, GString *config, const json_t *changes, co
     g_autofree char *root = lxc_mounts_root(config->str);
     if (!check_fields(name, before, changes, error))
         return FALSE;
-    if (!root && guest_fields_tell_inside(changes)) {
-        wire_error_set(
+    if (!root && guest_fields_tell_inside(changes))
+        return wire_fail(
             error, WIRE_ERROR_STATE,
             "the root file system of container '%s' is no directory: set that from inside",
             name);
-        return FALSE;
-    }
     guest_fields_merge(all, changes);
     lxc_fields_put(config, name, changes, all);
     g_autoptr(LxcHandle) tried = lxc_handle_try(config->str, error);

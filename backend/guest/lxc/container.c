@@ -52,10 +52,9 @@ gboolean lxc_native_split(const GuestSettings *settings, const char *native, con
             return TRUE;
         }
     }
-    wire_error_set(error, WIRE_ERROR_NOT_FOUND,
-                   "container '%s' is under none of the configured container paths",
-                   native ? native : "");
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_NOT_FOUND,
+                     "container '%s' is under none of the configured container paths",
+                     native ? native : "");
 }
 
 static void set_missing(GError **error, const char *path, const char *name, int code)
@@ -141,19 +140,16 @@ static LxcHandle *open_handle(const char *path, const char *name, GError **error
 {
     lxc_silence();
     g_autoptr(LxcHandle) handle = lxc_container_new(name, NO_SUCH_PATH);
-    if (!handle || !handle->set_config_path(handle, path)) {
-        wire_error_set(
+    if (!handle || !handle->set_config_path(handle, path))
+        return wire_fail_null(
             error, WIRE_ERROR_FAILED,
             "liblxc could not open the container '%s' in %s; it needs /run/lxc to be "
             "writable",
             name, path);
-        return NULL;
-    }
     if (!handle->load_config(handle, NULL)) {
         g_autofree char *why = explain_refusal(path, name);
-        wire_error_set(error, WIRE_ERROR_CONFIG, "liblxc does not accept %s/%s/config: %s",
-                       path, name, why);
-        return NULL;
+        return wire_fail_null(error, WIRE_ERROR_CONFIG,
+                              "liblxc does not accept %s/%s/config: %s", path, name, why);
     }
     return g_steal_pointer(&handle);
 }
@@ -177,14 +173,12 @@ LxcHandle *lxc_handle_open(const char *path, const char *name, GError **error)
         return NULL;
     gboolean partial = faccessat(directory, "partial", F_OK, AT_SYMLINK_NOFOLLOW) == 0;
     close(directory);
-    if (partial) {
-        wire_error_set(
+    if (partial)
+        return wire_fail_null(
             error, WIRE_ERROR_STATE,
             "container '%s' is still being made; if nobody is making it, 'lxc-destroy "
             "-n %s -P %s' removes what is left",
             name, name, path);
-        return NULL;
-    }
     return open_handle(path, name, error);
 }
 

@@ -55,11 +55,10 @@ static GString *configuration(const char *name, const char *root, const char *in
 
 static gboolean storage_failure(const char *native, GError **error)
 {
-    wire_error_set(error, errno == EEXIST ? WIRE_ERROR_STATE : WIRE_ERROR_STORAGE,
-                   errno == EEXIST ? "%s exists already: its files are of another container"
-                                   : "%s can't be made: %s",
-                   native, g_strerror(errno));
-    return FALSE;
+    return wire_fail(error, errno == EEXIST ? WIRE_ERROR_STATE : WIRE_ERROR_STORAGE,
+                     errno == EEXIST ? "%s exists already: its files are of another container"
+                                     : "%s can't be made: %s",
+                     native, g_strerror(errno));
 }
 
 /* The file is whole when it gets its name, and with it there is a container. */
@@ -73,11 +72,8 @@ gboolean lxc_config_create(const char *native, const char *text, GError **error)
         return storage_failure(native, error);
     g_autofree char *uuid = g_uuid_string_random(), *own = lxc_config_set_uuid(text, uuid);
     g_autofree char *draft = g_build_filename(native, DRAFT, NULL);
-    if (!g_file_set_contents_full(draft, own, -1, G_FILE_SET_CONTENTS_DURABLE, 0640,
-                                  &failure)) {
-        wire_error_set(error, WIRE_ERROR_STORAGE, "%s", failure->message);
-        return FALSE;
-    }
+    if (!g_file_set_contents_full(draft, own, -1, G_FILE_SET_CONTENTS_DURABLE, 0640, &failure))
+        return wire_fail(error, WIRE_ERROR_STORAGE, "%s", failure->message);
     int directory = open(native, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     gboolean good = (directory >= 0 && renameat(directory, DRAFT, directory, "config") == 0 &&
                      fsync(directory) == 0) ||
@@ -130,11 +126,9 @@ gboolean lxc_create(const GuestSettings *settings, const GuestWish *wish, const 
     const char *root = path_of(wish, GUEST_VOLUME_ROOT);
     const char *template = path_of(wish, GUEST_VOLUME_TEMPLATE);
     LxcMapping mapping = {0};
-    if (!root || !template) {
-        wire_error_set(error, WIRE_ERROR_PARAMS,
-                       "a container needs a template and a directory on this node");
-        return FALSE;
-    }
+    if (!root || !template)
+        return wire_fail(error, WIRE_ERROR_PARAMS,
+                         "a container needs a template and a directory on this node");
     if (wire_get_boolean(fields, "unprivileged", TRUE) &&
         !lxc_mapping_find(&mapping, job, error))
         return FALSE;
@@ -146,13 +140,12 @@ gboolean lxc_create(const GuestSettings *settings, const GuestWish *wish, const 
     if (!rootfs)
         return FALSE;
     g_autofree char *init = lxc_rootfs_target_name(rootfs, "sbin/init");
-    if (!init) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "template",
-                             "%s has no /sbin/init, so the container could not start: use the "
-                             "template of a whole system, see 'gantry image ls'",
-                             template);
-        return FALSE;
-    }
+    if (!init)
+        return wire_fail_field(
+            error, WIRE_ERROR_PARAMS, "template",
+            "%s has no /sbin/init, so the container could not start: use the "
+            "template of a whole system, see 'gantry image ls'",
+            template);
     g_autoptr(GString) config = configuration(wish->name, root, init, &mapping);
     g_autoptr(json_t) all = inherit_nameservers(fields, job);
     lxc_fields_put(config, wish->name, all, all);

@@ -28,12 +28,10 @@ enum { NAMES_SHOWN = 30 };
 static gboolean check_params(const char *name, const json_t *params, GError **error)
 {
     const char *confirm = wire_get_string(params, "confirm", "");
-    if (strcmp(confirm, name) != 0) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "confirm",
-                             "container '%s' is not deleted: the name given to be sure is '%s'",
-                             name, confirm);
-        return FALSE;
-    }
+    if (strcmp(confirm, name) != 0)
+        return wire_fail_field(
+            error, WIRE_ERROR_PARAMS, "confirm",
+            "container '%s' is not deleted: the name given to be sure is '%s'", name, confirm);
     return TRUE;
 }
 
@@ -52,11 +50,10 @@ static gboolean check_names(LxcHandle *handle, const json_t *params, gboolean *r
         *root |= strcmp(name, "/") == 0;
         if (strcmp(name, "/") == 0 || lxc_mounts_find(mounts, name))
             continue;
-        wire_error_set_field(
+        return wire_fail_field(
             error, WIRE_ERROR_PARAMS, "disks",
             "container '%s' has no disks named '%s'; 'gantry guest disks' lists them",
             handle->name, name);
-        return FALSE;
     }
     return TRUE;
 }
@@ -65,10 +62,9 @@ static gboolean check_clones(LxcHandle *handle, int directory, GError **error)
 {
     if (faccessat(directory, "lxc_snapshots", F_OK, AT_SYMLINK_NOFOLLOW) < 0)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_STATE,
-                   "container '%s' can't be deleted: clones of it share its root file system",
-                   handle->name);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STATE,
+                     "container '%s' can't be deleted: clones of it share its root file system",
+                     handle->name);
 }
 
 /* ---- what goes ---- */
@@ -235,14 +231,12 @@ static gboolean put_aside(int directory, const char *path, const char *name, jso
 {
     g_autoptr(GDateTime) now = g_date_time_new_now_local();
     g_autofree char *aside = g_date_time_format(now, "config.deleted-%Y%m%d-%H%M%S");
-    if (renameat2(directory, "config", directory, aside, RENAME_NOREPLACE) < 0) {
-        wire_error_set(
+    if (renameat2(directory, "config", directory, aside, RENAME_NOREPLACE) < 0)
+        return wire_fail(
             error, WIRE_ERROR_STORAGE,
             "container '%s' could not be deleted: its configuration could not be put "
             "aside: %s; nothing was changed",
             name, g_strerror(errno));
-        return FALSE;
-    }
     (void)fsync(directory);
     g_autofree char *kept = g_strdup_printf("%s/%s", path, name);
     *result = json_pack("{s:o, s:o}", "kept", wire_string(kept), "config", wire_string(aside));

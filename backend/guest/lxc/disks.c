@@ -92,10 +92,9 @@ static gboolean disks_find(const GuestSettings *settings, const char *native, co
                              .runs = lxc_monitor_listens(subject.path, subject.name)};
         return TRUE;
     }
-    wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "disk",
-                         "container '%s' has no disk '%s'; 'gantry guest disks' lists them",
-                         subject.name, name);
-    return FALSE;
+    return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "disk",
+                           "container '%s' has no disk '%s'; 'gantry guest disks' lists them",
+                           subject.name, name);
 }
 
 /* ---- inside of one that runs ---- */
@@ -234,12 +233,10 @@ static gboolean disks_attach(const GuestSettings *settings, const char *native,
     if (!subject_open(&subject, settings, native, error) ||
         !check_place(&subject, place, error))
         return FALSE;
-    if (volume->address->format != STORAGE_TREE) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "volume",
-                             "%s is a disk for VMs: a container is given a directory",
-                             volume->address->path);
-        return FALSE;
-    }
+    if (volume->address->format != STORAGE_TREE)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "volume",
+                               "%s is a disk for VMs: a container is given a directory",
+                               volume->address->path);
     g_autofree char *config = lxc_mounts_add(subject.config, place, volume->address->path,
                                              wire_get_string(wish, "label", NULL));
     if (!lxc_config_write(subject.directory, subject.config, config, error))
@@ -262,12 +259,10 @@ static gboolean disks_detach(const GuestSettings *settings, const char *native,
         return FALSE;
     g_autoptr(GPtrArray) mounts = lxc_mounts_read(subject.config);
     const LxcMount *mount = lxc_mounts_find(mounts, name);
-    if (!mount || !mount->entry) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "disk",
-                             "container '%s' can't part with %s, its root file system",
-                             subject.name, name);
-        return FALSE;
-    }
+    if (!mount || !mount->entry)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "disk",
+                               "container '%s' can't part with %s, its root file system",
+                               subject.name, name);
     g_autofree char *config = lxc_config_drop(subject.config, LXC_MOUNT_KEY, mount->entry);
     return (!lxc_monitor_listens(subject.path, subject.name) ||
             change_mounts(&subject, NULL, name, error)) &&
@@ -279,11 +274,10 @@ static gboolean disks_detach(const GuestSettings *settings, const char *native,
 static gboolean disks_resize(const GuestSettings *settings, const char *native,
                              const GuestDisk *disk, guint64 size, GError **error)
 {
-    wire_error_set(error, WIRE_ERROR_STATE,
-                   "%s has all the room of its file system: it is of no storage that could "
-                   "limit it",
-                   disk->address.path);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STATE,
+                     "%s has all the room of its file system: it is of no storage that could "
+                     "limit it",
+                     disk->address.path);
 }
 
 static gboolean disks_movable(const GuestSettings *settings, const char *native,
@@ -291,9 +285,8 @@ static gboolean disks_movable(const GuestSettings *settings, const char *native,
 {
     if (!disk->runs)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_STATE,
-                   "the files of a container can't move while it runs: stop it first");
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STATE,
+                     "the files of a container can't move while it runs: stop it first");
 }
 
 static gboolean disks_move(const GuestSettings *settings, const char *native,
@@ -303,22 +296,18 @@ static gboolean disks_move(const GuestSettings *settings, const char *native,
     g_auto(Subject) subject = {0};
     if (!subject_open(&subject, settings, native, error))
         return FALSE;
-    if (lxc_monitor_listens(subject.path, subject.name)) {
-        wire_error_set(error, WIRE_ERROR_STATE,
-                       "somebody has started container '%s' meanwhile: its files stay where "
-                       "they were",
-                       subject.name);
-        return FALSE;
-    }
+    if (lxc_monitor_listens(subject.path, subject.name))
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "somebody has started container '%s' meanwhile: its files stay where "
+                         "they were",
+                         subject.name);
     g_autoptr(GPtrArray) mounts = lxc_mounts_read(subject.config);
     g_autoptr(GString) config = g_string_new(subject.config);
     const LxcMount *mount = lxc_mounts_find(mounts, disk->name);
-    if (!mount) {
-        wire_error_set(error, WIRE_ERROR_CONFLICT,
-                       "somebody has taken %s from container '%s' meanwhile", disk->name,
-                       subject.name);
-        return FALSE;
-    }
+    if (!mount)
+        return wire_fail(error, WIRE_ERROR_CONFLICT,
+                         "somebody has taken %s from container '%s' meanwhile", disk->name,
+                         subject.name);
     lxc_mounts_move(config, mount, to->path);
     return lxc_config_write(subject.directory, subject.config, config->str, error);
 }

@@ -14,9 +14,9 @@ static char *native_new(const GuestSettings *settings, const char *name, GError 
 {
     if (settings->lxc_paths && settings->lxc_paths[0])
         return g_build_filename(settings->lxc_paths[0], name, NULL);
-    wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
-                   "this node's gantryd.yaml names no directory for containers (lxc_paths)");
-    return NULL;
+    return wire_fail_null(
+        error, WIRE_ERROR_UNAVAILABLE,
+        "this node's gantryd.yaml names no directory for containers (lxc_paths)");
 }
 
 static char *native_renamed(const char *native, const char *name)

@@ -169,9 +169,8 @@ gboolean lxc_move_make(const char *native, GError **error)
 {
     if (mkdir(native, 0770) == 0)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_STORAGE, "%s can't be made: %s", native,
-                   g_strerror(errno));
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be made: %s", native,
+                     g_strerror(errno));
 }
 
 /* Most often below the container's directory, but it may be anywhere. */
@@ -187,29 +186,24 @@ gboolean lxc_move_define(const char *native, const char *config, GError **error)
     g_autofree char *rootfs = rootfs_of(native, config);
     g_autoptr(GError) failure = NULL;
     struct stat status;
-    if (stat(rootfs, &status) < 0) {
-        wire_error_set(error, WIRE_ERROR_STORAGE,
-                       "the container's files, %s, are not reached from here: %s", rootfs,
-                       g_strerror(errno));
-        return FALSE;
-    }
+    if (stat(rootfs, &status) < 0)
+        return wire_fail(error, WIRE_ERROR_STORAGE,
+                         "the container's files, %s, are not reached from here: %s", rootfs,
+                         g_strerror(errno));
     /* A node that has made no container yet has no users for them. If it can't get any, the
      * start says so. */
     if (status.st_uid != 0)
         (void)lxc_mapping_find(&(LxcMapping){0}, NULL, NULL);
     /* As liblxc makes it: for who is root in it, and nobody else. */
-    if (chown(native, status.st_uid, status.st_gid) < 0 || chmod(native, 0770) < 0) {
-        wire_error_set(error, WIRE_ERROR_STORAGE, "the owner of %s can't be set: %s", native,
-                       g_strerror(errno));
-        return FALSE;
-    }
+    if (chown(native, status.st_uid, status.st_gid) < 0 || chmod(native, 0770) < 0)
+        return wire_fail(error, WIRE_ERROR_STORAGE, "the owner of %s can't be set: %s", native,
+                         g_strerror(errno));
     if (g_file_set_contents_full(path, config, -1,
                                  G_FILE_SET_CONTENTS_CONSISTENT | G_FILE_SET_CONTENTS_DURABLE,
                                  0640, &failure))
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_STORAGE, "its configuration can't be written: %s",
-                   failure->message);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STORAGE, "its configuration can't be written: %s",
+                     failure->message);
 }
 
 static gboolean rename_config(const char *native, const char *from, const char *to,
@@ -244,10 +238,8 @@ gboolean lxc_move_remove(const char *native, GError **error)
 {
     g_autofree char *path = g_path_get_dirname(native), *name = g_path_get_basename(native);
     g_autofree char *config = g_build_filename(native, "config", NULL);
-    if (g_file_test(config, G_FILE_TEST_EXISTS)) {
-        wire_error_set(error, WIRE_ERROR_CONFLICT, "%s is a container, it was kept", native);
-        return FALSE;
-    }
+    if (g_file_test(config, G_FILE_TEST_EXISTS))
+        return wire_fail(error, WIRE_ERROR_CONFLICT, "%s is a container, it was kept", native);
     return lxc_tree_remove(path, name, error);
 }
 

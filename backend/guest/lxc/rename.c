@@ -28,9 +28,8 @@
 
 static gboolean refuse(GError **error, const char *name, const char *why)
 {
-    wire_error_set(error, WIRE_ERROR_STATE, "container '%s' can't be renamed: it %s", name,
-                   why);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STATE, "container '%s' can't be renamed: it %s", name,
+                     why);
 }
 
 /* Snapshots and overlay clones hold the path of what they were made from. */
@@ -181,14 +180,12 @@ gboolean lxc_rename(const char *path, const char *name, const json_t *params, co
                     json_t **result, GError **error)
 {
     const char *new = wire_get_string(params, "name", "");
-    if (!lxc_name_valid(new)) {
-        wire_error_set_field(
+    if (!lxc_name_valid(new))
+        return wire_fail_field(
             error, WIRE_ERROR_PARAMS, "name",
             "'%s' can't be a container's name: letters, digits, '.', '_' and '-' "
             "can be in it, at most %d, and no '.' comes first",
             new, LXC_NAME_LIMIT);
-        return FALSE;
-    }
     g_autoptr(LxcHandle) handle = lxc_act_open(path, name, GUEST_ACT_RENAME, error);
     int directory = handle ? lxc_directory_open(path, name, error) : -1;
     if (directory < 0)
@@ -206,10 +203,8 @@ gboolean lxc_rename_recover(const char *path, const char *name, const json_t *no
                             const Job *job, char **outcome, GError **error)
 {
     const char *new = wire_get_string(note, "name", "");
-    if (!lxc_name_valid(new)) {
-        wire_error_set(error, WIRE_ERROR_INTERNAL, "the note of a rename holds no name");
-        return FALSE;
-    }
+    if (!lxc_name_valid(new))
+        return wire_fail(error, WIRE_ERROR_INTERNAL, "the note of a rename holds no name");
     int directory = lxc_directory_open(path, name, NULL);
     if (directory >= 0) {
         (void)unlinkat(directory, RENAMED, 0);

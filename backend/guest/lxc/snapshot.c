@@ -82,11 +82,10 @@ static gboolean work_open(Work *work, GError **error)
             old ? lxc_mounts_root(old) : g_strconcat(work->root, ".", work->snapshot, NULL);
     if (work->root && work->copy)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_STATE,
-                   "container '%s' can have no snapshots here: its root file system is no "
-                   "directory",
-                   work->name);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STATE,
+                     "container '%s' can have no snapshots here: its root file system is no "
+                     "directory",
+                     work->name);
 }
 
 static gboolean leave_note(const Work *work, gboolean runs, json_t *staged, GError **error)
@@ -109,11 +108,10 @@ static gboolean act(const Work *work, GuestAct which, GError **error)
 
 static gboolean fail_unknown(const Work *work, GError **error)
 {
-    wire_error_set_field(
+    return wire_fail_field(
         error, WIRE_ERROR_NOT_FOUND, "snapshot",
         "container '%s' has no snapshot '%s'; 'gantry guest snapshots' lists them", work->name,
         work->snapshot);
-    return FALSE;
 }
 
 /* ---- trees ---- */
@@ -213,8 +211,7 @@ static gboolean write_text(const Work *work, const char *name, const char *text,
                                  G_FILE_SET_CONTENTS_CONSISTENT | G_FILE_SET_CONTENTS_DURABLE,
                                  0640, &failure))
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_STORAGE, "%s", failure->message);
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STORAGE, "%s", failure->message);
 }
 
 /* It is there before the copy is, so that a copy without it is never ours. */
@@ -222,9 +219,8 @@ static gboolean make_place(const Work *work, GError **error)
 {
     if (g_mkdir_with_parents(work->place, 0755) == 0)
         return TRUE;
-    wire_error_set(error, WIRE_ERROR_STORAGE, "%s can't be made: %s", work->place,
-                   g_strerror(errno));
-    return FALSE;
+    return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be made: %s", work->place,
+                     g_strerror(errno));
 }
 
 static gboolean copy_trees(const Work *work, GError **error)
@@ -262,11 +258,9 @@ static gboolean release(const Work *work, GError **error)
     g_autofree char *above = g_build_filename(work->native, "snaps", NULL);
     g_autofree char *config = g_build_filename(work->place, "config", NULL);
     g_autoptr(GPtrArray) copies = lxc_snapshot_files(work->native, work->snapshot);
-    if (unlink(config) < 0 && errno != ENOENT) {
-        wire_error_set(error, WIRE_ERROR_STORAGE, "%s can't be removed: %s", config,
-                       g_strerror(errno));
-        return FALSE;
-    }
+    if (unlink(config) < 0 && errno != ENOENT)
+        return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be removed: %s", config,
+                         g_strerror(errno));
     hand_down(work);
     job_progress(work->job, -1, "deleting its files");
     for (guint i = 0; i < copies->len; i++)
@@ -367,11 +361,9 @@ static gboolean check_taking(const Work *work, gboolean runs, GError **error)
 static gboolean take(const Work *work, const json_t *params, GError **error)
 {
     gboolean runs = lxc_monitor_listens(work->path, work->name);
-    if (wire_get_boolean(params, "memory", FALSE)) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "memory",
-                             "the memory of containers can't be taken, only that of VMs");
-        return FALSE;
-    }
+    if (wire_get_boolean(params, "memory", FALSE))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "memory",
+                               "the memory of containers can't be taken, only that of VMs");
     if (!check_taking(work, runs, error) || !leave_note(work, runs, NULL, error) ||
         !make_place(work, error))
         return FALSE;
@@ -452,12 +444,10 @@ static gboolean spares_detached(const Work *work, const Way *way, GError **error
     g_autoptr(GPtrArray) mounts = own_mounts(work->config);
     for (guint i = 0; i < way->places->len; i++) {
         const char *place = way->places->pdata[i];
-        if (access(place, F_OK) == 0 && !lxc_mounts_find_source(mounts, place)) {
-            wire_error_set(error, WIRE_ERROR_STATE,
-                           "that would overwrite the detached volume %s; attach it again first",
-                           place);
-            return FALSE;
-        }
+        if (access(place, F_OK) == 0 && !lxc_mounts_find_source(mounts, place))
+            return wire_fail(
+                error, WIRE_ERROR_STATE,
+                "that would overwrite the detached volume %s; attach it again first", place);
     }
     return TRUE;
 }
@@ -504,11 +494,9 @@ static gboolean exchange(const Work *work, const Way *way, const GPtrArray *from
         if (lxc_monitor_listens(work->path, work->name) && !act(work, GUEST_ACT_STOP, error))
             return FALSE;
         if (renameat2(AT_FDCWD, new, AT_FDCWD, place,
-                      access(place, F_OK) ? RENAME_NOREPLACE : RENAME_EXCHANGE) < 0) {
-            wire_error_set(error, WIRE_ERROR_STORAGE, "%s can't take the place of %s: %s", new,
-                           place, g_strerror(errno));
-            return FALSE;
-        }
+                      access(place, F_OK) ? RENAME_NOREPLACE : RENAME_EXCHANGE) < 0)
+            return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't take the place of %s: %s",
+                             new, place, g_strerror(errno));
     }
     return TRUE;
 }
@@ -602,11 +590,9 @@ gboolean lxc_snapshot_act(const GuestSettings *settings, const char *native, Gue
         return FALSE;
     work.path = path;
     work.name = name;
-    if (!lxc_name_valid(work.snapshot)) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, key, "'%s' is no name of a snapshot",
-                             work.snapshot);
-        return FALSE;
-    }
+    if (!lxc_name_valid(work.snapshot))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, key, "'%s' is no name of a snapshot",
+                               work.snapshot);
     if (!work_open(&work, error))
         return FALSE;
     return which == GUEST_ACT_SNAPSHOT   ? take(&work, params, error)

@@ -65,14 +65,12 @@ static gboolean run_console(const char *path, const char *name,
     if (!handle)
         return FALSE;
     int terminal = -1, hold = open_console(handle, request->take, &terminal);
-    if (hold < 0) {
-        wire_error_set(error, WIRE_ERROR_BUSY, "the console of container '%s' is in use%s",
-                       name,
-                       request->take ? " by somebody outside Gantry, as lxc-console; 'pgrep -a "
-                                       "lxc-console' finds it"
-                                     : "; it can be taken over");
-        return FALSE;
-    }
+    if (hold < 0)
+        return wire_fail(
+            error, WIRE_ERROR_BUSY, "the console of container '%s' is in use%s", name,
+            request->take ? " by somebody outside Gantry, as lxc-console; 'pgrep -a "
+                            "lxc-console' finds it"
+                          : "; it can be taken over");
     if (!has_ttys(handle))
         show_log(handle, request->data);
     lxc_pump_resize(terminal, request->rows, request->columns);
@@ -289,11 +287,9 @@ static gboolean run_attached(const char *path, const char *name,
     if (!handle)
         return FALSE;
     Ends ends;
-    if (!open_ends(handle, request, &ends)) {
-        wire_error_set(error, WIRE_ERROR_FAILED, "no terminal for container '%s': %s", name,
-                       g_strerror(errno));
-        return FALSE;
-    }
+    if (!open_ends(handle, request, &ends))
+        return wire_fail(error, WIRE_ERROR_FAILED, "no terminal for container '%s': %s", name,
+                         g_strerror(errno));
     pid_t process = attach(handle, &program, &ends);
     close_pair(ends.their_input, ends.their_output);
     if (process < 0) {
@@ -314,12 +310,10 @@ static gboolean run_attached(const char *path, const char *name,
     close_pair(pump.input, ends.output);
     int status = reap(process, watch, end == LXC_PUMP_LATE || (exec && end == LXC_PUMP_PERSON));
     close(watch);
-    if (end == LXC_PUMP_LATE) {
-        wire_error_set(error, WIRE_ERROR_TIMEOUT,
-                       "'%s' did not end within %d s in container '%s' and was killed",
-                       request->command[0], seconds, name);
-        return FALSE;
-    }
+    if (end == LXC_PUMP_LATE)
+        return wire_fail(error, WIRE_ERROR_TIMEOUT,
+                         "'%s' did not end within %d s in container '%s' and was killed",
+                         request->command[0], seconds, name);
     *exit_status = status;
     return TRUE;
 }
@@ -331,15 +325,11 @@ gboolean lxc_stream(const GuestSettings *settings, const char *native,
     g_autofree char *name = NULL;
     if (!lxc_native_split(settings, native, &path, &name, error))
         return FALSE;
-    if (request->kind == GUEST_STREAM_EXEC && (!request->command || !request->command[0])) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "command", "no program was named");
-        return FALSE;
-    }
-    if (request->kind == GUEST_STREAM_SHELL && request->rows < 1) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "rows",
-                             "a shell needs a terminal's size");
-        return FALSE;
-    }
+    if (request->kind == GUEST_STREAM_EXEC && (!request->command || !request->command[0]))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "command", "no program was named");
+    if (request->kind == GUEST_STREAM_SHELL && request->rows < 1)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "rows",
+                               "a shell needs a terminal's size");
     (void)signal(SIGPIPE, SIG_IGN); /* a person who left is an end, not a death */
     if (request->kind != GUEST_STREAM_CONSOLE)
         return run_attached(path, name, request, exit_status, error);

@@ -63,13 +63,11 @@ gboolean lxc_mapping_find(LxcMapping *mapping, const Job *job, GError **error)
         job_log(job, "gave the users %s to containers, in /etc/subuid and /etc/subgid", range);
         users = groups = free;
     }
-    if (users != groups) {
-        wire_error_set(
+    if (users != groups)
+        return wire_fail(
             error, WIRE_ERROR_CONFIG,
             "/etc/subuid and /etc/subgid give other numbers to root: give it the same "
             "65536 in both, as root:100000:65536");
-        return FALSE;
-    }
     *mapping = (LxcMapping){(uid_t)users, MAPPED};
     return TRUE;
 }
