@@ -21,7 +21,9 @@ def unused_disk(lab):
         with proves("the guest's page lists the detached disk"):
             console.go("Enter", "Definition +Backups")
             console.go("Tab", "Machine")
-            console.go("End", "unused0 +local:images/vm-300-disk-1.qcow2")
+            # The unused disks come in an answer of their own, and make the page longer.
+            lib.until(lambda: "Unused disks" in console.go("End"), console.screen)
+            console.shows("unused0 +local:images/vm-300-disk-1.qcow2")
     lab.sh("gantry guest delete data --confirm data --all-disks --unused")
 
 
