@@ -1,8 +1,9 @@
 subdir('methods')
 wire_lib = static_library('wire',
   'channel.c', 'error.c', 'message.c', 'method.c', 'method_check.c', 'object.c', 'pump.c', 'ssh_key.c',
-  'text.c', 'version.c',
+  'struct.c', 'text.c', 'version.c',
   'vocabulary.c', method_sources,
   include_directories: root_inc, dependencies: [glib, jansson], pic: true)
-wire = declare_dependency(link_with: wire_lib, include_directories: root_inc,
+subdir('params')
+wire = declare_dependency(link_with: wire_lib, sources: params_headers, include_directories: root_inc,
   dependencies: [glib, jansson])

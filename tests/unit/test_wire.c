@@ -2,6 +2,7 @@
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/method.h"
+#include "backend/wire/params/backup.h"
 #include "backend/wire/pump.h"
 
 #include <string.h>
@@ -233,6 +234,39 @@ static void test_sizes(void)
     }
 }
 
+#define SAMPLE(X)                                                                              \
+    X(STRING, name) X(INTEGER, size) X(BOOLEAN, default_) X(STRINGS, tags) X(NUMBER, share)
+WIRE_STRUCT(Sample, sample, SAMPLE)
+
+static void test_struct(void)
+{
+    g_autoptr(json_t) object = json_pack("{s:s,s:i,s:b,s:[s,s]}", "name", "web", "size", 0,
+                                         "default", 1, "tags", "a", "b");
+    Sample value = sample(object);
+    g_assert_cmpstr(value.name, ==, "web");
+    g_assert_true(value.default_);
+    g_assert_cmpint(WIRE_OR(value, size, 7), ==, 0);
+    g_assert_cmpfloat(WIRE_OR(value, share, 0.5), ==, 0.5);
+    g_assert_true(wire_strings_contain(value.tags, "b"));
+    g_assert_null(wire_strings_at(value.tags, 2));
+    g_autoptr(json_t) again = sample_json(&value);
+    g_assert_true(json_equal(object, again));
+
+    g_autoptr(json_t) wrong = json_pack("{s:i,s:s}", "name", 1, "size", "1");
+    g_assert_null(sample(wrong).name);
+    g_assert_false(sample(wrong).given.size);
+    g_assert_cmpuint(sample(NULL).tags.count, ==, 0);
+}
+
+static void test_method_struct(void)
+{
+    g_autoptr(json_t) params = backup_run_params_json(
+        &(BackupRunParams){.guest = "web", .full = true, .given.full_days = true});
+    g_assert_true(wire_method_check(wire_method_find("backup.run"), params, NULL));
+    g_assert_cmpuint(json_object_size(params), ==, 3);
+    g_assert_cmpstr(backup_run_params(params).guest, ==, "web");
+}
+
 int main(int argc, char **argv)
 {
     g_test_init(&argc, &argv, NULL);
@@ -244,6 +278,8 @@ int main(int argc, char **argv)
     g_test_add_func("/wire/guest-ids", test_guest_ids);
     g_test_add_func("/wire/acts", test_acts);
     g_test_add_func("/wire/channel/turns", test_channel_turns);
+    g_test_add_func("/wire/struct", test_struct);
+    g_test_add_func("/wire/struct/method", test_method_struct);
     g_test_add_func("/wire/pump/half-closed", test_pump_half_closed);
     g_test_add_func("/wire/pump/left-gone", test_pump_left_gone);
     return g_test_run();

@@ -1,0 +1,77 @@
+/* generate DIRECTORY/NOUN.h... - writes the parameters of each noun's methods as structs
+ * (backend/wire/struct.h). Runs when Gantry is built. */
+#include "backend/wire/method.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static const char *member_type(WireType type)
+{
+    switch (type) {
+    case WIRE_TYPE_INTEGER:
+    case WIRE_TYPE_BYTES:
+        return "INTEGER";
+    case WIRE_TYPE_BOOLEAN:
+        return "BOOLEAN";
+    case WIRE_TYPE_STRINGS:
+        return "STRINGS";
+    case WIRE_TYPE_STRING:
+    case WIRE_TYPE_GUEST:
+    case WIRE_TYPE_TASK:
+        break;
+    }
+    return "STRING";
+}
+
+static gboolean is_reserved(const char *name)
+{
+    static const char *const words[] = {"auto",   "default", "for",    "given", "linux",
+                                        "long",   "short",   "static", "stdin", "stdout",
+                                        "stderr", "switch",  "unix",   NULL};
+    return g_strv_contains(words, name);
+}
+
+static void append_struct(GString *header, const WireMethod *method)
+{
+    g_autofree char *name = g_strdelimit(g_strconcat(method->name, "_params", NULL), ".", '_');
+    g_autofree char *macro = g_ascii_strup(name, -1);
+    g_string_append_printf(header, "\n#define %s(X)", macro);
+    for (const WireParameter *parameter = method->parameters; parameter->name; parameter++)
+        g_string_append_printf(header, " \\\n    X(%s, %s%s)", member_type(parameter->type),
+                               parameter->name, is_reserved(parameter->name) ? "_" : "");
+    g_string_append(header, "\nWIRE_STRUCT(");
+    for (const char *letter = name; *letter; letter++)
+        if (*letter != '_')
+            g_string_append_c(header, letter == name || letter[-1] == '_'
+                                          ? g_ascii_toupper(*letter)
+                                          : *letter);
+    g_string_append_printf(header, ", %s, %s)\n", name, macro);
+}
+
+/* A header that stays the same is not touched, so what includes it is not compiled again. */
+static gboolean write_header(const char *path, GError **error)
+{
+    g_autofree char *file = g_path_get_basename(path), *before = NULL;
+    size_t length = strcspn(file, ".");
+    g_autoptr(GString) header = g_string_new("/* Made from backend/wire/methods/. */\n"
+                                             "#pragma once\n\n"
+                                             "#include \"backend/wire/struct.h\"\n");
+    for (const WireMethod *method = wire_methods(); method->name; method++)
+        if (strcspn(method->name, ".") == length && strncmp(method->name, file, length) == 0 &&
+            method->parameters && method->parameters->name)
+            append_struct(header, method);
+    if (g_file_get_contents(path, &before, NULL, NULL) && g_str_equal(before, header->str))
+        return TRUE;
+    return g_file_set_contents(path, header->str, -1, error);
+}
+
+int main(int argc, char **argv)
+{
+    g_autoptr(GError) error = NULL;
+    for (int i = 1; i < argc; i++)
+        if (!write_header(argv[i], &error)) {
+            fprintf(stderr, "%s\n", error->message);
+            return 1;
+        }
+    return 0;
+}

@@ -1,0 +1,10 @@
+params_names = []
+foreach noun : ['audit', 'backup', 'cluster', 'event', 'guest', 'ha', 'hello', 'image', 'migration',
+                'network', 'node', 'notify', 'pool', 'recovery', 'role', 'schedule', 'session',
+                'storage', 'stream', 'task', 'token', 'volume', 'watch']
+  params_names += noun + '.h'
+endforeach
+params_generator = executable('generate', 'generate.c', include_directories: root_inc,
+  link_with: wire_lib, dependencies: [glib, jansson])
+params_headers = custom_target('params', output: params_names,
+  command: [params_generator, '@OUTPUT@'])

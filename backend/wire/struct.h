@@ -1,0 +1,97 @@
+/* wire/struct - JSON objects as C structs, so that a mistyped key does not compile.
+ *
+ *     #define RESIZE_NOTE(X) X(STRING, path) X(INTEGER, bytes)
+ *     WIRE_STRUCT(ResizeNote, resize_note, RESIZE_NOTE)
+ *
+ * declares the struct and two functions:
+ *
+ *     ResizeNote resize_note(const json_t *object);        NULL is an empty object
+ *     json_t *resize_note_json(const ResizeNote *note);    a new object
+ *
+ * The parameters of each method are such a struct, made from its row when Gantry is built:
+ * backend/wire/params/backup.h has BackupRunParams and backup_run_params().
+ *
+ * A struct borrows from the object that it was read from, and needs no freeing. A member that
+ * is absent or of another type is NULL, 0 or false, and so is its flag in `given`. A member is
+ * written when it is given or not zero. A key that is a word of C is a member with a trailing
+ * underscore.
+ */
+#pragma once
+
+#include <glib.h>
+#include <jansson.h>
+#include <stdbool.h>
+#include <stddef.h>
+
+/* A list of strings. All zero is the empty list. */
+typedef struct {
+    gsize count;
+    const json_t *items;
+} WireStrings;
+
+/* NULL past the end: for (gsize i = 0; (tag = wire_strings_at(params.tags, i)); i++) */
+const char *wire_strings_at(WireStrings list, gsize index);
+gboolean wire_strings_contain(WireStrings list, const char *text);
+/* Never NULL; the caller frees it. */
+GStrv wire_strings_dup(WireStrings list);
+/* Borrows an array of strings; anything else is the empty list. */
+WireStrings wire_strings(const json_t *array);
+
+/* The member, or the fallback when it is not given. */
+#define WIRE_OR(value, member, fallback) ((value).given.member ? (value).member : (fallback))
+
+typedef enum {
+    WIRE_MEMBER_STRING,
+    WIRE_MEMBER_INTEGER,
+    WIRE_MEMBER_NUMBER,
+    WIRE_MEMBER_BOOLEAN,
+    WIRE_MEMBER_STRINGS,
+    WIRE_MEMBER_JSON, /* any value, as it is */
+} WireMemberType;
+
+typedef struct {
+    const char *name; /* NULL ends a table */
+    WireMemberType type;
+    size_t offset, given_offset;
+} WireMember;
+
+void wire_struct_read(const WireMember *members, const json_t *object, void *value);
+json_t *wire_struct_write(const WireMember *members, const void *value);
+
+#define WIRE_C_STRING  const char *
+#define WIRE_C_INTEGER gint64
+#define WIRE_C_NUMBER  double
+#define WIRE_C_BOOLEAN bool
+#define WIRE_C_STRINGS WireStrings
+#define WIRE_C_JSON    const json_t *
+
+/* NOLINTBEGIN(bugprone-macro-parentheses): the arguments are types and members */
+#define WIRE_STRUCT_VALUE(type, member) WIRE_C_##type member;
+#define WIRE_STRUCT_GIVEN(type, member) bool member;
+#define WIRE_STRUCT_ROW(type, member)                                                          \
+    {#member, WIRE_MEMBER_##type, offsetof(Self, member), offsetof(Self, given.member)},
+
+#define WIRE_STRUCT(Type, prefix, MEMBERS)                                                     \
+    typedef struct {                                                                           \
+        MEMBERS(WIRE_STRUCT_VALUE)                                                             \
+        struct {                                                                               \
+            MEMBERS(WIRE_STRUCT_GIVEN)                                                         \
+        } given;                                                                               \
+    } Type;                                                                                    \
+    G_GNUC_UNUSED static inline const WireMember *prefix##_members(void)                       \
+    {                                                                                          \
+        typedef Type Self;                                                                     \
+        static const WireMember members[] = {MEMBERS(WIRE_STRUCT_ROW){.name = NULL}};          \
+        return members;                                                                        \
+    }                                                                                          \
+    G_GNUC_UNUSED static inline Type prefix(const json_t *object)                              \
+    {                                                                                          \
+        Type value = {0};                                                                      \
+        wire_struct_read(prefix##_members(), object, &value);                                  \
+        return value;                                                                          \
+    }                                                                                          \
+    G_GNUC_UNUSED static inline json_t *prefix##_json(const Type *value)                       \
+    {                                                                                          \
+        return wire_struct_write(prefix##_members(), value);                                   \
+    }
+/* NOLINTEND(bugprone-macro-parentheses) */
