@@ -1,6 +1,7 @@
 #include "conf/yaml.h"
 
 #include "backend/wire/error.h"
+#include "backend/wire/io.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -322,7 +323,7 @@ ConfNode *conf_yaml_parse(const char *name, const char *text, size_t length, GEr
     return root;
 }
 
-/* At most CONF_SIZE_MAX + 1 bytes; a FIFO or device is refused, not waited for. */
+/* A FIFO or device is refused, not waited for. */
 static GString *read_file(const char *path, GError **error)
 {
     int descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
@@ -330,21 +331,17 @@ static GString *read_file(const char *path, GError **error)
         return wire_fail_null(error, errno == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_CONFIG,
                               "%s: can't be opened: %s", path, g_strerror(errno));
     struct stat status;
-    g_autoptr(GString) text = g_string_new(NULL);
-    char buffer[16384];
-    ssize_t got = -1;
+    GString *text = NULL;
     if (fstat(descriptor, &status) == 0 && !S_ISREG(status.st_mode))
         wire_error_set(error, WIRE_ERROR_CONFIG, "%s: not a regular file", path);
-    else {
-        while ((got = read(descriptor, buffer, sizeof buffer)) > 0 &&
-               text->len <= CONF_SIZE_MAX)
-            g_string_append_len(text, buffer, got);
-        if (got < 0)
-            wire_error_set(error, WIRE_ERROR_CONFIG, "%s: can't be read: %s", path,
-                           g_strerror(errno));
-    }
+    else if (!(text = io_read_rest(descriptor, CONF_SIZE_MAX)) && errno == EFBIG)
+        wire_error_set(error, WIRE_ERROR_CONFIG, "%s: larger than %u bytes", path,
+                       CONF_SIZE_MAX);
+    else if (!text)
+        wire_error_set(error, WIRE_ERROR_CONFIG, "%s: can't be read: %s", path,
+                       g_strerror(errno));
     (void)close(descriptor);
-    return got < 0 ? NULL : g_steal_pointer(&text);
+    return text;
 }
 
 ConfNode *conf_yaml_load(const char *path, GError **error)

@@ -7,11 +7,6 @@
 #define STAMP_LENGTH 22 /* 20261123T101500.123456 */
 #define ID_MAX       128
 
-static const char *const state_names[TASK_STATE_COUNT] = {
-    [TASK_QUEUED] = "queued", [TASK_RUNNING] = "running",     [TASK_DONE] = "done",
-    [TASK_FAILED] = "failed", [TASK_CANCELLED] = "cancelled",
-};
-
 TaskInfo *task_info_new(void)
 {
     TaskInfo *info = g_new0(TaskInfo, 1);
@@ -61,7 +56,7 @@ void task_info_free(TaskInfo *info)
 
 gboolean task_info_ended(const TaskInfo *info)
 {
-    return info->state != TASK_QUEUED && info->state != TASK_RUNNING;
+    return task_state_has_ended(info->state);
 }
 
 static json_t *time_json(double time)
@@ -104,22 +99,6 @@ json_t *task_info_json(const TaskInfo *info, gboolean full)
                             info->result ? json_incref(info->result) : json_null());
     }
     return object;
-}
-
-const char *task_state_name(TaskState state)
-{
-    return (unsigned)state < TASK_STATE_COUNT ? state_names[state] : "?";
-}
-
-gboolean task_state_from_name(const char *name, TaskState *out)
-{
-    for (int i = 0; name && i < TASK_STATE_COUNT; i++) {
-        if (g_str_equal(state_names[i], name)) {
-            *out = (TaskState)i;
-            return TRUE;
-        }
-    }
-    return FALSE;
 }
 
 static GDateTime *parse_stamp(const char *id)

@@ -8,15 +8,7 @@
 
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
-
-typedef enum {
-    TASK_QUEUED,
-    TASK_RUNNING,
-    TASK_DONE,
-    TASK_FAILED,
-    TASK_CANCELLED,
-    TASK_STATE_COUNT
-} TaskState;
+#include "backend/wire/task.h"
 
 typedef struct {
     char *id;     /* 20261123T101500.123456-node1 */
@@ -52,9 +44,6 @@ gboolean task_info_ended(const TaskInfo *info);
 
 /* The object of the wire, without its node; full adds params, without secrets, and result. */
 json_t *task_info_json(const TaskInfo *info, gboolean full);
-
-const char *task_state_name(TaskState state);
-gboolean task_state_from_name(const char *name, TaskState *out);
 
 /* Identifiers: time with microseconds, a dash, the node (letters, digits, - and
  * .). They sort by time and are safe as file names. */

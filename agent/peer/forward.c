@@ -2,21 +2,11 @@
 
 #include "agent/move/purpose.h"
 #include "backend/wire/error.h"
+#include "backend/wire/io.h"
 #include "backend/wire/message.h"
 #include "backend/wire/vocabulary.h"
 
-#include <string.h>
-#include <sys/socket.h>
 #include <unistd.h>
-
-/* Steals what wire_message_*() or json_dumps() made. */
-static gboolean send_line(int client, char *text)
-{
-    g_autofree char *line = g_strconcat(text, "\n", NULL);
-    size_t length = strlen(line);
-    free(text);
-    return send(client, line, length, MSG_NOSIGNAL) == (ssize_t)length;
-}
 
 static PeerStream *reach(const PeerBook *book, const char *own, const json_t *settings,
                          GError **error)
@@ -40,10 +30,10 @@ int peer_forward(PeerBook *book, const char *own, const json_t *settings, int cl
     if (greeting) {
         /* The door there has asked under a number of its own. */
         json_object_set_new(greeting, "id", json_integer(hello));
-        (void)(send_line(client, json_dumps(greeting, WIRE_DUMP)) &&
+        (void)(io_send_line(client, json_dumps(greeting, WIRE_DUMP)) &&
                peer_stream_pump(stream, client, NULL, NULL));
     } else {
-        (void)send_line(client, wire_message_failure(hello, error));
+        (void)io_send_line(client, wire_message_failure(hello, error));
     }
     (void)close(client);
     peer_book_free(book);

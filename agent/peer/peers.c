@@ -3,13 +3,13 @@
 #include "agent/core/door.h"
 #include "backend/peer/ring.h"
 #include "backend/wire/error.h"
+#include "backend/wire/io.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>
 #include <glib-unix.h>
 #include <netinet/in.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -123,13 +123,7 @@ static int settings_file(const Peers *peers, const PeersForward *forward)
                       wire_role_name(forward->role), "hello", (json_int_t)forward->hello,
                       "stream", forward->stream));
     char *text = json_dumps(settings, WIRE_DUMP);
-    int file = memfd_create("gantry-peer", MFD_CLOEXEC);
-    size_t length = strlen(text);
-    if (file >= 0 &&
-        (write(file, text, length) != (ssize_t)length || lseek(file, 0, SEEK_SET) != 0)) {
-        (void)close(file);
-        file = -1;
-    }
+    int file = io_memory_file("gantry-peer", text);
     free(text);
     return file;
 }

@@ -1,6 +1,7 @@
 #include "agent/rpc/bridge.h"
 
 #include "backend/wire/error.h"
+#include "backend/wire/io.h"
 #include "backend/wire/message.h"
 #include "backend/wire/pump.h"
 
@@ -40,40 +41,6 @@ static int connect_agent(const char *path, GError **error)
     return -1;
 }
 
-static gboolean write_line(int descriptor, char *line, GError **error)
-{
-    g_autofree char *text = g_strconcat(line, "\n", NULL);
-    free(line);
-    size_t length = strlen(text);
-    for (size_t done = 0; done < length;) {
-        ssize_t put = write(descriptor, text + done, length - done);
-        if (put < 0 && errno == EINTR)
-            continue;
-        if (put < 0)
-            return wire_fail(error, WIRE_ERROR_FAILED, "writing to the agent: %s",
-                             g_strerror(errno));
-        done += (size_t)put;
-    }
-    return TRUE;
-}
-
-/* Byte by byte, so that nothing of the stream behind the line is swallowed. */
-static gboolean read_line(int descriptor, GString *line, GError **error)
-{
-    char byte;
-    while (line->len < ANSWER_MAX) {
-        ssize_t got = read(descriptor, &byte, 1);
-        if (got < 0 && errno == EINTR)
-            continue;
-        if (got <= 0)
-            break;
-        if (byte == '\n')
-            return TRUE;
-        g_string_append_c(line, byte);
-    }
-    return wire_fail(error, WIRE_ERROR_FAILED, "the agent hung up without an answer");
-}
-
 static gboolean claim_stream(int descriptor, const char *stream, GError **error)
 {
     json_t *params =
@@ -81,12 +48,13 @@ static gboolean claim_stream(int descriptor, const char *stream, GError **error)
                   WIRE_PROTOCOL_MINOR, "client", "gantryd bridge", "stream", stream);
     if (!params)
         return wire_fail(error, WIRE_ERROR_PARAMS, "the stream's name is not UTF-8");
-    if (!write_line(descriptor, wire_message_request(1, "hello", params), error))
-        return FALSE;
-    g_autoptr(GString) line = g_string_new(NULL);
-    if (!read_line(descriptor, line, error))
-        return FALSE;
-    g_autoptr(WireMessage) answer = wire_message_parse(line->str, line->len, error);
+    if (!io_send_line(descriptor, wire_message_request(1, "hello", params)))
+        return wire_fail(error, WIRE_ERROR_FAILED, "writing to the agent: %s",
+                         g_strerror(errno));
+    g_autofree char *line = io_read_line(descriptor, ANSWER_MAX);
+    if (!line)
+        return wire_fail(error, WIRE_ERROR_FAILED, "the agent hung up without an answer");
+    g_autoptr(WireMessage) answer = wire_message_parse(line, strlen(line), error);
     if (answer && answer->kind == WIRE_FAILURE) {
         g_propagate_error(error, g_steal_pointer(&answer->error));
         return FALSE;

@@ -3,13 +3,13 @@
 #include "agent/agent.h"
 #include "agent/core/launch.h"
 #include "backend/wire/error.h"
+#include "backend/wire/io.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <glib-unix.h>
 #include <signal.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/pidfd.h>
 #include <sys/random.h>
 #include <sys/socket.h>
@@ -285,17 +285,11 @@ static gboolean on_child_ended(int child, GIOCondition condition, gpointer user)
     return G_SOURCE_REMOVE;
 }
 
-/* A sealed file with the request: nothing of it shows in the process list. */
+/* A file in memory with the request: nothing of it shows in the process list. */
 static int request_file(const json_t *request)
 {
     char *text = json_dumps(request, WIRE_DUMP);
-    int descriptor = memfd_create("gantry-stream", MFD_CLOEXEC);
-    size_t length = strlen(text);
-    if (descriptor >= 0 && (write(descriptor, text, length) != (ssize_t)length ||
-                            lseek(descriptor, 0, SEEK_SET) != 0)) {
-        close(descriptor);
-        descriptor = -1;
-    }
+    int descriptor = io_memory_file("gantry-stream", text);
     free(text);
     return descriptor;
 }

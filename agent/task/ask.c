@@ -7,7 +7,14 @@
 #include <gio/gunixsocketaddress.h>
 #include <string.h>
 
-enum { HELLO = 1, ASK = 2, ANSWER_SECONDS = 150, AGENT_SECONDS = 60, AGAIN_US = 500000 };
+enum {
+    HELLO = 1,
+    ASK = 2,
+    ANSWER_SECONDS = 150,
+    AGENT_SECONDS = 60,
+    AGAIN_US = 500000,
+    PATIENCE_SECONDS = 900
+};
 
 static gboolean send_line(GSocketConnection *connection, char *line, GError **error)
 {
@@ -88,4 +95,16 @@ json_t *task_ask(const TaskRequest *request, const char *method, json_t *params,
 {
     return ask(wire_get_string(request->settings, "socket", "/run/gantry.sock"), request->id,
                method, params, error);
+}
+
+static json_t *call_for_watch(const TaskWatch *watch, const char *method, json_t *params,
+                              GError **error)
+{
+    return task_ask(watch->user, method, params, error);
+}
+
+TaskWatch task_watch(const TaskRequest *request, const char *id)
+{
+    return (TaskWatch){
+        .call = call_for_watch, .user = request, .id = id, .patience = PATIENCE_SECONDS};
 }

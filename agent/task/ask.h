@@ -4,9 +4,12 @@
 #pragma once
 
 #include "agent/task/kind.h"
+#include "backend/job/await.h"
 
 /* Steals params. */
 json_t *task_ask(const TaskRequest *request, const char *method, json_t *params,
                  GError **error);
-/* The same for who is no task, and asks as the user that runs it. */
+/* A watch on a task of the same agent, for task_await() and task_poll(). */
+TaskWatch task_watch(const TaskRequest *request, const char *id);
+/* As task_ask(), for who is no task, and asks as the user that runs it. */
 json_t *agent_ask(const char *socket, const char *method, json_t *params, GError **error);

@@ -2,10 +2,10 @@
 
 #include "agent/local/task_info.h"
 #include "backend/wire/error.h"
+#include "backend/wire/io.h"
 #include "backend/wire/message.h"
 #include "backend/wire/text.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -13,8 +13,6 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
-
-#define TREE_DEPTH_MAX 8
 
 void task_on_disk_clear(TaskOnDisk *on_disk)
 {
@@ -57,67 +55,20 @@ int task_files_open(int tasks, const char *id, gboolean create, GError **error)
 
 /* Files. */
 
-static gboolean write_all(int fd, const char *data, size_t size)
-{
-    while (size > 0) {
-        ssize_t written = write(fd, data, size);
-        if (written < 0 && errno == EINTR)
-            continue;
-        if (written <= 0)
-            return FALSE;
-        data += written;
-        size -= (size_t)written;
-    }
-    return TRUE;
-}
-
 gboolean task_files_write(int directory, const char *name, const json_t *value, gboolean synced,
                           GError **error)
 {
-    g_autofree char *temporary = g_strconcat(".", name, ".new", NULL);
     char *text = json_dumps(value, JSON_COMPACT | JSON_ENCODE_ANY);
-    int fd = text ? openat(directory, temporary,
-                           O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600)
-                  : -1;
-    gboolean done = fd >= 0 && write_all(fd, text, strlen(text)) &&
-                    (!synced || fsync(fd) == 0) &&
-                    renameat(directory, temporary, directory, name) == 0 &&
-                    (!synced || fsync(directory) == 0);
+    gboolean done = text && io_replace_file(directory, name, text, strlen(text), 0600, synced);
     if (!done)
         set_file_error(error, "written", name);
-    if (fd >= 0)
-        (void)close(fd);
     free(text);
     return done;
 }
 
-/* A regular file as a whole; NULL when it is larger or not there. */
-static GString *read_file(int directory, const char *name, size_t max)
-{
-    int fd = openat(directory, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
-    struct stat info;
-    if (fd < 0)
-        return NULL;
-    GString *text = NULL;
-    if (fstat(fd, &info) < 0 || !S_ISREG(info.st_mode)) {
-        errno = EINVAL;
-    } else if ((guint64)info.st_size > max) {
-        errno = EFBIG;
-    } else {
-        text = g_string_sized_new((gsize)info.st_size);
-        g_string_set_size(text, (gsize)info.st_size);
-        ssize_t got = pread(fd, text->str, text->len, 0);
-        g_string_set_size(text, got > 0 ? (gsize)got : 0);
-    }
-    int code = errno;
-    (void)close(fd);
-    errno = code;
-    return text;
-}
-
 json_t *task_files_read(int directory, const char *name, size_t max, GError **error)
 {
-    g_autoptr(GString) text = read_file(directory, name, max);
+    g_autoptr(GString) text = io_read_file(directory, name, max);
     if (!text) {
         set_file_error(error, "read", name);
         return NULL;
@@ -201,7 +152,7 @@ gboolean task_files_log(int directory, guint64 max, const char *line)
     g_autofree char *clean = wire_text_clean(line, -1, FALSE);
     g_autofree char *full = g_strdup_printf("%s %s\n", stamp, clean);
     gboolean written = fstat(fd, &info) == 0 && (guint64)info.st_size + strlen(full) <= max &&
-                       write_all(fd, full, strlen(full));
+                       io_write_text(fd, full);
     (void)close(fd);
     return written;
 }
@@ -317,28 +268,3 @@ void task_files_kill_session(pid_t session, const char *id)
 }
 
 /* Removal. */
-
-static gboolean remove_tree(int parent, const char *name, int depth)
-{
-    int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
-    DIR *directory = fd >= 0 && depth > 0 ? fdopendir(fd) : NULL;
-    if (!directory) {
-        if (fd >= 0)
-            (void)close(fd);
-        return FALSE;
-    }
-    const struct dirent *entry;
-    while ((entry = readdir(directory))) {
-        if (g_str_equal(entry->d_name, ".") || g_str_equal(entry->d_name, ".."))
-            continue;
-        if (unlinkat(fd, entry->d_name, 0) < 0 && errno == EISDIR)
-            (void)remove_tree(fd, entry->d_name, depth - 1);
-    }
-    (void)closedir(directory);
-    return unlinkat(parent, name, AT_REMOVEDIR) == 0;
-}
-
-gboolean task_files_remove(int tasks, const char *id)
-{
-    return task_id_check(id) && remove_tree(tasks, id, TREE_DEPTH_MAX);
-}

@@ -76,6 +76,3 @@ char *task_files_log_piece(int tasks, const char *id, guint64 offset, guint64 *n
  * carry the task's identifier in their environment. Waits for their end, but only two seconds
  * for one that a hung storage holds. */
 void task_files_kill_session(pid_t session, const char *id);
-
-/* Removes the directory and what is in it. */
-gboolean task_files_remove(int tasks, const char *id);

@@ -1,4 +1,5 @@
 #include "agent/task/engine_private.h"
+#include "backend/storage/tree.h"
 
 #include <dirent.h>
 #include <fcntl.h>
@@ -29,8 +30,9 @@ static void run_clean(DiskWork *work)
             continue;
         g_auto(TaskOnDisk) on_disk;
         task_files_find(tasks, entry->d_name, &on_disk);
+        g_autofree char *path = g_build_filename(work->engine->directory, entry->d_name, NULL);
         if (on_disk.life != TASK_LIFE_ALIVE)
-            (void)task_files_remove(tasks, entry->d_name);
+            (void)tree_remove(path, NULL);
     }
     (void)closedir(directory);
 }

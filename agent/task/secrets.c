@@ -1,6 +1,7 @@
 #include "agent/task/secrets.h"
 
 #include "backend/wire/error.h"
+#include "backend/wire/io.h"
 #include "backend/wire/message.h"
 #include "backend/wire/method.h"
 
@@ -8,7 +9,6 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 /* A request lists the names of its secrets under this key. */
@@ -16,17 +16,13 @@
 
 static int write_to_memory(const json_t *secrets, GError **error)
 {
-    int file = memfd_create("gantry-secrets", MFD_CLOEXEC);
     char *text = json_dumps(secrets, JSON_COMPACT);
-    gboolean good =
-        file >= 0 && text && pwrite(file, text, strlen(text), 0) == (ssize_t)strlen(text);
-    if (!good)
+    int file = text ? io_memory_file("gantry-secrets", text) : -1;
+    if (file < 0)
         wire_error_set(error, WIRE_ERROR_FAILED,
                        "the task's process can't be given its input: %s", g_strerror(errno));
-    if (!good && file >= 0)
-        (void)close(file);
     free(text);
-    return good ? file : -1;
+    return file;
 }
 
 int task_secrets_extract(json_t *request, gboolean recover, GError **error)

@@ -12,9 +12,7 @@
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
-#include <string.h>
-
-enum { STEPS_MAX = 256, LOOK_SECONDS = 2 };
+enum { STEPS_MAX = 256 };
 
 static json_t *read_steps(const json_t *params, GError **error)
 {
@@ -72,30 +70,11 @@ static gboolean check(TaskStart *start, GError **error)
 static gboolean await_task(const TaskRequest *request, const char *id, gboolean own,
                            const Job *job, GError **error)
 {
-    while (job_continue(job, error)) {
-        g_autoptr(GError) failure = NULL;
-        g_autoptr(json_t) task =
-            task_ask(request, "task.wait",
-                     json_pack("{s:s,s:i}", "task", id, "timeout", LOOK_SECONDS), &failure);
-        const char *state = wire_get_string(task, "state", "running");
-        if (failure && wire_error_code(failure) == WIRE_ERROR_NOT_FOUND) {
-            g_propagate_error(error, g_steal_pointer(&failure));
-            return FALSE;
-        }
-        if (failure && wire_error_code(failure) != WIRE_ERROR_TIMEOUT)
-            g_usleep(G_USEC_PER_SEC); /* the agent restarts, and the task goes on */
-        if (strcmp(state, "running") == 0 || strcmp(state, "queued") == 0)
-            continue;
-        const json_t *warnings = json_object_get(json_object_get(task, "result"), "warnings");
-        for (size_t i = 0; i < json_array_size(warnings); i++)
-            job_warn(job, "%s", json_string_value(json_array_get(warnings, i)));
-        if (strcmp(state, "done") == 0)
-            return TRUE;
-        return wire_fail(error, WIRE_ERROR_FAILED, "%s", wire_get_string(task, "error", state));
-    }
-    if (own)
-        json_decref(task_ask(request, "task.cancel", json_pack("{s:s}", "task", id), NULL));
-    return FALSE;
+    g_auto(TaskWatch) watch = task_watch(request, id);
+    watch.owned = own;
+    gboolean done = task_await(&watch, 0, job, error);
+    task_pass_warnings(&watch, job, NULL);
+    return done;
 }
 
 static gboolean run_step(const TaskRequest *request, const json_t *step, const Job *job,

@@ -1,6 +1,7 @@
 #include "backend/corosync/files.h"
 
 #include "backend/wire/error.h"
+#include "backend/wire/io.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -29,42 +30,16 @@ int corosync_directory_open(const char *path, GError **error)
 
 /* ---- reading ---- */
 
-static gboolean read_all(int file, char *buffer, size_t size, size_t *length)
-{
-    *length = 0;
-    while (*length < size) {
-        ssize_t got = read(file, buffer + *length, size - *length);
-        if (got < 0 && errno == EINTR)
-            continue;
-        if (got < 0)
-            return FALSE;
-        if (got == 0)
-            break;
-        *length += (size_t)got;
-    }
-    return TRUE;
-}
-
-/* At most max bytes; one more is read to know that there are no more. */
 static GBytes *load(int directory, const char *name, size_t max, GError **error)
 {
-    int file = openat(directory, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
-    if (file < 0) {
-        failed(error, "reading", name);
-        return NULL;
-    }
-    g_autofree char *buffer = g_malloc(max + 1);
-    size_t length;
-    gboolean good = read_all(file, buffer, max + 1, &length);
-    if (!good)
-        failed(error, "reading", name);
-    (void)close(file);
-    if (!good)
-        return NULL;
-    if (length > max)
+    GString *data = io_read_file(directory, name, max);
+    if (data)
+        return g_string_free_to_bytes(data);
+    if (errno == EFBIG)
         return wire_fail_null(error, WIRE_ERROR_LIMIT, "%s is larger than %zu bytes", name,
                               max);
-    return g_bytes_new_take(g_steal_pointer(&buffer), length);
+    (void)failed(error, "reading", name);
+    return NULL;
 }
 
 CorosyncText *corosync_file_load(int directory, const char *name, GError **error)
@@ -82,20 +57,6 @@ gboolean corosync_file_exists(int directory, const char *name)
 
 /* ---- writing ---- */
 
-static gboolean write_all(int file, const char *data, size_t size)
-{
-    while (size > 0) {
-        ssize_t put = write(file, data, size);
-        if (put < 0 && errno == EINTR)
-            continue;
-        if (put < 0)
-            return FALSE;
-        data += put;
-        size -= (size_t)put;
-    }
-    return TRUE;
-}
-
 static gboolean sync_directory(int directory, const char *name, GError **error)
 {
     return fsync(directory) == 0 || failed(error, "writing the directory of", name);
@@ -110,7 +71,8 @@ gboolean corosync_file_write(int directory, const char *name, const void *data, 
         openat(directory, beside, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (file < 0)
         return failed(error, "writing", name);
-    gboolean good = fchmod(file, mode) == 0 && write_all(file, data, size) && fsync(file) == 0;
+    gboolean good =
+        fchmod(file, mode) == 0 && io_write_all(file, data, size) && fsync(file) == 0;
     int code = errno;
     if (close(file) < 0 && good) {
         code = errno;

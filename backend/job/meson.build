@@ -1,2 +1,2 @@
-job_lib = static_library('job', 'job.c', include_directories: root_inc, dependencies: wire)
+job_lib = static_library('job', 'await.c', 'job.c', include_directories: root_inc, dependencies: wire)
 job = declare_dependency(link_with: job_lib, dependencies: wire)

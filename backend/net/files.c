@@ -1,7 +1,9 @@
 #include "backend/net/files.h"
 
 #include "backend/net/interfaces.h"
+#include "backend/storage/tree.h"
 #include "backend/wire/error.h"
+#include "backend/wire/io.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -62,17 +64,6 @@ char *net_file_read(const char *path, GError **error)
     return wire_fail_null(error, WIRE_ERROR_CONFIG, "%s is no text", path);
 }
 
-static gboolean sync_directory(const char *path, GError **error)
-{
-    int directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    gboolean good = directory >= 0 && fsync(directory) == 0;
-    if (!good)
-        failed(error, "writing", path);
-    if (directory >= 0)
-        (void)close(directory);
-    return good;
-}
-
 static gboolean write_whole(const char *path, const char *text, mode_t mode, GError **error)
 {
     g_autoptr(GError) failure = NULL;
@@ -84,7 +75,7 @@ static gboolean write_whole(const char *path, const char *text, mode_t mode, GEr
     /* The umask does not count for what people expect to read. */
     if (chmod(path, mode) < 0)
         return failed(error, "writing", path);
-    return sync_directory(parent, error);
+    return io_sync_path(parent) || failed(error, "writing", parent);
 }
 
 gboolean net_file_write(const char *path, const char *text, GError **error)
@@ -112,20 +103,6 @@ gint64 net_trial_now(void)
     struct timespec now;
     (void)clock_gettime(CLOCK_BOOTTIME, &now);
     return now.tv_sec;
-}
-
-/* Removes a directory that holds files only. */
-static void remove_directory(const char *path)
-{
-    GDir *directory = g_dir_open(path, 0, NULL);
-    const char *name;
-    while (directory && (name = g_dir_read_name(directory))) {
-        g_autofree char *file = g_build_filename(path, name, NULL);
-        (void)g_unlink(file);
-    }
-    if (directory)
-        g_dir_close(directory);
-    (void)g_rmdir(path);
 }
 
 static gboolean write_in(const char *directory, const char *name, const char *text,
@@ -164,7 +141,7 @@ static gboolean rename_place(const char *from, const char *to, GError **error)
 {
     g_autofree char *parent = g_path_get_dirname(to);
     return (g_rename(from, to) == 0 || failed(error, "writing", to)) &&
-           sync_directory(parent, error);
+           (io_sync_path(parent) || failed(error, "writing", parent));
 }
 
 gboolean net_trial_begin(const char *state, const char *task, const GPtrArray *files,
@@ -177,7 +154,7 @@ gboolean net_trial_begin(const char *state, const char *task, const GPtrArray *f
         return wire_fail(error, WIRE_ERROR_BUSY,
                          "another change of the networks waits for its confirmation, or for "
                          "being undone: see gantry task ls");
-    remove_directory(fresh);
+    (void)tree_remove(fresh, NULL);
     if (g_mkdir_with_parents(fresh, 0700) < 0)
         return failed(error, "making", fresh);
     return copy_files(fresh, files, error) && write_in(fresh, TASK, task, error) &&
@@ -225,7 +202,7 @@ gboolean net_trial_confirm(const char *state, const char *task, GError **error)
             "before");
     if (!trial.deadline)
         return wire_fail(error, WIRE_ERROR_STATE, "the new network is not in force yet");
-    remove_directory(confirmed);
+    (void)tree_remove(confirmed, NULL);
     return rename_place(pending, confirmed, error);
 }
 
@@ -270,10 +247,10 @@ gboolean net_trial_undo(const char *state, gboolean *undone, GError **error)
     g_autofree char *done = place_of(state, "undone");
     if (!net_trial_withdraw(state, &there, error))
         return FALSE;
-    remove_directory(done);
+    (void)tree_remove(done, NULL);
     if (there && (!put_back(undoing, error) || !rename_place(undoing, done, error)))
         return FALSE;
-    remove_directory(done);
+    (void)tree_remove(done, NULL);
     if (undone)
         *undone = there;
     return TRUE;

@@ -11,17 +11,15 @@
  *            series f64 sum and u32 count of the slot under way, and its points as f32
  */
 #include "backend/node/history.h"
+#include "backend/wire/io.h"
 
 #include "backend/node/history_ring.h"
 #include "backend/wire/error.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <math.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 static const char magic[8] = {'G', 'A', 'N', 'T', 'R', 'Y', 'H', '\n'};
 
@@ -342,66 +340,22 @@ static gboolean refuse_file(GError **error, const char *doing, const char *name)
                      "can't %s the history %s: %s", doing, name, g_strerror(errno));
 }
 
-static gboolean write_all(int descriptor, const guint8 *data, size_t length)
-{
-    while (length) {
-        ssize_t wrote = write(descriptor, data, length);
-        if (wrote < 0 && errno == EINTR)
-            continue;
-        if (wrote <= 0)
-            return FALSE;
-        data += wrote;
-        length -= (size_t)wrote;
-    }
-    return TRUE;
-}
-
 gboolean history_file_write(int directory, const char *name, GBytes *bytes, GError **error)
 {
-    g_autofree char *fresh = g_strconcat(name, ".new", NULL);
     size_t length;
     const guint8 *data = g_bytes_get_data(bytes, &length);
-    int descriptor =
-        openat(directory, fresh, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0640);
-    if (descriptor < 0)
-        return refuse_file(error, "make", fresh);
-    gboolean written = write_all(descriptor, data, length) && fsync(descriptor) == 0;
-    int reason = errno;
-    (void)close(descriptor);
-    if (written && renameat(directory, fresh, directory, name) == 0 && fsync(directory) == 0)
-        return TRUE;
-    if (written)
-        reason = errno;
-    (void)unlinkat(directory, fresh, 0);
-    errno = reason;
-    return refuse_file(error, "write", name);
+    return io_replace_file(directory, name, data, length, 0640, TRUE) ||
+           refuse_file(error, "write", name);
 }
 
 GBytes *history_file_read(int directory, const char *name, GError **error)
 {
-    int descriptor = openat(directory, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-    struct stat status;
-    if (descriptor < 0 || fstat(descriptor, &status) < 0) {
-        (void)refuse_file(error, "open", name);
-        if (descriptor >= 0)
-            (void)close(descriptor);
-        return NULL;
-    }
-    if (!S_ISREG(status.st_mode) || status.st_size > HISTORY_FILE_MAX) {
-        (void)close(descriptor);
+    GString *data = io_read_file(directory, name, HISTORY_FILE_MAX);
+    if (data)
+        return g_string_free_to_bytes(data);
+    if (errno == EINVAL || errno == EFBIG)
         return wire_fail_null(error, WIRE_ERROR_STORAGE, "%s is no file of at most %u bytes",
                               name, HISTORY_FILE_MAX);
-    }
-    size_t length = (size_t)status.st_size, have = 0;
-    g_autofree guint8 *data = g_malloc(MAX(length, 1));
-    while (have < length) {
-        ssize_t got = read(descriptor, data + have, length - have);
-        if (got < 0 && errno == EINTR)
-            continue;
-        if (got <= 0)
-            break; /* a shorter one is told by its header */
-        have += (size_t)got;
-    }
-    (void)close(descriptor);
-    return g_bytes_new_take(g_steal_pointer(&data), have);
+    (void)refuse_file(error, "read", name);
+    return NULL;
 }

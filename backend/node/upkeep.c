@@ -4,6 +4,7 @@
 #include "backend/proc/proc.h"
 #include "backend/proc/program.h"
 #include "backend/wire/error.h"
+#include "backend/wire/io.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -45,18 +46,9 @@ static GPtrArray *read_file(const char *path, guint lines)
     }
     off_t start = MAX(status.st_size - TAIL_MAX, 0);
     g_autofree char *text = g_malloc(TAIL_MAX);
-    size_t length = 0;
-    while (length < TAIL_MAX) {
-        ssize_t got =
-            pread(descriptor, text + length, TAIL_MAX - length, start + (off_t)length);
-        if (got < 0 && errno == EINTR)
-            continue;
-        if (got <= 0)
-            break;
-        length += (size_t)got;
-    }
+    ssize_t length = io_read_up_to_at(descriptor, text, TAIL_MAX, start);
     (void)close(descriptor);
-    return node_text_tail(text, length, lines, NODE_LOG_LINE_MAX);
+    return node_text_tail(text, (size_t)MAX(length, 0), lines, NODE_LOG_LINE_MAX);
 }
 
 /* "<6>[ 12.3] ..." without its level. */

@@ -1,12 +1,12 @@
 #include "backend/proc/program.h"
 
 #include "backend/wire/error.h"
+#include "backend/wire/io.h"
 
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -38,14 +38,7 @@ static void set_up(gpointer parent)
 /* A file in memory, so that nobody has to wait until it is read. -1: nothing. */
 static int open_input(const Program *program)
 {
-    size_t length = program->input ? strlen(program->input) : 0;
-    int file = length ? memfd_create("input", MFD_CLOEXEC) : -1;
-    if (file >= 0 && (write(file, program->input, length) != (ssize_t)length ||
-                      lseek(file, 0, SEEK_SET) != 0)) {
-        (void)close(file);
-        return -1;
-    }
-    return file;
+    return program->input && *program->input ? io_memory_file("input", program->input) : -1;
 }
 
 static const char *program_package(const char *name)

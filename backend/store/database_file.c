@@ -2,6 +2,7 @@
 
 #include "backend/store/database_statement.h"
 #include "backend/wire/error.h"
+#include "backend/wire/io.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -117,17 +118,6 @@ static gboolean create_file(const char *path, GError **error)
     return TRUE;
 }
 
-static gboolean sync_path(const char *path)
-{
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    gboolean synced = fd >= 0 && fsync(fd) == 0;
-    int cause = errno;
-    if (fd >= 0)
-        (void)close(fd);
-    errno = cause;
-    return synced;
-}
-
 /* In case the migration goes wrong. Under its name a copy is whole and on disk. */
 static gboolean copy_before_migration(sqlite3 *handle, const char *path, gint64 version,
                                       GError **error)
@@ -141,7 +131,8 @@ static gboolean copy_before_migration(sqlite3 *handle, const char *path, gint64 
     (void)unlink(partial);
     database_bind_text(statement, 1, partial);
     gboolean written = create_file(partial, error) && database_execute(statement, error);
-    if (written && sync_path(partial) && rename(partial, copy) == 0 && sync_path(directory))
+    if (written && io_sync_path(partial) && rename(partial, copy) == 0 &&
+        io_sync_path(directory))
         return TRUE;
     if (written)
         set_error_for(error, copy, SQLITE_IOERR, errno, "can't be written");

@@ -1,5 +1,7 @@
 #include "tui/connection/agent.h"
 
+#include "backend/wire/io.h"
+
 #include <errno.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -30,21 +32,6 @@ struct Agent {
 
 /* ---- messages ---- */
 
-static gboolean move_all(int descriptor, guint8 *bytes, gsize length, gboolean out)
-{
-    while (length > 0) {
-        ssize_t moved = out ? send(descriptor, bytes, length, MSG_NOSIGNAL)
-                            : read(descriptor, bytes, length);
-        if (moved < 0 && errno == EINTR)
-            continue;
-        if (moved <= 0)
-            return FALSE;
-        bytes += moved;
-        length -= (gsize)moved;
-    }
-    return TRUE;
-}
-
 static void put_number(GByteArray *message, gsize number)
 {
     guint32 big = GUINT32_TO_BE((guint32)number);
@@ -60,19 +47,19 @@ static void put_bytes(GByteArray *message, const void *bytes, gsize length)
 static gboolean send_message(int descriptor, const GByteArray *message)
 {
     guint32 length = GUINT32_TO_BE(message->len);
-    return move_all(descriptor, (guint8 *)&length, sizeof length, TRUE) &&
-           move_all(descriptor, message->data, message->len, TRUE);
+    return io_send_all(descriptor, &length, sizeof length) &&
+           io_send_all(descriptor, message->data, message->len);
 }
 
 static GByteArray *receive_message(int descriptor)
 {
     guint32 length;
-    if (!move_all(descriptor, (guint8 *)&length, sizeof length, FALSE) ||
-        GUINT32_FROM_BE(length) == 0 || GUINT32_FROM_BE(length) > MESSAGE_MAX)
+    if (!io_read_all(descriptor, &length, sizeof length) || GUINT32_FROM_BE(length) == 0 ||
+        GUINT32_FROM_BE(length) > MESSAGE_MAX)
         return NULL;
     GByteArray *message = g_byte_array_new();
     g_byte_array_set_size(message, GUINT32_FROM_BE(length));
-    if (move_all(descriptor, message->data, message->len, FALSE))
+    if (io_read_all(descriptor, message->data, message->len))
         return message;
     g_byte_array_unref(message);
     return NULL;

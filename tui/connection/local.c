@@ -1,6 +1,7 @@
 #include "tui/connection/local.h"
 
 #include "backend/wire/error.h"
+#include "backend/wire/io.h"
 #include "backend/wire/message.h"
 #include "backend/wire/pump.h"
 #include "config.h"
@@ -77,22 +78,6 @@ static gboolean wait_for(int descriptor, short events, int milliseconds)
     return ready > 0;
 }
 
-static gboolean write_all(int descriptor, const char *bytes, size_t length)
-{
-    while (length > 0) {
-        ssize_t put = send(descriptor, bytes, length, MSG_NOSIGNAL);
-        if (put > 0) {
-            bytes += put;
-            length -= (size_t)put;
-        } else if (put < 0 && errno == EAGAIN) {
-            (void)wait_for(descriptor, POLLOUT, -1);
-        } else if (put == 0 || errno != EINTR) {
-            return FALSE;
-        }
-    }
-    return TRUE;
-}
-
 /* Reads up to and with the newline and not a byte more: the stream follows. */
 static gboolean hello_accepted(int descriptor)
 {
@@ -120,7 +105,8 @@ static gboolean hello_accepted(int descriptor)
 static gpointer carry(gpointer user)
 {
     Pump *self = user;
-    if (write_all(self->agent, self->hello, strlen(self->hello)) && hello_accepted(self->agent))
+    if (io_send_all(self->agent, self->hello, strlen(self->hello)) &&
+        hello_accepted(self->agent))
         (void)pump_run((PumpEnd){self->pair, self->pair}, (PumpEnd){self->agent, self->agent},
                        NULL);
     close(self->agent);

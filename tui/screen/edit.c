@@ -1,6 +1,7 @@
 #include "tui/screen/edit.h"
 
 #include "backend/wire/error.h"
+#include "backend/wire/io.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -46,24 +47,15 @@ gboolean edit_file(const char *path, GError **error)
 
 static char *read_whole(int descriptor, const char *path, gsize max, GError **error)
 {
-    g_autoptr(GString) text = g_string_new(NULL);
-    char piece[4096];
-    ssize_t got;
-    while ((got = read(descriptor, piece, sizeof piece)) != 0 && text->len <= max) {
-        if (got > 0)
-            g_string_append_len(text, piece, got);
-        else if (errno != EINTR) {
-            return wire_fail_null(error, WIRE_ERROR_FAILED, "%s: %s", path, g_strerror(errno));
-        }
-    }
-    if (text->len > max)
-        wire_error_set(error, WIRE_ERROR_LIMIT, "%s: more than %" G_GSIZE_FORMAT " bytes", path,
-                       max);
-    else if (!g_utf8_validate(text->str, (gssize)text->len, NULL))
-        wire_error_set(error, WIRE_ERROR_PARAMS, "%s is not UTF-8", path);
-    else
-        return g_string_free(g_steal_pointer(&text), FALSE);
-    return NULL;
+    g_autoptr(GString) text = io_read_rest(descriptor, max);
+    if (!text && errno == EFBIG)
+        return wire_fail_null(error, WIRE_ERROR_LIMIT,
+                              "%s: more than %" G_GSIZE_FORMAT " bytes", path, max);
+    if (!text)
+        return wire_fail_null(error, WIRE_ERROR_FAILED, "%s: %s", path, g_strerror(errno));
+    if (!g_utf8_validate(text->str, (gssize)text->len, NULL))
+        return wire_fail_null(error, WIRE_ERROR_PARAMS, "%s is not UTF-8", path);
+    return g_string_free(g_steal_pointer(&text), FALSE);
 }
 
 char *edit_read_file(const char *path, gsize max, GError **error)
@@ -102,15 +94,9 @@ char *edit_keep(const char *text, const char *name)
     int descriptor = g_file_open_tmp(name, &path, NULL);
     if (descriptor < 0)
         return NULL;
-    size_t length = strlen(text), written = 0;
-    while (written < length) {
-        ssize_t put = write(descriptor, text + written, length - written);
-        if (put < 0 && errno != EINTR)
-            break;
-        written += put > 0 ? (size_t)put : 0;
-    }
+    gboolean written = io_write_text(descriptor, text);
     (void)close(descriptor);
-    if (written == length)
+    if (written)
         return g_steal_pointer(&path);
     (void)g_unlink(path);
     return NULL;

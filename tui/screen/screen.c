@@ -1,3 +1,4 @@
+#include "backend/wire/io.h"
 #include "tui/screen/private.h"
 #include "tui/screen/stop.h"
 
@@ -526,12 +527,5 @@ void screen_set_mouse(Screen *screen, bool on)
 void screen_send(Screen *screen, const char *bytes, size_t length)
 {
     (void)fflush(screen->paint);
-    int file = fileno(screen->paint);
-    while (length > 0) {
-        ssize_t n = write(file, bytes, length);
-        if (n <= 0)
-            return;
-        bytes += n;
-        length -= (size_t)n;
-    }
+    (void)io_write_all(fileno(screen->paint), bytes, length);
 }

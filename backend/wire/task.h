@@ -1,0 +1,21 @@
+/* wire/task - the states of a task, and a task as task.show, task.wait and task.list give it.
+ * To wait for one, see backend/job/await.h. */
+#pragma once
+
+#include "backend/wire/struct.h"
+
+typedef enum {
+    TASK_QUEUED,
+    TASK_RUNNING,
+    TASK_DONE,
+    TASK_FAILED,
+    TASK_CANCELLED,
+    TASK_STATE_COUNT
+} TaskState;
+
+const char *task_state_name(TaskState state);
+gboolean task_state_from_name(const char *name, TaskState *out);
+gboolean task_state_has_ended(TaskState state);
+
+/* The state of a task's object. NULL, or one whose state is unknown, has failed. */
+TaskState task_state_of(const json_t *task);
