@@ -4,9 +4,9 @@
  * can't be saved stops no other one. */
 #include "agent/backup/choice.h"
 #include "agent/backup/old.h"
+#include "agent/backup/place.h"
 #include "agent/backup/tasks.h"
 #include "agent/task/ask.h"
-#include "backend/backup/collect.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -21,24 +21,26 @@ typedef struct {
     const char *id, *name; /* the list's */
     char *task, *error;
     SaveState state;
-    double percent;
+    TaskWatch watch;
     gint64 busy_since; /* monotonic; 0: it was not busy */
 } Save;
 
 typedef struct {
     const TaskRequest *request;
+    BackupAllParams params;
     const Job *job;
     json_t *list;
     GPtrArray *saves; /* of Save */
     json_t
         *other_jobs; /* their names, when this is a job's run: it leaves their backups alone */
     char *stale;     /* what is wrong with the selection, or NULL */
-    guint parallel, deleted;
+    guint deleted;
 } All;
 
 static void save_free(gpointer data)
 {
     Save *save = data;
+    task_watch_clear(&save->watch);
     g_free(save->task);
     g_free(save->error);
     g_free(save);
@@ -84,8 +86,8 @@ static gboolean check_selection(All *all, GError **error)
     /* The cluster may not have heard of this node's newest guests yet. */
     json_t *guests = json_object_get(cluster, "guests");
     (void)json_array_extend(guests, json_object_get(all->list, "guests"));
-    all->stale = backup_choice_problem(all->request->params, guests, node);
-    g_autofree char *unmatched = backup_choice_unmatched(all->request->params, guests);
+    all->stale = backup_choice_problem(&all->params, guests, node);
+    g_autofree char *unmatched = backup_choice_unmatched(&all->params, guests);
     if (unmatched)
         job_warn(all->job, "no guest matches: %s", unmatched);
     return TRUE;
@@ -100,7 +102,7 @@ static gboolean choose(All *all, GError **error)
         return FALSE;
     json_array_foreach(json_object_get(all->list, "guests"), index, guest)
     {
-        if (!backup_choice_takes(all->request->params, guest))
+        if (!backup_choice_takes(&all->params, guest))
             continue;
         Save *save = g_new0(Save, 1);
         save->id = wire_get_string(guest, "id", "?");
@@ -119,23 +121,39 @@ static void fail(const All *all, Save *save, const char *why)
     job_log(all->job, "%s %s is not saved: %s", save->id, save->name, why);
 }
 
+/* An empty value is a job's way to say none. */
+static const char *unless_empty(const char *text)
+{
+    return text && *text ? text : NULL;
+}
+
+static BackupStore *open_store(const All *all, GError **error)
+{
+    return backup_place_open(backup_task_storages(all->request),
+                             unless_empty(all->params.storage), NULL, error);
+}
+
 static void begin(const All *all, Save *save)
 {
-    static const char *const passed[] = {"storage",   "namespace",      "chunk_size",
-                                         "notes",     "protected",      "full",
-                                         "full_days", "freeze_timeout", "no_freeze"};
+    const BackupAllParams *job = &all->params;
+    const BackupRunParams params = {.guest = save->id,
+                                    .storage = unless_empty(job->storage),
+                                    .namespace = unless_empty(job->namespace),
+                                    .chunk_size = unless_empty(job->chunk_size),
+                                    .notes = unless_empty(job->notes),
+                                    .protected = job->protected,
+                                    .full = job->full,
+                                    .full_days = job->full_days,
+                                    .freeze_timeout = job->freeze_timeout,
+                                    .no_freeze = job->no_freeze};
     g_autoptr(GError) refusal = NULL;
-    json_t *params = json_pack("{s:s}", "guest", save->id);
-    for (size_t i = 0; i < G_N_ELEMENTS(passed); i++) {
-        json_t *value = json_object_get(all->request->params, passed[i]);
-        if (json_string_length(value) || json_is_true(value) || json_integer_value(value))
-            json_object_set(params, passed[i], value);
-    }
-    g_autoptr(json_t) begun = task_ask(all->request, "backup.run", params, &refusal);
+    g_autoptr(json_t) begun =
+        task_ask(all->request, "backup.run", backup_run_params_json(&params), &refusal);
     gint64 now = g_get_monotonic_time();
     save->task = g_strdup(wire_get_string(begun, "task", NULL));
     if (save->task) {
         save->state = RUNS;
+        save->watch = task_watch(all->request, save->task);
         job_log(all->job, "%s %s is saved by the task %s", save->id, save->name, save->task);
         return;
     }
@@ -149,14 +167,16 @@ static void begin(const All *all, Save *save)
 /* Its old backups go only now that there is a new one. */
 static void prune(All *all, const Save *save)
 {
-    const PruneKeep keep = backup_keep_read(all->request->params, "keep_");
+    const PruneKeep keep = backup_keep_of(&all->params);
     g_autoptr(GError) failure = NULL;
     if (prune_keeps_all(&keep))
         return;
-    g_autoptr(Datastore) store = backup_task_open(all->request, FALSE, NULL, &failure);
-    g_autofree char *group = backup_task_group(all->request, save->id);
+    g_autoptr(BackupStore) store = open_store(all, &failure);
+    g_autofree char *group = backup_group_in(all->params.namespace, save->id);
     g_autoptr(json_t) rows =
-        store ? backup_prune(store, &keep, group, all->other_jobs, FALSE, &failure) : NULL;
+        store
+            ? backup_prune(store, &keep, group, wire_strings(all->other_jobs), FALSE, &failure)
+            : NULL;
     size_t index;
     const json_t *row;
     json_array_foreach(rows, index, row)
@@ -173,18 +193,12 @@ static void prune(All *all, const Save *save)
 static void look(All *all, Save *save)
 {
     g_autoptr(GError) failure = NULL;
-    g_autoptr(json_t) task =
-        task_ask(all->request, "task.show", json_pack("{s:s}", "task", save->task), &failure);
-    const char *state = wire_get_string(task, "state", "");
-    save->percent = wire_get_number(task, "progress", 0);
-    if (!task) {
-        fail(all, save, failure->message);
-    } else if (strcmp(state, "done") == 0) {
+    if (task_poll(&save->watch, &failure) == TASK_DONE) {
         save->state = SAVED;
-        backup_task_pass_warnings(all->job, task, save->name);
+        task_pass_warnings(&save->watch, all->job, save->name);
         prune(all, save);
-    } else if (strcmp(state, "running") != 0 && strcmp(state, "queued") != 0) {
-        fail(all, save, wire_get_string(task, "error", state));
+    } else if (failure) {
+        fail(all, save, failure->message);
     }
 }
 
@@ -196,7 +210,7 @@ static void say_progress(const All *all)
     guint ended = count(all, SAVED) + count(all, FAILED);
     for (guint i = 0; i < all->saves->len; i++) {
         const Save *save = all->saves->pdata[i];
-        sum += save->state == RUNS ? save->percent : save->state == WAITS ? 0 : 100;
+        sum += save->state == RUNS ? save->watch.percent : save->state == WAITS ? 0 : 100;
     }
     g_autofree char *doing = g_strdup_printf("%u of %u guests", ended, all->saves->len);
     job_progress(all->job, sum / all->saves->len, doing);
@@ -207,8 +221,7 @@ static void cancel(const All *all)
     for (guint i = 0; i < all->saves->len; i++) {
         const Save *save = all->saves->pdata[i];
         if (save->state == RUNS)
-            json_decref(task_ask(all->request, "task.cancel",
-                                 json_pack("{s:s}", "task", save->task), NULL));
+            task_cancel(&save->watch);
     }
 }
 
@@ -220,7 +233,7 @@ static gboolean save_all(All *all, GError **error)
             Save *save = all->saves->pdata[i];
             if (save->state == RUNS) {
                 look(all, save);
-            } else if (save->state == WAITS && running < all->parallel) {
+            } else if (save->state == WAITS && running < MAX(all->params.parallel, 1)) {
                 begin(all, save);
                 running += save->state == RUNS;
             }
@@ -240,11 +253,11 @@ static gboolean save_all(All *all, GError **error)
 static void give_back(const All *all)
 {
     g_autoptr(GError) failure = NULL;
-    CollectFigures figures;
-    g_autoptr(Datastore) store = backup_task_open(all->request, FALSE, NULL, &failure);
-    if (store && datastore_lock(store, DATASTORE_CLEAN, FALSE, all->job, &failure) &&
-        datastore_collect(store, all->job, &figures, &failure)) {
-        g_autofree char *freed = g_format_size_full(figures.freed, G_FORMAT_SIZE_IEC_UNITS);
+    CollectStats stats;
+    g_autoptr(BackupStore) store = open_store(all, &failure);
+    if (store && store->ops->collect(store, (CollectOptions){.wait = FALSE}, all->job, &stats,
+                                     &failure)) {
+        g_autofree char *freed = g_format_size_full(stats.freed, G_FORMAT_SIZE_IEC_UNITS);
         job_log(all->job, "%s are free again", freed);
     } else {
         job_log(all->job, "the space of what was deleted comes back with the next clean-up: %s",
@@ -278,11 +291,10 @@ static gboolean tell(const All *all, json_t **result, GError **error)
 
 static gboolean run(const TaskRequest *request, const Job *job, json_t **result, GError **error)
 {
-    g_auto(All)
-        all = {.request = request,
-               .job = job,
-               .saves = g_ptr_array_new_with_free_func(save_free),
-               .parallel = (guint)MAX(wire_get_integer(request->params, "parallel", 1), 1)};
+    g_auto(All) all = {.request = request,
+                       .params = backup_all_params(request->params),
+                       .job = job,
+                       .saves = g_ptr_array_new_with_free_func(save_free)};
     if (!choose(&all, error))
         return FALSE;
     if (!all.saves->len)

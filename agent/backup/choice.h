@@ -5,19 +5,19 @@
  */
 #pragma once
 
-#include <glib.h>
-#include <jansson.h>
+#include "backend/wire/params/backup.h"
 
-/* params: those of backup.all; guest: an object with id, name and tags. */
-gboolean backup_choice_takes(const json_t *params, const json_t *guest);
+/* guest: an object with id, name and tags. */
+gboolean backup_choice_takes(const BackupAllParams *params, const json_t *guest);
 /* The choice in words: "all", "web db", "all but db", "with the tag prod". Caller frees. */
-char *backup_choice_words(const json_t *params);
+char *backup_choice_words(const BackupAllParams *params);
 /* The first word of the parameter `guests` that names none of these guests, or NULL. */
-const char *backup_choice_find_unknown(const json_t *params, const json_t *guests);
+const char *backup_choice_find_unknown(const BackupAllParams *params, const json_t *guests);
 /* Why the choice does not do what it says among these guests, the cluster's: it names a guest
  * that is not there, or not on `node` (NULL: any), or it has filters that no guest passes.
  * NULL: it is sound. Caller frees. */
-char *backup_choice_problem(const json_t *params, const json_t *guests, const char *node);
+char *backup_choice_problem(const BackupAllParams *params, const json_t *guests,
+                            const char *node);
 /* The words of "tags", "pools" and "except" that match none of them: "tag prdo, pool shpo".
  * NULL: each matches. Caller frees. */
-char *backup_choice_unmatched(const json_t *params, const json_t *guests);
+char *backup_choice_unmatched(const BackupAllParams *params, const json_t *guests);

@@ -1,25 +1,25 @@
 /* The task backup.clean. */
+#include "agent/backup/place.h"
 #include "agent/backup/tasks.h"
-#include "backend/backup/collect.h"
 #include "backend/wire/message.h"
 
 static gboolean run(const TaskRequest *request, const Job *job, json_t **result, GError **error)
 {
-    CollectFigures figures;
-    g_autoptr(Datastore) store = backup_task_open(request, FALSE, NULL, error);
-    if (!store || !datastore_lock(store, DATASTORE_CLEAN, TRUE, job, error) ||
-        (wire_get_boolean(request->params, "complete", FALSE) &&
-         !datastore_complete(store, error)) ||
-        !datastore_collect(store, job, &figures, error))
+    CollectStats stats;
+    BackupCleanParams params = backup_clean_params(request->params);
+    const CollectOptions options = {.wait = TRUE, .complete = params.complete};
+    g_autoptr(BackupStore) store =
+        backup_place_open(backup_task_storages(request), params.storage, NULL, error);
+    if (!store || !store->ops->collect(store, options, job, &stats, error))
         return FALSE;
-    g_autofree char *freed = g_format_size_full(figures.freed, G_FORMAT_SIZE_IEC_UNITS);
-    g_autofree char *kept = g_format_size_full(figures.bytes, G_FORMAT_SIZE_IEC_UNITS);
+    g_autofree char *freed = g_format_size_full(stats.freed, G_FORMAT_SIZE_IEC_UNITS);
+    g_autofree char *kept = g_format_size_full(stats.bytes, G_FORMAT_SIZE_IEC_UNITS);
     job_log(job, "%s are free again; %s are in use", freed, kept);
-    if (figures.unfinished > 0)
-        job_log(job, "%u backups that were never finished are removed", figures.unfinished);
-    *result = json_pack("{s:I,s:I,s:I,s:i}", "freed", (json_int_t)figures.freed, "used",
-                        (json_int_t)figures.bytes, "chunks", (json_int_t)figures.chunks,
-                        "unfinished", (int)figures.unfinished);
+    if (stats.unfinished > 0)
+        job_log(job, "%u backups that were never finished are removed", stats.unfinished);
+    *result = json_pack("{s:I,s:I,s:I,s:i}", "freed", (json_int_t)stats.freed, "used",
+                        (json_int_t)stats.bytes, "chunks", (json_int_t)stats.chunks,
+                        "unfinished", (int)stats.unfinished);
     return TRUE;
 }
 

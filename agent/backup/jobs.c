@@ -16,18 +16,19 @@
 /* ---- the list ---- */
 
 /* "3 last, 7 daily" */
-static char *keeps_words(const json_t *params)
+static char *keeps_words(const BackupAllParams *params)
 {
-    static const char *const names[] = {"last",   "hourly",  "daily",
-                                        "weekly", "monthly", "yearly"};
+    const struct {
+        gint64 count;
+        const char *name;
+    } rules[] = {{params->keep_last, "last"},       {params->keep_hourly, "hourly"},
+                 {params->keep_daily, "daily"},     {params->keep_weekly, "weekly"},
+                 {params->keep_monthly, "monthly"}, {params->keep_yearly, "yearly"}};
     GString *text = g_string_new(NULL);
-    for (size_t i = 0; i < G_N_ELEMENTS(names); i++) {
-        g_autofree char *name = g_strconcat("keep_", names[i], NULL);
-        gint64 kept = wire_get_integer(params, name, 0);
-        if (kept)
+    for (size_t i = 0; i < G_N_ELEMENTS(rules); i++)
+        if (rules[i].count)
             g_string_append_printf(text, "%s%" G_GINT64_FORMAT " %s", text->len ? ", " : "",
-                                   kept, names[i]);
-    }
+                                   rules[i].count, rules[i].name);
     return g_string_free(g_string_append(text, text->len ? "" : "all"), FALSE);
 }
 
@@ -38,9 +39,10 @@ static gboolean is_covered(const json_t *jobs, const json_t *guest)
     json_array_foreach(jobs, index, job)
     {
         const char *node = wire_get_string(job, "node", NULL);
+        BackupAllParams params = backup_all_params(json_object_get(job, "params"));
         if (wire_get_boolean(job, "enabled", TRUE) &&
             (!node || strcmp(node, wire_get_string(guest, "node", "")) == 0) &&
-            backup_choice_takes(json_object_get(job, "params"), guest))
+            backup_choice_takes(&params, guest))
             return TRUE;
     }
     return FALSE;
@@ -61,17 +63,16 @@ static void serve_jobs(Request *request)
     }
     json_array_foreach(jobs, index, job)
     {
-        const json_t *params = json_object_get(job, "params");
-        g_autofree char *choice = backup_choice_words(params);
-        g_autofree char *keeps = keeps_words(params);
+        BackupAllParams params = backup_all_params(json_object_get(job, "params"));
+        g_autofree char *choice = backup_choice_words(&params);
+        g_autofree char *keeps = keeps_words(&params);
         g_autofree char *problem =
-            backup_choice_problem(params, guests, wire_get_string(job, "node", NULL));
+            backup_choice_problem(&params, guests, wire_get_string(job, "node", NULL));
         if (problem && !wire_get_string(job, "error", NULL))
             json_object_set_new(job, "error", wire_string(problem));
         json_object_set_new(job, "guests", wire_string(choice));
         json_object_set_new(job, "keeps", wire_string(keeps));
-        json_object_set_new(job, "storage",
-                            wire_string(wire_get_string(params, "storage", NULL)));
+        json_object_set_new(job, "storage", wire_string(params.storage));
     }
     request_answer(request, json_pack("{s:o,s:o}", "jobs", jobs, "uncovered", uncovered));
 }
@@ -85,14 +86,15 @@ static gboolean check_names(const Request *request, GError **error)
     const Agent *agent = request->agent;
     g_autoptr(json_t) guests = guest_table_all(agent->guests, NULL);
     g_autoptr(json_t) storages = storage_catalog_documents(agent);
-    const char *guest = backup_choice_find_unknown(request->params, guests);
-    const char *storage = wire_get_string(request->params, "storage", "");
+    BackupAllParams params = backup_all_params(request->params);
+    BackupJobSetParams job = backup_job_set_params(request->params);
+    const char *guest = backup_choice_find_unknown(&params, guests);
+    const char *storage = WIRE_OR(params, storage, "");
     g_autofree char *path = g_strdup_printf(STORAGE_CATALOG_PATH "/%s", storage);
-    const char *node = wire_get_string(request->params, "node", "all");
+    const char *node = WIRE_OR(job, node, "all");
     gboolean here = !*node || strcmp(node, "all") == 0 || strcmp(node, agent->node) == 0;
-    const json_t *pools = json_object_get(request->params, "pools");
-    for (size_t i = 0; i < json_array_size(pools); i++)
-        if (!pools_check(agent->store, json_string_value(json_array_get(pools, i)), error))
+    for (gsize i = 0; i < params.pools.count; i++)
+        if (!pools_check(agent->store, wire_strings_at(params.pools, i), error))
             return FALSE;
     if (guest)
         wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "guests",
@@ -109,13 +111,8 @@ static gboolean check_names(const Request *request, GError **error)
 /* Those parameters of the request that the task has, too. */
 static json_t *task_params(const Request *request)
 {
-    json_t *params = json_object();
-    for (const WireParameter *p = wire_method_find(METHOD)->parameters; p->name; p++) {
-        json_t *value = json_object_get(request->params, p->name);
-        if (value)
-            json_object_set(params, p->name, value);
-    }
-    return params;
+    BackupAllParams params = backup_all_params(request->params);
+    return backup_all_params_json(&params);
 }
 
 static StoreTransaction *build_new(const Store *store, gpointer user, GError **error)

@@ -17,13 +17,10 @@
 
 enum { DEADLINE = 60000 };
 
-typedef json_t *(*Change)(Datastore *store, const json_t *params, GError **error);
-
 typedef struct {
     Request *request;
     json_t *params, *storages;
     char *node, *state;
-    Change change;
 } Work;
 
 static void work_free(gpointer data)
@@ -41,7 +38,7 @@ static void on_worked(gpointer result, const GError *error, gpointer user)
     request_finish(((const Work *)user)->request, result, error ? g_error_copy(error) : NULL);
 }
 
-static void submit(Request *request, WorkerFunction run, Change change, WorkerDone done)
+static void submit(Request *request, WorkerFunction run, WorkerDone done)
 {
     Work *work = g_new0(Work, 1);
     work->request = request;
@@ -49,9 +46,9 @@ static void submit(Request *request, WorkerFunction run, Change change, WorkerDo
     work->storages = storage_catalog(request->agent);
     work->node = g_strdup(request->agent->node);
     work->state = g_strdup(request->agent->config->state);
-    work->change = change;
+    /* Each of these methods has the one parameter of backup.verify. */
     g_autofree char *key =
-        g_strdup_printf("backups %s", wire_get_string(request->params, "storage", ""));
+        g_strconcat("backups ", backup_verify_params(request->params).storage, NULL);
     worker_submit(request->agent->workers, &(WorkerJob){.key = key,
                                                         .deadline = DEADLINE,
                                                         .run = run,
@@ -62,91 +59,57 @@ static void submit(Request *request, WorkerFunction run, Change change, WorkerDo
                                                         .user = work});
 }
 
-static gpointer run_change(gpointer data, GError **error)
-{
-    const Work *work = data;
-    g_autofree char *path = backup_place(
-        work->storages, backup_place_named(work->storages, work->params), NULL, error);
-    g_autoptr(Datastore) store = path ? datastore_open(path, error) : NULL;
-    return store ? work->change(store, work->params, error) : NULL;
-}
-
 /* ---- the list ---- */
 
-static json_t *entry_json(const Backup *backup, const char *storage)
+static json_t *entry_json(const Backup *backup, const char *storage, const char *node)
 {
-    const json_t *unprotected = json_object_get(backup->manifest, "unprotected");
-    const json_t *words = json_object_get(unprotected, "gantry");
-    const json_t *check = json_object_get(unprotected, "verify_state");
-    guint64 size = 0;
-    size_t index;
-    const json_t *file;
-    json_array_foreach(json_object_get(backup->manifest, "files"), index, file)
-    {
-        size += (guint64)wire_get_integer(file, "size", 0);
-    }
-    const char *state = backup->manifest ? "good" : backup->problem ? "damaged" : "unfinished";
-    if (g_strcmp0(wire_get_string(check, "state", NULL), "failed") == 0)
-        state = "damaged";
-    const char *notes =
-        wire_get_string(words, "notes", wire_get_string(unprotected, "notes", NULL));
-    return json_pack("{s:s,s:s,s:s,s:I,s:o,s:s,s:o,s:b,s:o,s:o,s:o}", "id", backup->name,
-                     "guest", backup->group, "storage", storage, "time",
-                     (json_int_t)backup->time, "name",
-                     wire_string(wire_get_string(words, "name", NULL)), "state", state, "size",
-                     json_integer((json_int_t)size), "protected", backup->kept, "checked",
-                     wire_string(wire_get_string(check, "state", NULL)), "notes",
-                     wire_string(notes), "problem",
-                     wire_string(backup->future && !backup->problem ? "dated in the future"
-                                                                    : backup->problem));
+    const BackupInfo info = backup_info(backup->manifest);
+    const char *checked = backup_verify_state(backup->manifest);
+    const char *state = backup->problem || g_strcmp0(checked, "failed") == 0 ? "damaged"
+                        : backup->manifest                                   ? "good"
+                                                                             : "unfinished";
+    const char *problem =
+        backup->future && !backup->problem ? "dated in the future" : backup->problem;
+    return json_pack("{s:s,s:s,s:s,s:I,s:o,s:s,s:I,s:b,s:o,s:o,s:o,s:o,s:s}", "id",
+                     backup->name, "guest", backup->group, "storage", storage, "time",
+                     (json_int_t)backup->time, "name", wire_string(info.name), "state", state,
+                     "size", (json_int_t)backup_file_size(backup->manifest, NULL), "protected",
+                     backup->is_protected, "checked", wire_string(checked), "notes",
+                     wire_string(backup_notes(backup->manifest)), "problem",
+                     wire_string(problem), "job", wire_string(info.job), "node", node);
 }
 
-static gboolean list_storage(const Work *work, const char *storage, json_t *backups,
-                             GError **error)
+static gboolean list_storage(const Work *work, const char *storage, const char *of,
+                             json_t *backups, GError **error)
 {
-    g_autoptr(GError) failure = NULL;
-    g_autofree char *path = backup_place(work->storages, storage, NULL, error);
-    g_autoptr(Datastore) store = path ? datastore_open(path, &failure) : NULL;
-    if (failure && wire_error_code(failure) == WIRE_ERROR_NOT_FOUND)
-        return TRUE; /* it has no backups yet */
-    g_autoptr(GPtrArray) all = store ? backup_list(store, NULL, &failure) : NULL;
-    if (failure)
-        g_propagate_error(error, g_steal_pointer(&failure));
+    g_autoptr(GPtrArray) all = backup_place_list(work->storages, storage, error);
     for (guint i = 0; all && i < all->len; i++) {
         const Backup *backup = all->pdata[i];
-        const char *of = wire_get_string(work->params, "of", NULL);
-        if (!backup_is_of(backup, of) &&
-            !(strchr(of, '/') && g_str_has_suffix(backup->group, of)))
-            continue;
-        json_t *row = entry_json(all->pdata[i], storage);
-        json_object_set_new(
-            row, "job",
-            wire_string(wire_get_string(backup_words(backup->manifest), "job", NULL)));
-        json_object_set_new(row, "node", json_string(work->node));
-        json_array_append_new(backups, row);
+        if (backup_is_of(backup, of) ||
+            (strchr(of, '/') && g_str_has_suffix(backup->group, of)))
+            json_array_append_new(backups, entry_json(backup, storage, work->node));
     }
     return all != NULL;
 }
 
-/* Of one storage, or of all that are directories and online. */
+/* Of one storage, or of all that can hold backups and are online. */
 static gpointer run_list(gpointer data, GError **error)
 {
     const Work *work = data;
-    const char *wanted = wire_get_string(work->params, "storage", NULL), *name;
+    BackupListParams params = backup_list_params(work->params);
     g_autoptr(json_t) backups = json_array();
     g_autoptr(GError) unread = NULL;
+    const char *name;
     json_t *storage;
-    if (wanted && !list_storage(work, wanted, backups, error))
+    if (params.storage && !list_storage(work, params.storage, params.of, backups, error))
         return NULL;
-    json_object_foreach(work->storages, name, storage)
+    json_t *others = params.storage ? NULL : work->storages;
+    json_object_foreach(others, name, storage)
     {
         g_autoptr(GError) failure = NULL;
-        g_autofree char *path =
-            wanted ? NULL : backup_place(work->storages, name, NULL, &failure);
-        if (failure && !unread && wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
+        if (!list_storage(work, name, params.of, backups, &failure) && !unread &&
+            wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
             unread = g_steal_pointer(&failure);
-        if (path && !list_storage(work, name, backups, error))
-            return NULL;
     }
     /* Nobody shall believe that the backups are gone while their server is. */
     if (unread && json_array_size(backups) == 0) {
@@ -154,7 +117,7 @@ static gpointer run_list(gpointer data, GError **error)
                                    "no backup was found, but not all storages could be read: ");
         return NULL;
     }
-    gboolean none = json_array_size(backups) == 0 && !json_object_get(work->params, "of");
+    gboolean none = json_array_size(backups) == 0 && !params.of;
     return json_pack("{s:O,s:s*}", "backups", backups, "hint",
                      none ? "to see those on a disk or share, add the directory that contains "
                             "backup/: gantry storage add NAME dir --path PATH --content backup"
@@ -163,42 +126,48 @@ static gpointer run_list(gpointer data, GError **error)
 
 static void serve_list(Request *request)
 {
-    submit(request, run_list, NULL, on_worked);
+    submit(request, run_list, on_worked);
 }
 
 /* ---- one ---- */
 
-static json_t *delete_one(Datastore *store, const json_t *params, GError **error)
+static gpointer run_delete(gpointer data, GError **error)
 {
-    return backup_delete(store, wire_get_string(params, "backup", ""), error) ? json_object()
-                                                                              : NULL;
+    const Work *work = data;
+    BackupDeleteParams params = backup_delete_params(work->params);
+    g_autoptr(BackupStore) store =
+        backup_place_open(work->storages, params.storage, params.backup, error);
+    return store && store->ops->remove(store, params.backup, error) ? json_object() : NULL;
 }
 
 static void serve_delete(Request *request)
 {
-    submit(request, run_change, delete_one, on_worked);
+    submit(request, run_delete, on_worked);
 }
 
-static json_t *set_one(Datastore *store, const json_t *params, GError **error)
+static gpointer run_set(gpointer data, GError **error)
 {
-    const char *name = wire_get_string(params, "backup", "");
-    const json_t *keep = json_object_get(params, "protected");
-    const json_t *notes = json_object_get(params, "notes");
-    if ((keep && !backup_protect(store, name, json_is_true(keep), error)) ||
-        (notes && !backup_set(store, name, "notes", notes, error)))
+    const Work *work = data;
+    BackupSetParams params = backup_set_params(work->params);
+    g_autoptr(BackupStore) store =
+        backup_place_open(work->storages, params.storage, params.backup, error);
+    if (!store ||
+        (params.given.protected &&
+         !store->ops->protect(store, params.backup, params.protected, error)) ||
+        (params.notes && !store->ops->set_notes(store, params.backup, params.notes, error)))
         return NULL;
     return json_object();
 }
 
 static void serve_set(Request *request)
 {
-    submit(request, run_change, set_one, on_worked);
+    submit(request, run_set, on_worked);
 }
 
 /* A list shows the backups of all nodes, and each node has storages of its own. */
 static GError *say_where_to_look(const Request *request, const GError *error)
 {
-    g_autofree char *group = g_path_get_dirname(wire_get_string(request->params, "backup", ""));
+    g_autofree char *group = g_path_get_dirname(backup_restore_params(request->params).backup);
     g_autofree char *number = g_path_get_basename(group), *node = NULL;
     g_free(guest_table_definition(request->agent->guests, number, &node));
     GError *told = NULL;
@@ -226,13 +195,20 @@ static void on_looked(gpointer result, const GError *error, gpointer user)
         on_worked(NULL, error, user);
 }
 
+static gpointer run_look(gpointer data, GError **error)
+{
+    const Work *work = data;
+    BackupRestoreParams params = backup_restore_params(work->params);
+    return backup_restore_look(work->storages, &params, error);
+}
+
 /* A new guest needs a name before its task begins, and the backup knows it. */
 static void serve_restore(Request *request)
 {
-    if (json_object_get(request->params, "over"))
+    if (backup_restore_params(request->params).over)
         task_start_serve(request);
     else
-        submit(request, run_change, backup_restore_look, on_looked);
+        submit(request, run_look, on_looked);
 }
 
 static void on_settings_read(gpointer result, const GError *error, gpointer user)
@@ -246,34 +222,40 @@ static void on_settings_read(gpointer result, const GError *error, gpointer user
 static gpointer run_read_settings(gpointer data, GError **error)
 {
     const Work *work = data;
-    g_autofree char *path = backup_place(
-        work->storages, backup_place_named(work->storages, work->params), NULL, error);
-    g_autoptr(Datastore) store = path ? datastore_open(path, error) : NULL;
-    return store ? backup_settings_read(store, work->params, work->state, error) : NULL;
+    BackupRestoreSettingsParams params = backup_restore_settings_params(work->params);
+    g_autoptr(BackupStore) store =
+        backup_place_open(work->storages, params.storage, params.backup, error);
+    return store ? backup_settings_read(store, &params, work->state, error) : NULL;
 }
 
 static void serve_restore_settings(Request *request)
 {
-    submit(request, run_read_settings, NULL, on_settings_read);
+    submit(request, run_read_settings, on_settings_read);
 }
 
 /* ---- pruning ---- */
 
-static json_t *prune(Datastore *store, const json_t *params, GError **error)
+static gpointer run_prune(gpointer data, GError **error)
 {
-    const PruneKeep keep = backup_keep_read(params, "");
+    const Work *work = data;
+    BackupPruneParams params = backup_prune_params(work->params);
+    const PruneKeep keep = {(guint)params.last,   (guint)params.hourly,  (guint)params.daily,
+                            (guint)params.weekly, (guint)params.monthly, (guint)params.yearly};
     if (prune_keeps_all(&keep))
         return wire_fail_field_null(
             error, WIRE_ERROR_PARAMS, "last",
             "say what to keep: last, hourly, daily, weekly, monthly, yearly");
-    json_t *rows = backup_prune(store, &keep, wire_get_string(params, "of", NULL), NULL,
-                                wire_get_boolean(params, "preview", FALSE), error);
+    g_autoptr(BackupStore) store =
+        backup_place_open(work->storages, params.storage, NULL, error);
+    json_t *rows =
+        store ? backup_prune(store, &keep, params.of, (WireStrings){0}, params.preview, error)
+              : NULL;
     return rows ? json_pack("{s:o}", "backups", rows) : NULL;
 }
 
 static void serve_prune(Request *request)
 {
-    submit(request, run_change, prune, on_worked);
+    submit(request, run_prune, on_worked);
 }
 
 const HandlerRow handlers_backup[] = {

@@ -2,13 +2,14 @@
 #pragma once
 
 #include "backend/backup/prune.h"
+#include "backend/wire/params/backup.h"
 
 /* A guest as vm/100, 100, or its name in the backup; NULL: any. */
 gboolean backup_is_of(const Backup *backup, const char *guest);
-/* The parameters last, hourly, ... with a prefix: "keep_". */
-PruneKeep backup_keep_read(const json_t *params, const char *prefix);
+/* The rule of a job. */
+PruneKeep backup_keep_of(const BackupAllParams *params);
 /* Deletes those of every guest, or of one, that the rule does not keep; with preview it only
- * says so. Backups made by a job in `spared` (an array of names, or NULL) stay and do not
+ * says so. Backups made by a job in `spared` (names) stay and do not
  * count. A new array of {id, name, kept, why}. */
-json_t *backup_prune(const Datastore *store, const PruneKeep *keep, const char *of,
-                     const json_t *spared, gboolean preview, GError **error);
+json_t *backup_prune(BackupStore *store, const PruneKeep *keep, const char *of,
+                     WireStrings spared, gboolean preview, GError **error);

@@ -1,6 +1,7 @@
 #include "agent/backup/place.h"
 
 #include "agent/storage/catalog.h"
+#include "backend/backup/datastore.h"
 #include "backend/backup/name.h"
 #include "backend/storage/files.h"
 #include "backend/wire/error.h"
@@ -52,49 +53,72 @@ static const char *choose(const json_t *storages, GError **error)
         "say on which storage the backups are: %u of this node could hold them", counts[made]);
 }
 
-char *backup_place(const json_t *storages, const char *name, const char **chosen,
-                   GError **error)
+/* The directory of a storage that is online. The caller frees it. */
+static char *activate(const json_t *storages, const char *name, GError **error)
 {
-    const char *storage = name ? name : choose(storages, error);
-    if (!storage || !is_directory(storages, storage)) {
-        if (storage)
-            wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "storage",
-                                 "this node has no storage %s that is a directory", storage);
-        return NULL;
-    }
     StoragePlace place;
-    const StorageDriver *driver = storage_place_find(storages, storage, &place, error);
-    if (!driver || !driver->activate(&place, error))
+    const char *storage = name ? name : choose(storages, error);
+    if (!storage)
         return NULL;
-    g_autofree char *path = storage_files_path(&place);
-    if (chosen)
-        *chosen = storage;
-    g_autofree char *chunks = g_build_filename(path, ".chunks", NULL);
-    return g_file_test(chunks, G_FILE_TEST_IS_DIR) ? g_strdup(path)
-                                                   : g_build_filename(path, "backup", NULL);
+    if (!is_directory(storages, storage))
+        return wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "storage",
+                                    "this node has no storage %s that is a directory", storage);
+    const StorageDriver *driver = storage_place_find(storages, storage, &place, error);
+    return driver && driver->activate(&place, error) ? storage_files_path(&place) : NULL;
 }
 
-static gboolean has_backup(const json_t *storages, const char *name, const char *backup)
+static BackupStore *open_datastore(const json_t *storages, const char *storage, gboolean create,
+                                   GError **error)
 {
-    g_autofree char *path = backup_place(storages, name, NULL, NULL);
-    g_autofree char *directory = path ? g_build_filename(path, backup, NULL) : NULL;
-    return directory && g_file_test(directory, G_FILE_TEST_IS_DIR);
+    g_autofree char *top = activate(storages, storage, error);
+    g_autofree char *below = top ? g_build_filename(top, "backup", NULL) : NULL;
+    return top ? datastore_open(datastore_is_at(top) ? top : below, create, error) : NULL;
 }
 
-const char *backup_place_named(const json_t *storages, const json_t *params)
+BackupStore *backup_place_create(const json_t *storages, const char *storage, GError **error)
 {
-    const char *name = wire_get_string(params, "storage", NULL);
-    const char *backup = wire_get_string(params, "backup", NULL);
+    return open_datastore(storages, storage, TRUE, error);
+}
+
+static BackupStore *open_if_it_has(const json_t *storages, const char *storage,
+                                   const char *group, const char *backup)
+{
+    g_autoptr(BackupStore) store = open_datastore(storages, storage, FALSE, NULL);
+    g_autoptr(GPtrArray) all = store ? backup_list(store, group, NULL) : NULL;
+    for (guint i = 0; all && i < all->len; i++)
+        if (g_str_equal(((const Backup *)all->pdata[i])->name, backup))
+            return g_steal_pointer(&store);
+    return NULL;
+}
+
+BackupStore *backup_place_open(const json_t *storages, const char *storage, const char *backup,
+                               GError **error)
+{
     g_autofree char *group = NULL;
+    BackupStore *store = NULL;
     gint64 time;
-    json_t *storage;
-    if (name || !backup || !backup_name_split(backup, &group, &time, NULL) ||
-        has_backup(storages, NULL, backup))
-        return name;
-    json_object_foreach((json_t *)(gintptr)storages, name, storage)
-    {
-        if (has_backup(storages, name, backup))
-            return name;
+    if (backup && !backup_name_split(backup, &group, &time, error))
+        return NULL;
+    if (backup && !storage) {
+        const char *name;
+        json_t *other;
+        store = open_if_it_has(storages, NULL, group, backup);
+        json_object_foreach((json_t *)(gintptr)storages, name, other)
+        {
+            store = store ? store : open_if_it_has(storages, name, group, backup);
+        }
     }
+    return store ? store : open_datastore(storages, storage, FALSE, error);
+}
+
+GPtrArray *backup_place_list(const json_t *storages, const char *storage, GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    g_autoptr(BackupStore) store = open_datastore(storages, storage, FALSE, &failure);
+    if (store)
+        return backup_list(store, NULL, error);
+    if (wire_error_code(failure) == WIRE_ERROR_NOT_FOUND && !wire_error_field(failure))
+        return g_ptr_array_new();
+    g_propagate_error(error, g_steal_pointer(&failure));
     return NULL;
 }

@@ -1,5 +1,6 @@
 #include "agent/backup/restore.h"
 
+#include "agent/backup/place.h"
 #include "agent/backup/tasks.h"
 #include "agent/guest/creation.h"
 #include "agent/guest/documents.h"
@@ -12,20 +13,21 @@
 
 #include <string.h>
 
-/* Of the parameter "backup", such as ct/101/2026-12-01T10:00:00Z, or the same in a namespace.
- */
-static gboolean read_kind(const json_t *params, GuestKind *kind, GError **error)
+/* What the task's parameters have besides the method's, for a new guest. */
+#define RESTORE_EXTRAS(X) X(JSON, document) X(STRING, uuid)
+WIRE_STRUCT(RestoreExtras, restore_extras, RESTORE_EXTRAS)
+
+static gboolean read_kind(const BackupRestoreParams *params, GuestKind *kind, GError **error)
 {
     gint64 time;
-    const char *name = wire_get_string(params, "backup", "");
+    const char *name = params->backup;
     g_autofree char *group = NULL;
     if (!backup_name_split(name, &group, &time, error))
         return FALSE;
     g_autofree char *above = g_path_get_dirname(group), *type = g_path_get_basename(above);
     if (!guest_kind_from_name(type, kind))
         wire_error_set(error, WIRE_ERROR_STATE, "%s is no backup of a VM or a container", name);
-    else if (guest_driver_of(*kind)->volume_format == STORAGE_TREE &&
-             json_object_get(params, "disks"))
+    else if (guest_driver_of(*kind)->volume_format == STORAGE_TREE && params->given.disks)
         wire_error_set_field(error, WIRE_ERROR_PARAMS, "disks",
                              "a %s comes back with all its volumes",
                              guest_driver_of(*kind)->noun);
@@ -54,44 +56,55 @@ static json_t *find_macs(GBytes *definition)
     return macs;
 }
 
+static char *namespace_of(const char *group)
+{
+    g_autofree char *type = g_path_get_dirname(group);
+    return g_path_get_dirname(type);
+}
+
 /* The numbers that have backups beside this group, as the keys of an object. */
-static json_t *find_numbers(const Datastore *store, const char *group)
+static json_t *find_numbers(BackupStore *store, const char *group)
 {
     json_t *numbers = json_object();
-    static const char *const types[] = {"vm", "ct"};
-    for (size_t i = 0; i < G_N_ELEMENTS(types); i++) {
-        g_autofree char *path =
-            g_build_filename(datastore_path(store), group, "../..", types[i], NULL);
-        g_autoptr(GDir) directory = g_dir_open(path, 0, NULL);
-        for (const char *name; directory && (name = g_dir_read_name(directory));)
-            (void)json_object_set_new(numbers, name, json_true());
+    g_autoptr(GPtrArray) groups = g_ptr_array_new_with_free_func(g_free);
+    g_autofree char *space = namespace_of(group);
+    (void)store->ops->groups(store, groups, NULL);
+    for (guint i = 0; i < groups->len; i++) {
+        g_autofree char *other = namespace_of(groups->pdata[i]);
+        if (g_str_equal(other, space))
+            (void)json_object_set_new(numbers, strrchr(groups->pdata[i], '/') + 1, json_true());
     }
     return numbers;
 }
 
-json_t *backup_restore_look(Datastore *store, const json_t *params, GError **error)
+json_t *backup_restore_look(const json_t *storages, const BackupRestoreParams *params,
+                            GError **error)
 {
     GuestKind kind;
-    const char *backup = wire_get_string(params, "backup", "");
-    g_autoptr(json_t) manifest =
-        read_kind(params, &kind, error) ? backup_manifest_read(store, backup, error) : NULL;
-    if (!manifest)
+    const char *backup = params->backup;
+    g_autoptr(BackupStore) store =
+        read_kind(params, &kind, error)
+            ? backup_place_open(storages, params->storage, backup, error)
+            : NULL;
+    g_autoptr(BackupReader) reader =
+        store ? backup_reader_open(store, backup, NULL, error) : NULL;
+    if (!reader)
         return NULL;
     const GuestDriver *driver = guest_driver_of(kind);
-    g_autoptr(GBytes) blob = backup_blob_read(store, backup, manifest, "guest.json.blob", NULL);
-    g_autoptr(GBytes) definition =
-        backup_blob_read(store, backup, manifest, driver->saver->definition, NULL);
+    const BackupInfo info = backup_info(reader->manifest);
+    g_autoptr(GBytes) blob = backup_reader_blob(reader, "guest.json.blob", NULL);
+    g_autoptr(GBytes) definition = backup_reader_blob(reader, driver->saver->definition, NULL);
     json_t *document =
         blob ? json_loadb(g_bytes_get_data(blob, NULL), g_bytes_get_size(blob), 0, NULL) : NULL;
     g_autofree char *group = g_path_get_dirname(backup);
     /* A VM's native identifier is its UUID, and a container's its directory. */
     gboolean native = driver->volume_format != STORAGE_TREE;
-    const char *uuid = wire_get_string(backup_words(manifest), native ? "native" : "uuid", "");
+    const char *uuid = native ? WIRE_OR(info, native, "") : WIRE_OR(info, uuid, "");
     return json_pack("{s:s,s:s,s:o?,s:{s:s,s:s*,s:b,s:o,s:o}}", "type", guest_kind_name(kind),
-                     "name", wire_get_string(backup_words(manifest), "name", "guest"),
-                     "document", document, "identity", "number", strrchr(group, '/') + 1,
-                     "uuid", g_uuid_string_is_valid(uuid) ? uuid : NULL, "native", native,
-                     "macs", find_macs(definition), "numbers", find_numbers(store, group));
+                     "name", WIRE_OR(info, name, "guest"), "document", document, "identity",
+                     "number", strrchr(group, '/') + 1, "uuid",
+                     g_uuid_string_is_valid(uuid) ? uuid : NULL, "native", native, "macs",
+                     find_macs(definition), "numbers", find_numbers(store, group));
 }
 
 static gboolean is_taken(const json_t *guests, const char *key, const char *value)
@@ -156,8 +169,8 @@ void backup_restore_begin(Request *request, const json_t *saved)
     const char *old = wire_get_string(saved, "name", "");
     const char *uuid = wire_get_string(identity, "uuid", NULL);
     g_autoptr(json_t) guests = guest_table_all(agent->guests, NULL);
-    gboolean unique = wire_get_boolean(request->params, "unique", FALSE) ||
-                      !wire_get_boolean(request->params, "same_macs", TRUE);
+    BackupRestoreParams asked = backup_restore_params(request->params);
+    gboolean unique = asked.unique || !WIRE_OR(asked, same_macs, TRUE);
     IdentitySearch search = {json_object_get(identity, "macs"),
                              uuid && !unique && !is_taken(guests, "native", uuid) ? uuid : NULL,
                              unique};
@@ -180,12 +193,13 @@ void backup_restore_begin(Request *request, const json_t *saved)
 static gboolean check(TaskStart *start, GError **error)
 {
     GuestKind kind;
-    const Guest *guest = guest_table_resolve(start->agent->guests,
-                                             wire_get_string(start->params, "over", ""), error);
-    if (!guest || !guest_answers(guest, error) || !read_kind(start->params, &kind, error))
+    BackupRestoreParams params = backup_restore_params(start->params);
+    const Guest *guest =
+        guest_table_resolve(start->agent->guests, WIRE_OR(params, over, ""), error);
+    if (!guest || !guest_answers(guest, error) || !read_kind(&params, &kind, error))
         return FALSE;
     task_start_set_object(start, guest->id, guest->summary->name, guest->summary->native);
-    if (json_object_get(start->params, "name") || json_object_get(start->params, "number"))
+    if (params.name || params.given.number)
         wire_error_set_field(
             error, WIRE_ERROR_PARAMS, "name",
             "a guest that takes the place of another has its name and its number");
@@ -210,20 +224,18 @@ static void on_words_set(const json_t *result, const GError *error, gpointer use
 static void ended(Agent *agent, const TaskInfo *info)
 {
     static const char *const words[] = {"tags", "notes", "description", "pool"};
-    if (json_object_get(info->params, "over"))
+    const json_t *document = restore_extras(info->params).document;
+    if (backup_restore_params(info->params).over)
         return;
     guest_create_ended(agent, info);
     g_autoptr(json_t) params = json_pack("{s:s}", "guest", info->object);
     for (size_t i = 0; i < G_N_ELEMENTS(words); i++)
-        (void)json_object_set(
-            params, words[i],
-            json_object_get(json_object_get(info->params, "document"), words[i]));
-    if (!pools_check(agent->store, wire_get_string(params, "pool", ""), NULL))
+        (void)json_object_set(params, words[i], json_object_get(document, words[i]));
+    if (!pools_check(agent->store, wire_get_string(document, "pool", ""), NULL))
         (void)json_object_del(params, "pool");
     if (json_object_size(params) > 1 && guest_table_find(agent->guests, info->object))
         request_call(agent, info->owner, "guest.set", json_incref(params), on_words_set, NULL);
-    if (info->state == TASK_DONE &&
-        wire_get_boolean(json_object_get(info->params, "document"), "template", FALSE))
+    if (info->state == TASK_DONE && wire_get_boolean(document, "template", FALSE))
         request_call(agent, info->owner, "guest.template",
                      json_pack("{s:s}", "guest", info->object), on_words_set, NULL);
 }
@@ -251,12 +263,13 @@ static gboolean make_volume(const GuestRestore *restore, int role, const char *o
                             StorageWish wish, StorageAddress *address, GError **error)
 {
     GuestCreation *creation = restore->user;
+    const char *to = backup_restore_params(creation->request->params).to;
     const char *before =
         find_old_storage(creation->volumes.catalog, old,
                          role == GUEST_VOLUME_ROOT ? STORAGE_ROOTDIR : STORAGE_IMAGES);
-    return guest_volumes_make(
-        &creation->volumes, wire_get_string(creation->request->params, "to", before),
-        role == GUEST_VOLUME_SEED ? "cloudinit" : "disk", wish, NULL, address, error);
+    return guest_volumes_make(&creation->volumes, to ? to : before,
+                              role == GUEST_VOLUME_SEED ? "cloudinit" : "disk", wish, NULL,
+                              address, error);
 }
 
 static gboolean resize_volume(const GuestRestore *restore, StorageFormat format, guint64 size,
@@ -275,43 +288,33 @@ static gboolean resize_volume(const GuestRestore *restore, StorageFormat format,
 static gboolean run(const TaskRequest *request, const Job *job, json_t **result, GError **error)
 {
     g_auto(GuestCreation) creation = {0};
-    const char *name = wire_get_string(request->params, "backup", "");
-    g_autoptr(Datastore) store = backup_task_open(request, FALSE, NULL, error);
-    if (!store || !guest_creation_begin(&creation, request, job, error) ||
-        !datastore_lock(store, DATASTORE_SHARED, TRUE, job, error))
+    BackupRestoreParams params = backup_restore_params(request->params);
+    const char *name = params.backup;
+    g_autoptr(BackupStore) store =
+        backup_place_open(backup_task_storages(request), params.storage, name, error);
+    g_autoptr(BackupReader) reader = store ? backup_reader_open(store, name, job, error) : NULL;
+    if (!reader || !guest_creation_begin(&creation, request, job, error))
         return FALSE;
-    g_autoptr(json_t) manifest = backup_manifest_read(store, name, error);
     g_autoptr(json_t) remarks =
         json_pack("[o]", json_sprintf("%s is restored as %s %s; it is not started", name,
                                       request->object, request->name));
-    const GuestRestore restore = {
-        .store = store,
-        .backup = name,
-        .manifest = manifest,
-        .native = request->native,
-        .name = request->name,
-        .uuid = wire_get_string(request->params, "uuid", NULL),
-        .over = json_object_get(request->params, "over") != NULL,
-        .disks = json_object_get(request->params, "disks"),
-        .same_macs = wire_get_boolean(request->params, "same_macs", FALSE),
-        .trusted = wire_get_boolean(request->params, "trust", FALSE),
-        .salvage = wire_get_boolean(request->params, "salvage", FALSE),
-        .make = make_volume,
-        .resize = resize_volume,
-        .user = &creation,
-        .note = creation.volumes.note,
-        .remarks = remarks,
-        .job = job};
-    if (!manifest)
-        return FALSE;
-    g_autoptr(GError) failure = NULL;
-    if (!creation.driver->saver->restore(&creation.settings, &restore, &failure)) {
-        if (!restore.salvage && g_str_has_prefix(failure->message, "chunk "))
-            g_prefix_error(&failure, "the backup is damaged (--salvage restores the rest): ");
-        g_propagate_error(error, g_steal_pointer(&failure));
-        return FALSE;
-    }
-    if (!job_note(job, NULL, error))
+    const GuestRestore restore = {.backup = reader,
+                                  .native = request->native,
+                                  .name = request->name,
+                                  .uuid = restore_extras(request->params).uuid,
+                                  .over = params.over != NULL,
+                                  .disks = params.disks.items,
+                                  .same_macs = params.same_macs,
+                                  .trusted = params.trust,
+                                  .salvage = params.salvage,
+                                  .make = make_volume,
+                                  .resize = resize_volume,
+                                  .user = &creation,
+                                  .note = creation.volumes.note,
+                                  .remarks = remarks,
+                                  .job = job};
+    if (!creation.driver->saver->restore(&creation.settings, &restore, error) ||
+        !job_note(job, NULL, error))
         return FALSE;
     if (!restore.over)
         json_array_append_new(

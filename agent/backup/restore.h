@@ -9,10 +9,11 @@
 #pragma once
 
 #include "agent/rpc/request.h"
-#include "backend/backup/backup.h"
+#include "backend/wire/params/backup.h"
 
 /* What the backup that params name says of its guest: {type, name, document, identity}.
  * Blocks. */
-json_t *backup_restore_look(Datastore *store, const json_t *params, GError **error);
+json_t *backup_restore_look(const json_t *storages, const BackupRestoreParams *params,
+                            GError **error);
 /* Answers the request with the task for such a guest. */
 void backup_restore_begin(Request *request, const json_t *saved);

@@ -10,8 +10,6 @@
 
 #include <string.h>
 
-enum { POLL_US = 300000 };
-
 static gint newest_first(gconstpointer a, gconstpointer b)
 {
     gint64 first = wire_get_integer(*(json_t *const *)a, "time", 0);
@@ -21,9 +19,11 @@ static gint newest_first(gconstpointer a, gconstpointer b)
 
 /* The rows of backup.list to restore, borrowed, each with "was": its guest's id. The newest
  * come first: where two guests had one number or one name in turn, the later one gets it. */
-static GPtrArray *choose(const TaskRequest *request, const json_t *rows, const Job *job)
+static GPtrArray *choose(const BackupRestoreAllParams *params, const json_t *rows,
+                         const Job *job)
 {
-    g_autofree char *prefix = backup_task_group(request, "");
+    const BackupAllParams choice = {.guests = params->guests, .except = params->except};
+    g_autofree char *prefix = backup_group_in(params->namespace, "");
     g_autoptr(GPtrArray) sorted = g_ptr_array_new();
     g_autoptr(GHashTable) seen = g_hash_table_new(g_str_hash, g_str_equal);
     GPtrArray *chosen = g_ptr_array_new();
@@ -38,7 +38,7 @@ static GPtrArray *choose(const TaskRequest *request, const json_t *rows, const J
         g_autoptr(json_t) guest =
             json_pack("{s:s,s:s}", "id", id, "name", wire_get_string(row, "name", ""));
         if (!guest_driver_of_id(id) || g_hash_table_contains(seen, id) ||
-            g_str_equal(state, "unfinished") || !backup_choice_takes(request->params, guest))
+            g_str_equal(state, "unfinished") || !backup_choice_takes(&choice, guest))
             continue;
         if (!g_str_equal(state, "good") || wire_get_string(row, "problem", NULL)) {
             job_warn(job, "%s is passed over: %s", wire_get_string(row, "id", ""),
@@ -77,42 +77,34 @@ static gboolean is_there(const json_t *row, const json_t *guests, const Job *job
     return FALSE;
 }
 
-static gboolean restore_one(const TaskRequest *request, const json_t *row, const Job *job,
-                            GError **error)
+static gboolean restore_one(const TaskRequest *request, const BackupRestoreAllParams *all,
+                            const json_t *row, const Job *job, GError **error)
 {
-    json_t *params =
-        json_pack("{s:O,s:O,s:O*,s:O*}", "backup", json_object_get(row, "id"), "storage",
-                  json_object_get(row, "storage"), "to", json_object_get(request->params, "to"),
-                  "trust", json_object_get(request->params, "trust"));
-    g_autoptr(json_t) begun = task_ask(request, "backup.restore", params, error);
-    const char *id = wire_get_string(begun, "task", NULL);
-    for (; id; g_usleep(POLL_US)) {
-        if (!job_continue(job, error)) {
-            json_decref(task_ask(request, "task.cancel", json_pack("{s:s}", "task", id), NULL));
-            return FALSE;
-        }
-        g_autoptr(json_t) task =
-            task_ask(request, "task.show", json_pack("{s:s}", "task", id), error);
-        const char *state = wire_get_string(task, "state", "");
-        if (g_str_equal(state, "running") || g_str_equal(state, "queued"))
-            continue;
-        backup_task_pass_warnings(job, task, wire_get_string(row, "name", ""));
-        return task &&
-               (g_str_equal(state, "done") || wire_fail(error, WIRE_ERROR_FAILED, "%s",
-                                                        wire_get_string(task, "error", state)));
-    }
-    return FALSE;
+    const BackupRestoreParams params = {.backup = wire_get_string(row, "id", ""),
+                                        .storage = wire_get_string(row, "storage", ""),
+                                        .to = all->to,
+                                        .trust = all->trust};
+    g_autoptr(json_t) begun =
+        task_ask(request, "backup.restore", backup_restore_params_json(&params), error);
+    if (!begun)
+        return FALSE;
+    g_auto(TaskWatch) watch = task_watch(request, wire_get_string(begun, "task", ""));
+    watch.owned = TRUE;
+    gboolean done = task_await(&watch, 0, job, error);
+    task_pass_warnings(&watch, job, wire_get_string(row, "name", ""));
+    return done;
 }
 
 gboolean backup_restore_all_run(const TaskRequest *request, const Job *job, json_t **result,
                                 GError **error)
 {
+    BackupRestoreAllParams params = backup_restore_all_params(request->params);
     g_autoptr(json_t) list = task_ask(
         request, "backup.list",
-        json_pack("{s:O*}", "storage", json_object_get(request->params, "storage")), error);
+        backup_list_params_json(&(BackupListParams){.storage = params.storage}), error);
     if (!list)
         return FALSE;
-    g_autoptr(GPtrArray) chosen = choose(request, json_object_get(list, "backups"), job);
+    g_autoptr(GPtrArray) chosen = choose(&params, json_object_get(list, "backups"), job);
     g_autoptr(GString) failures = g_string_new(NULL);
     g_autoptr(json_t) remarks = json_array();
     if (chosen->len == 0)
@@ -132,12 +124,11 @@ gboolean backup_restore_all_run(const TaskRequest *request, const Job *job, json
             continue;
         job_progress(job, 100.0 * i / chosen->len, name);
         job_log(job, "restoring %s %s from %s", id, name, wire_get_string(row, "id", ""));
-        if (restore_one(request, row, job, &failure))
+        if (restore_one(request, &params, row, job, &failure))
             json_array_append_new(remarks, json_sprintf("%s %s is restored from %s", id, name,
                                                         wire_get_string(row, "id", "")));
         else
-            g_string_append_printf(failures, "; %s %s: %s", id, name,
-                                   failure ? failure->message : "the agent began no task");
+            g_string_append_printf(failures, "; %s %s: %s", id, name, failure->message);
     }
     if (!job_continue(job, error))
         return FALSE;

@@ -8,6 +8,7 @@
 #include "agent/task/ask.h"
 #include "backend/backup/name.h"
 #include "backend/wire/error.h"
+#include "backend/wire/io.h"
 #include "backend/wire/message.h"
 
 #include <fcntl.h>
@@ -52,11 +53,9 @@ static json_t *read_node_files(void)
     (void)glob("/etc/{network/interfaces,network/interfaces.d/*,gantry/gantryd.yaml}",
                GLOB_BRACE, NULL, &found);
     for (size_t i = 0; i < found.gl_pathc; i++) {
-        g_autoptr(GBytes) bytes =
-            datastore_file_read(AT_FDCWD, found.gl_pathv[i], FILE_MAX, NULL);
-        g_autofree char *text = bytes ? g_utf8_make_valid(g_bytes_get_data(bytes, NULL),
-                                                          (gssize)g_bytes_get_size(bytes))
-                                      : NULL;
+        g_autoptr(GString) content = io_read_file(AT_FDCWD, found.gl_pathv[i], FILE_MAX);
+        g_autofree char *text =
+            content ? g_utf8_make_valid(content->str, (gssize)content->len) : NULL;
         if (text)
             (void)json_object_set_new(files, found.gl_pathv[i], json_string(text));
     }
@@ -86,15 +85,13 @@ static gint newest_first(gconstpointer a, gconstpointer b)
     return (first < second) - (first > second);
 }
 
-static gboolean is_meant(const Backup *backup, const json_t *params)
+static gboolean is_meant(const Backup *backup, const BackupRestoreSettingsParams *params)
 {
-    const char *named = wire_get_string(params, "backup", NULL);
-    const TaskRequest asking = {.params = params};
-    g_autofree char *prefix = backup_task_group(&asking, "");
-    if (!backup_file_find(backup->manifest, BLOB))
+    g_autofree char *prefix = backup_group_in(params->namespace, "");
+    if (backup_file_size(backup->manifest, BLOB) < 0)
         return FALSE;
-    if (named)
-        return g_str_equal(named, backup->name);
+    if (params->backup)
+        return g_str_equal(params->backup, backup->name);
     return !backup->future && g_str_has_prefix(backup->group, prefix) &&
            !g_str_has_prefix(backup->group + strlen(prefix), "ns/");
 }
@@ -122,8 +119,8 @@ static gboolean write_files(json_t *files, const char *directory, gboolean previ
     return TRUE;
 }
 
-json_t *backup_settings_read(const Datastore *store, const json_t *params, const char *state,
-                             GError **error)
+json_t *backup_settings_read(BackupStore *store, const BackupRestoreSettingsParams *params,
+                             const char *state, GError **error)
 {
     g_autoptr(GPtrArray) all = backup_list(store, NULL, error);
     g_autoptr(GHashTable) nodes = g_hash_table_new(g_str_hash, g_str_equal);
@@ -133,19 +130,18 @@ json_t *backup_settings_read(const Datastore *store, const json_t *params, const
     g_ptr_array_sort(all, newest_first);
     for (guint i = 0; i < all->len; i++) {
         const Backup *backup = all->pdata[i];
-        const char *node = wire_get_string(backup_words(backup->manifest), "node", "");
-        if (!is_meant(backup, params) || !backup_word_is_good(node, strlen(node)) ||
+        const char *node = backup_info(backup->manifest).node;
+        if (!is_meant(backup, params) || !node || !backup_word_is_good(node, strlen(node)) ||
             !g_hash_table_add(nodes, (gpointer)(gintptr)node))
             continue;
-        g_autoptr(GBytes) blob =
-            backup_blob_read(store, backup->name, backup->manifest, BLOB, error);
+        g_autoptr(BackupReader) reader = backup_reader_open(store, backup->name, NULL, error);
+        g_autoptr(GBytes) blob = reader ? backup_reader_blob(reader, BLOB, error) : NULL;
         if (!blob)
             return NULL;
         g_autoptr(json_t) saved =
             json_loadb(g_bytes_get_data(blob, NULL), g_bytes_get_size(blob), 0, NULL);
         g_autofree char *directory = g_build_filename(state, "restored", node, NULL);
-        if (!write_files(json_object_get(saved, "files"), directory,
-                         wire_get_boolean(params, "preview", FALSE),
+        if (!write_files(json_object_get(saved, "files"), directory, params->preview,
                          json_object_get(found, "files"), error))
             return NULL;
         if (!json_object_get(found, "documents") &&
@@ -158,7 +154,7 @@ json_t *backup_settings_read(const Datastore *store, const json_t *params, const
         error, WIRE_ERROR_NOT_FOUND,
         "no such backup in %s has the cluster's settings: check --namespace; backups "
         "made by Gantry 0.1.0 have none",
-        datastore_path(store));
+        store->label);
 }
 
 /* ---- into the store ---- */
@@ -217,7 +213,7 @@ static void on_added(guint64 revision, const GError *error, gpointer user)
 {
     g_autofree Adding *adding = user;
     g_autoptr(json_t) answer = adding->saved;
-    gboolean preview = wire_get_boolean(adding->request->params, "preview", FALSE);
+    gboolean preview = backup_restore_settings_params(adding->request->params).preview;
     json_t *report =
         json_pack("[s+]", "settings of the backup ", wire_get_string(answer, "backup", ""));
     add_lines(report, preview ? "would add" : "added", json_object_get(answer, "added"));
@@ -238,7 +234,7 @@ void backup_settings_add(Request *request, json_t *saved)
     Adding *adding = g_new(Adding, 1);
     *adding = (Adding){request, saved};
     store_transaction_free(build(store, adding, NULL));
-    if (wire_get_boolean(request->params, "preview", FALSE) ||
+    if (backup_restore_settings_params(request->params).preview ||
         json_array_size(json_object_get(saved, "added")) == 0)
         on_added(0, NULL, adding);
     else

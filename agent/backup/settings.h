@@ -15,6 +15,7 @@
 #include "agent/rpc/request.h"
 #include "agent/task/kind.h"
 #include "backend/backup/backup.h"
+#include "backend/wire/params/backup.h"
 
 /* The RequestHandler of backup.settings. */
 void backup_settings_serve(Request *request);
@@ -24,7 +25,7 @@ gboolean backup_settings_save(const TaskRequest *request, BackupWriter *writer, 
 
 /* Reads them from the backup that params name, or from the newest, and writes the files of each
  * node below `state` unless it is a preview: a new {backup, documents, files}. Blocks. */
-json_t *backup_settings_read(const Datastore *store, const json_t *params, const char *state,
-                             GError **error);
+json_t *backup_settings_read(BackupStore *store, const BackupRestoreSettingsParams *params,
+                             const char *state, GError **error);
 /* Adds what was read (taken over) to the store, and answers the request. */
 void backup_settings_add(Request *request, json_t *saved);

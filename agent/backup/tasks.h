@@ -3,19 +3,17 @@
 
 #include "agent/task/kind.h"
 #include "backend/backup/backup.h"
+#include "backend/wire/params/backup.h"
 
-/* The check() of a task about a whole storage. Such tasks wait for each other at the
- * datastore's own lock. */
+/* The check() of a task about a whole storage. It locks nothing: the store keeps such tasks
+ * out of each other's way. */
 gboolean backup_task_check_storage(struct TaskStart *start, GError **error);
-/* The datastore of the parameter `storage`. *storage (may be NULL) is its name, borrowed. */
-Datastore *backup_task_open(const TaskRequest *request, gboolean create, const char **storage,
-                            GError **error);
-/* "ns/berlin/vm/100" of vm/100, by the task's namespace. The caller frees it. */
-char *backup_task_group(const TaskRequest *request, const char *guest);
+/* The catalog of storages, for place.h. Borrowed. */
+const json_t *backup_task_storages(const TaskRequest *request);
+/* "ns/berlin/vm/100" of vm/100. namespace may be NULL. The caller frees it. */
+char *backup_group_in(const char *namespace, const char *guest);
 /* The name of the backup job or other schedule that started the task, or NULL. Borrowed. */
 const char *backup_task_job(const TaskRequest *request);
-/* Repeats the warnings of a task (as task.show has it) that did a part of the job's work. */
-void backup_task_pass_warnings(const Job *job, const json_t *task, const char *guest);
 
 /* restore_all.c: the task backup.restore_all. */
 gboolean backup_restore_all_run(const TaskRequest *request, const Job *job, json_t **result,

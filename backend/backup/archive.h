@@ -71,6 +71,7 @@ gboolean archive_unpack(ArchiveReader *reader, int directory, gboolean salvage, 
 /* The three streams, as dynamic indexes that it owns. */
 typedef struct {
     BackupIndex *metadata, *payload, *stamps;
+    BackupSession *session; /* borrowed: reads the metadata and the stamps */
 } Archive;
 
 void archive_clear(Archive *archive);
@@ -83,15 +84,15 @@ typedef struct {
     guint torn;    /* files that changed or vanished while they were read */
     guint hollow;  /* nested subvolumes that a btrfs snapshot shows as empty directories */
     gint64 newest; /* the latest change of any entry (its ctime), in microseconds since 1970 */
-} ArchiveFigures;
+} ArchiveStats;
 
 typedef struct {
-    int directory;         /* open, borrowed */
-    guint64 volume;        /* archive_volume() of it, or of what it is a snapshot of */
-    gint64 settled;        /* see archive_settle(); files changed since get no stamp */
-    const Archive *before; /* NULL: everything is read */
-    gboolean use_all;      /* name its chunks again however little of them is used */
-    const Datastore *store;
+    int directory;          /* open, borrowed */
+    guint64 volume;         /* archive_volume() of it, or of what it is a snapshot of */
+    gint64 settled;         /* see archive_settle(); files changed since get no stamp */
+    const Archive *before;  /* NULL: everything is read */
+    gboolean use_all;       /* name its chunks again however little of them is used */
+    BackupSession *session; /* the packer's */
     Packer *packer;
     const Job *job;
     double from, to;  /* percent of the job's progress */
@@ -111,5 +112,5 @@ gint64 archive_settle(int directory);
 /* Includes nested btrfs subvolumes. Fails on a file that exists and cannot be read. *archive
  * gets new indexes, also after a failure; their chunks are stored after packer_wait(), and they
  * must not be freed before. */
-gboolean archive_write(const ArchiveSource *source, Archive *archive, ArchiveFigures *figures,
+gboolean archive_write(const ArchiveSource *source, Archive *archive, ArchiveStats *stats,
                        GError **error);

@@ -29,15 +29,16 @@ static void go_on(BeforeWalk *walk)
         walk->files++;
 }
 
-BeforeWalk *before_walk_new(const Datastore *store, const Archive *before)
+BeforeWalk *before_walk_new(const Archive *before)
 {
     if (!before)
         return NULL;
     BeforeWalk *walk = g_new0(BeforeWalk, 1);
-    walk->metadata = chunk_reader_new(store, before->metadata);
-    walk->payload = chunk_reader_new(store, before->payload);
-    walk->stamps = chunk_reader_new(store, before->stamps);
+    walk->metadata = chunk_reader_new(before->session, before->metadata);
+    walk->payload = chunk_reader_new(before->session, before->payload);
+    walk->stamps = chunk_reader_new(before->session, before->stamps);
     walk->reader = archive_reader_new(walk->metadata, walk->payload);
+    archive_reader_trust_payload(walk->reader); /* or it would read all of the last backup */
     go_on(walk);
     return walk;
 }
@@ -191,7 +192,7 @@ gboolean *before_survey(const ArchiveSource *source)
     struct stat status;
     const BackupIndex *payload = source->before->payload;
     g_autofree guint64 *used = g_new0(guint64, payload->count);
-    g_autoptr(BeforeWalk) walk = before_walk_new(source->store, source->before);
+    g_autoptr(BeforeWalk) walk = before_walk_new(source->before);
     const Survey survey = {.before = source->before, .walk = walk, .used = used};
     before_walk_enter(walk);
     if (!source->use_all && fstat(source->directory, &status) == 0)

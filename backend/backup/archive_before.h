@@ -20,7 +20,7 @@ Stamp before_stamp(const struct stat *status, guint64 volume, dev_t device);
 typedef struct BeforeWalk BeforeWalk;
 
 /* NULL when there is nothing to compare with. */
-BeforeWalk *before_walk_new(const Datastore *store, const Archive *before);
+BeforeWalk *before_walk_new(const Archive *before);
 void before_walk_free(BeforeWalk *walk);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(BeforeWalk, before_walk_free)
 

@@ -64,8 +64,7 @@ guint64 archive_flags_read(int file, gboolean subvolume);
 /* Adds them to an open file or directory. FALSE when its file system refuses one. */
 gboolean archive_flags_apply(int file, guint64 flags);
 
-/* Opens the reader for damaged archives: it does not look into the payload before it is asked
- * for a file's content. */
+/* The reader does not look into the payload before it is asked for a file's content. */
 void archive_reader_trust_payload(ArchiveReader *reader);
 
 /* ---- access lists ---- */

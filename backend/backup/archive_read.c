@@ -173,13 +173,15 @@ static gboolean find_content(ArchiveReader *reader, const Item *item, GError **e
     guint64 offset = archive_number(reader->content->data);
     entry->size = archive_number(reader->content->data + 8);
     entry->content = offset + ITEM_HEAD;
+    guint64 end = chunk_reader_size(reader->payload);
+    if (offset > end || entry->content > end || entry->size > end - entry->content)
+        return damaged(reader, "a file's content is past the end", error);
     if (reader->trusting)
         return TRUE;
     if (!chunk_reader_read(reader->payload, offset, head, sizeof head, error))
         return FALSE;
     if (archive_number(head) != ITEM_PAYLOAD ||
-        archive_number(head + 8) != entry->size + ITEM_HEAD ||
-        entry->size > chunk_reader_size(reader->payload) - entry->content)
+        archive_number(head + 8) != entry->size + ITEM_HEAD)
         return damaged(reader, "a file's content is not where it should be", error);
     return TRUE;
 }

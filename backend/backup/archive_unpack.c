@@ -2,6 +2,7 @@
 #include "backend/backup/archive_tree.h"
 #include "backend/storage/subvolume.h"
 #include "backend/wire/error.h"
+#include "backend/wire/io.h"
 
 #include <errno.h>
 #include <string.h>
@@ -165,12 +166,9 @@ static gboolean write_block(int file, const guint8 *data, size_t length, guint64
         size_t end = from + part;
         while (end < length && !is_empty(data + end, MIN(length - end, HOLE)))
             end += MIN(length - end, HOLE);
-        while (from < end) {
-            ssize_t put = pwrite(file, data + from, end - from, (off_t)(offset + from));
-            if (put < 0 && errno != EINTR)
-                return FALSE;
-            from += put > 0 ? (size_t)put : 0;
-        }
+        if (!io_write_all_at(file, data + from, end - from, (off_t)(offset + from)))
+            return FALSE;
+        from = end;
     }
     return TRUE;
 }
@@ -197,7 +195,7 @@ static gboolean make_file(Unpacker *unpacker, const ArchiveEntry *entry, GError 
         size_t length = MIN(entry->size - offset, BLOCK);
         good = job_continue(unpacker->job, error) &&
                archive_reader_content(unpacker->reader, offset, unpacker->block, length,
-                                      unpacker->salvage ? &damage : error) &&
+                                      &damage) &&
                (write_block(file, unpacker->block, length, offset) || refuse(unpacker, error));
     }
     if (good)
@@ -205,7 +203,8 @@ static gboolean make_file(Unpacker *unpacker, const ArchiveEntry *entry, GError 
     if (close(file) != 0 && good)
         good = refuse(unpacker, error);
     if (damage)
-        return leave_out(unpacker, entry, damage->message);
+        return unpacker->salvage ? leave_out(unpacker, entry, damage->message)
+                                 : backup_fail_damaged(error, g_steal_pointer(&damage));
     return good && set_details(unpacker, top(unpacker)->file, entry, error);
 }
 
@@ -309,9 +308,10 @@ static gboolean unpack(Unpacker *unpacker, GError **error)
     for (;;) {
         gboolean inside = unpacker->levels->len > 0;
         g_string_truncate(unpacker->path, inside ? top(unpacker)->path_length : 0);
-        if (!archive_reader_next(unpacker->reader, &event, &entry,
-                                 unpacker->salvage && inside ? &damage : error))
-            return damage && give_up(unpacker, damage, error);
+        if (!archive_reader_next(unpacker->reader, &event, &entry, inside ? &damage : error))
+            return damage &&
+                   (unpacker->salvage ? give_up(unpacker, damage, error)
+                                      : backup_fail_damaged(error, g_steal_pointer(&damage)));
         if (event == ARCHIVE_END)
             return TRUE;
         if (event == ARCHIVE_LEAVE ? !leave(unpacker, error)

@@ -25,7 +25,7 @@ typedef struct {
 typedef struct {
     const ArchiveSource *source;
     ChunkStream *metadata, *payload, *stamps;
-    ArchiveFigures *figures;
+    ArchiveStats *stats;
     BeforeWalk *walk;
     gboolean *worth;   /* chunks of the last payload that may be named again */
     gint64 named;      /* place of the chunk that was just named again; -1: none */
@@ -204,12 +204,12 @@ static gboolean read_content(Writer *writer, const Node *node, GError **error)
         }
         chunk_stream_filled(writer->payload, (size_t)got);
         left -= (guint64)got;
-        writer->figures->read += (guint64)got;
+        writer->stats->read += (guint64)got;
     }
     if (ended || fstat(node->file, &after) != 0 || after.st_size != node->status.st_size ||
         after.st_mtim.tv_sec != node->status.st_mtim.tv_sec ||
         after.st_mtim.tv_nsec != node->status.st_mtim.tv_nsec)
-        writer->figures->torn++;
+        writer->stats->torn++;
     return TRUE;
 }
 
@@ -217,7 +217,7 @@ static void tell_progress(const Writer *writer)
 {
     const ArchiveSource *source = writer->source;
     double part = source->expected > 0
-                      ? MIN(1, (double)writer->figures->bytes / (double)source->expected)
+                      ? MIN(1, (double)writer->stats->bytes / (double)source->expected)
                       : 0;
     job_progress(source->job, source->from + (source->to - source->from) * part,
                  "saving files");
@@ -253,7 +253,7 @@ static gboolean write_content(Writer *writer, const Node *node, GError **error)
     put_head(writer->items, ITEM_PAYLOAD_REF, 16);
     archive_put_number(writer->items, offset);
     archive_put_number(writer->items, size);
-    writer->figures->bytes += size;
+    writer->stats->bytes += size;
     tell_progress(writer);
     return TRUE;
 }
@@ -304,14 +304,14 @@ static gboolean write_target(Writer *writer, const Node *node, GError **error)
 
 static void note_change(const Writer *writer, const struct stat *status)
 {
-    writer->figures->newest = MAX(writer->figures->newest, change_time(status));
+    writer->stats->newest = MAX(writer->stats->newest, change_time(status));
 }
 
 static gboolean write_node(Writer *writer, const Node *node, guint depth, GError **error)
 {
     note_change(writer, &node->status);
     put_text(writer->items, ITEM_NAME, node->name);
-    writer->figures->files++;
+    writer->stats->files++;
     if (write_link(writer, node, chunk_stream_position(writer->metadata)))
         return flush_items(writer, error);
     if (S_ISDIR(node->status.st_mode))
@@ -383,7 +383,7 @@ static gboolean write_child(Writer *writer, Node node, gboolean known, guint dep
         row.size = chunk_stream_position(writer->metadata) - row.offset;
         g_array_append_val(rows, row);
     } else if (has_gone(errno)) {
-        writer->figures->torn++;
+        writer->stats->torn++;
     } else {
         good = unreadable(writer, error);
     }
@@ -454,7 +454,7 @@ static gboolean write_tree(Writer *writer, const Node *node, guint depth, GError
     guint64 entry = chunk_stream_position(writer->metadata) + writer->items->len;
     gboolean known = writer->walk && node->before && S_ISDIR(node->before->mode);
     const char *omit = reason_to_omit(node, depth);
-    writer->figures->hollow += !omit && is_btrfs_inode(node, HOLLOW_INODE);
+    writer->stats->hollow += !omit && is_btrfs_inode(node, HOLLOW_INODE);
     put_status(writer->items, &node->status,
                omit ? 0
                     : archive_flags_read(node->file, is_btrfs_inode(node, SUBVOLUME_INODE)));
@@ -476,7 +476,7 @@ static gboolean write_tree(Writer *writer, const Node *node, guint depth, GError
 
 /* ---- the whole ---- */
 
-static gboolean write_all(Writer *writer, GError **error)
+static gboolean write_streams(Writer *writer, GError **error)
 {
     static const ArchiveEntry root_before = {.mode = S_IFDIR};
     Node root = {.parent = writer->source->directory,
@@ -513,17 +513,17 @@ void archive_clear(Archive *archive)
     g_clear_pointer(&archive->stamps, backup_index_free);
 }
 
-gboolean archive_write(const ArchiveSource *source, Archive *archive, ArchiveFigures *figures,
+gboolean archive_write(const ArchiveSource *source, Archive *archive, ArchiveStats *stats,
                        GError **error)
 {
-    ArchiveFigures found = {0};
+    ArchiveStats found = {0};
     tree_allow_depth();
     *archive = (Archive){backup_index_new_dynamic(), backup_index_new_dynamic(),
-                         backup_index_new_dynamic()};
-    g_autoptr(ChunkStream) first = chunk_stream_new(source->packer, archive->metadata);
-    g_autoptr(ChunkStream) second = chunk_stream_new(source->packer, archive->payload);
-    g_autoptr(ChunkStream) third = chunk_stream_new(source->packer, archive->stamps);
-    g_autoptr(BeforeWalk) walk = before_walk_new(source->store, source->before);
+                         backup_index_new_dynamic(), source->session};
+    g_autoptr(ChunkStream) first = chunk_stream_new(source->packer, archive->metadata, TRUE);
+    g_autoptr(ChunkStream) second = chunk_stream_new(source->packer, archive->payload, FALSE);
+    g_autoptr(ChunkStream) third = chunk_stream_new(source->packer, archive->stamps, TRUE);
+    g_autoptr(BeforeWalk) walk = before_walk_new(source->before);
     g_autofree gboolean *worth = source->before ? before_survey(source) : NULL;
     Writer writer = {
         .source = source,
@@ -532,20 +532,20 @@ gboolean archive_write(const ArchiveSource *source, Archive *archive, ArchiveFig
         .stamps = third,
         .names = g_malloc(XATTR_LIST_MAX),
         .value = g_malloc(XATTR_SIZE_MAX),
-        .figures = &found,
+        .stats = &found,
         .walk = walk,
         .worth = worth,
         .named = -1,
         .links = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, first_link_free),
         .path = g_string_new(NULL),
         .items = g_byte_array_new()};
-    gboolean good = write_all(&writer, error);
+    gboolean good = write_streams(&writer, error);
     g_hash_table_unref(writer.links);
     g_string_free(writer.path, TRUE);
     g_byte_array_unref(writer.items);
     g_free(writer.names);
     g_free(writer.value);
     if (good)
-        *figures = found;
+        *stats = found;
     return good;
 }

@@ -1,135 +1,50 @@
+/* Writing a backup. */
 #include "backend/backup/backup.h"
 
-#include "backend/backup/backup_private.h"
 #include "backend/backup/blob.h"
 #include "backend/backup/name.h"
 #include "backend/wire/error.h"
-#include "backend/wire/message.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
-
-struct BackupWriter {
-    Datastore *store;
-    char *name, *group;
-    gint64 time;
-    int directory;
-    json_t *files;
-    gboolean finished;
-};
-
-static gboolean refuse(GError **error, const char *name)
-{
-    return wire_fail(error, WIRE_ERROR_STORAGE, "can't write the backup %s: %s", name,
-                     g_strerror(errno));
-}
-
-/* ---- beginning ---- */
-
-static gboolean make_group(BackupWriter *writer, const char *owner, GError **error)
-{
-    g_auto(GStrv) words = g_strsplit(writer->group, "/", -1);
-    g_autoptr(GString) path = g_string_new(NULL);
-    int top = datastore_directory(writer->store);
-    for (guint i = 0; words[i]; i++) {
-        g_string_append_printf(path, "%s%s", i ? "/" : "", words[i]);
-        if (mkdirat(top, path->str, 0755) != 0) {
-            if (errno != EEXIST)
-                return refuse(error, writer->group);
-            continue;
-        }
-        int folder = openat(top, path->str, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-        if (folder < 0)
-            return refuse(error, writer->group);
-        datastore_adopt(writer->store, folder);
-        (void)close(folder);
-    }
-    g_string_append(path, "/owner");
-    if (faccessat(top, path->str, F_OK, AT_SYMLINK_NOFOLLOW) == 0)
-        return TRUE;
-    g_autofree char *line = g_strdup_printf("%s\n", owner);
-    int folder = openat(top, writer->group, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    gboolean good = folder < 0 ? refuse(error, writer->group)
-                               : datastore_file_write(writer->store, folder, "owner", line,
-                                                      strlen(line), error);
-    if (folder >= 0)
-        (void)close(folder);
-    return good;
-}
 
 /* What is newest must be found by its name, also when two backups begin within a second, or on
  * nodes whose clocks differ a little. One from the far future is not followed: all later ones
  * would have false dates, and retention would take them for those of one day. */
-static gboolean make_directory(BackupWriter *writer, GError **error)
-{
-    g_autoptr(GPtrArray) present = backup_list(writer->store, writer->group, error);
-    if (!present)
-        return FALSE;
-    writer->time = g_get_real_time() / G_USEC_PER_SEC;
-    for (guint i = 0; i < present->len; i++) {
-        const Backup *other = present->pdata[i];
-        if (!other->future)
-            writer->time = MAX(writer->time, other->time + 1);
-    }
-    int top = datastore_directory(writer->store);
-    for (;; writer->time++) {
-        g_free(writer->name);
-        writer->name = backup_name_join(writer->group, writer->time);
-        if (mkdirat(top, writer->name, 0755) == 0)
-            break;
-        if (errno != EEXIST)
-            return refuse(error, writer->name);
-    }
-    writer->directory =
-        openat(top, writer->name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (writer->directory < 0)
-        return refuse(error, writer->name);
-    datastore_adopt(writer->store, writer->directory);
-    return TRUE;
-}
-
-BackupWriter *backup_writer_new(Datastore *store, const char *group, const char *owner,
+BackupWriter *backup_writer_new(BackupStore *store, const char *group, const Job *job,
                                 GError **error)
 {
     if (!backup_group_is_good(group))
         return wire_fail_null(error, WIRE_ERROR_PARAMS,
                               "backups can't be kept under the name %s", group);
-    g_autoptr(BackupWriter) writer = g_new0(BackupWriter, 1);
-    writer->store = store;
-    writer->group = g_strdup(group);
-    writer->directory = -1;
-    writer->files = json_array();
-    if (!make_group(writer, owner, error) || !make_directory(writer, error))
+    g_autoptr(GPtrArray) present = backup_list(store, group, error);
+    gint64 earliest = 0;
+    if (!present)
         return NULL;
-    return g_steal_pointer(&writer);
-}
-
-const char *backup_writer_name(const BackupWriter *writer)
-{
-    return writer->name;
+    for (guint i = 0; i < present->len; i++) {
+        const Backup *other = present->pdata[i];
+        if (!other->future)
+            earliest = MAX(earliest, other->time + 1);
+    }
+    BackupSession *session = store->ops->open_writer(store, group, earliest, job, error);
+    return session ? g_memdup2(&(BackupWriter){session, json_array()}, sizeof(BackupWriter))
+                   : NULL;
 }
 
 void backup_writer_free(BackupWriter *writer)
 {
     if (!writer)
         return;
-    if (writer->directory >= 0) {
-        (void)close(writer->directory);
-        if (!writer->finished)
-            (void)backup_directory_remove(writer->store, writer->name, NULL);
-    }
+    writer->session->store->ops->close_session(writer->session);
     json_decref(writer->files);
-    g_free(writer->name);
-    g_free(writer->group);
     g_free(writer);
 }
 
-/* ---- files ---- */
+const char *backup_writer_name(const BackupWriter *writer)
+{
+    return writer->session->name;
+}
 
-static void note_file(BackupWriter *writer, const char *name, guint64 size,
+static void list_file(BackupWriter *writer, const char *name, guint64 size,
                       const ChunkDigest *sum)
 {
     char text[CHUNK_DIGEST_TEXT];
@@ -139,65 +54,74 @@ static void note_file(BackupWriter *writer, const char *name, guint64 size,
                                     "size", (json_int_t)size, "csum", text));
 }
 
-static gboolean write_blob(const BackupWriter *writer, const char *name, const void *data,
-                           size_t length, size_t *size, ChunkDigest *sum, GError **error)
+static GBytes *wrap(const void *data, size_t length)
 {
-    g_autofree guint8 *blob = g_malloc(blob_bound(length));
-    *size = blob_write(blob, data, length);
-    chunk_digest_make(blob, *size, sum);
-    return datastore_file_write(writer->store, writer->directory, name, blob, *size, error);
+    guint8 *blob = g_malloc(blob_bound(length));
+    return g_bytes_new_take(blob, blob_write(blob, data, length));
+}
+
+static gboolean add_blob(BackupWriter *writer, const char *name, const void *data,
+                         size_t length, gboolean secret, GError **error)
+{
+    ChunkDigest sum;
+    if (length > BACKUP_FILE_MAX)
+        return wire_fail(error, WIRE_ERROR_LIMIT, "%s is too large for a backup: %zu bytes",
+                         name, length);
+    g_autoptr(GBytes) blob = wrap(data, length);
+    if (!writer->session->store->ops->put_blob(writer->session, name, blob, secret, error))
+        return FALSE;
+    chunk_digest_make(g_bytes_get_data(blob, NULL), g_bytes_get_size(blob), &sum);
+    list_file(writer, name, g_bytes_get_size(blob), &sum);
+    return TRUE;
 }
 
 gboolean backup_writer_add_blob(BackupWriter *writer, const char *name, const void *data,
                                 size_t length, GError **error)
 {
-    size_t size;
-    ChunkDigest sum;
-    if (length > BACKUP_FILE_MAX)
-        return wire_fail(error, WIRE_ERROR_LIMIT, "%s is too large for a backup: %zu bytes",
-                         name, length);
-    if (!write_blob(writer, name, data, length, &size, &sum, error))
-        return FALSE;
-    note_file(writer, name, size, &sum);
-    return TRUE;
+    return add_blob(writer, name, data, length, FALSE, error);
 }
 
 gboolean backup_writer_add_secret(BackupWriter *writer, const char *name, const char *text,
                                   GError **error)
 {
-    mode_t before = umask(077);
-    gboolean good = backup_writer_add_blob(writer, name, text, strlen(text), error);
-    (void)umask(before);
-    return good;
+    return add_blob(writer, name, text, strlen(text), TRUE, error);
 }
 
 gboolean backup_writer_add_index(BackupWriter *writer, const char *name,
                                  const BackupIndex *index, GError **error)
 {
     ChunkDigest sum;
-    g_autoptr(GBytes) file = backup_index_write(index);
-    if (!datastore_file_write(writer->store, writer->directory, name,
-                              g_bytes_get_data(file, NULL), g_bytes_get_size(file), error))
+    if (!writer->session->store->ops->put_index(writer->session, name, index, error))
         return FALSE;
     backup_index_sum(index, &sum);
-    note_file(writer, name, index->size, &sum);
+    list_file(writer, name, index->size, &sum);
     return TRUE;
+}
+
+GBytes *backup_manifest_print(const json_t *manifest)
+{
+    g_autofree char *text = json_dumps(manifest, JSON_COMPACT);
+    return wrap(text, strlen(text));
 }
 
 gboolean backup_writer_finish(BackupWriter *writer, const json_t *unprotected, GError **error)
 {
-    size_t size;
-    ChunkDigest sum;
-    g_auto(GStrv) words = g_strsplit(writer->group, "/", -1);
-    guint count = g_strv_length(words);
+    g_auto(GStrv) parts = g_strsplit(backup_writer_name(writer), "/", -1);
+    char **last = parts + g_strv_length(parts) - 1;
     g_autoptr(json_t) manifest = json_pack(
-        "{s:s,s:s,s:I,s:O,s:o,s:n}", "backup-type", words[count - 2], "backup-id",
-        words[count - 1], "backup-time", (json_int_t)writer->time, "files", writer->files,
+        "{s:s,s:s,s:I,s:O,s:o,s:n}", "backup-type", last[-2], "backup-id", last[-1],
+        "backup-time", (json_int_t)backup_time_parse(*last), "files", writer->files,
         "unprotected", unprotected ? json_deep_copy(unprotected) : json_object(), "signature");
-    g_autofree char *text = json_dumps(manifest, JSON_COMPACT);
-    if (!datastore_sync(writer->store, error) ||
-        !write_blob(writer, BACKUP_MANIFEST, text, strlen(text), &size, &sum, error))
+    g_autoptr(GBytes) blob = backup_manifest_print(manifest);
+    return writer->session->store->ops->finish(writer->session, blob, error);
+}
+
+gboolean backup_discard(BackupStore *store, const char *name)
+{
+    g_autoptr(GError) error = NULL;
+    g_autoptr(BackupReader) reader = backup_reader_open(store, name, NULL, &error);
+    if (reader || wire_error_code(error) != WIRE_ERROR_NOT_FOUND)
         return FALSE;
-    writer->finished = TRUE;
+    (void)store->ops->remove(store, name, NULL);
     return TRUE;
 }

@@ -1,38 +1,92 @@
-/* backup/backup - one backup: its directory, its files and the manifest that names them.
- *
- * A backup is finished when its manifest, index.json.blob, is there; the manifest is
- * written last, after everything else is on the disk. So a crash leaves a finished backup
- * or a directory without a manifest, which the next clean-up removes.
- *
- * The datastore must be locked for sharing (datastore_lock) while a backup is written and
- * while one is read that nothing else keeps.
+/* backup/backup - one backup, in a store of any kind (store.h): writing it, and reading it with
+ * every check that the format allows.
  *
  * Manifest: an object with "backup-type", "backup-id", "backup-time", "files" (filename,
- * size, csum, crypt-mode) and "unprotected", where notes, the state of the last check and
- * Gantry's own words ("gantry") are.
+ * size, csum, crypt-mode) and "unprotected", which has the notes, the result of the last check
+ * and what Gantry knows of the guest ("gantry").
  */
 #pragma once
 
-#include "backend/backup/datastore.h"
+#include "backend/backup/store.h"
+#include "backend/wire/struct.h"
 
-#include <jansson.h>
+/* "gantry" in a manifest. Backups of other programs have none of it. */
+#define BACKUP_INFO(X)                                                                         \
+    X(STRING, name)                                                                            \
+    X(STRING, native)                                                                          \
+    X(STRING, uuid) /* of a container */                                                       \
+    X(STRING, node)                                                                            \
+    X(STRING, job)                                                                             \
+    X(STRING, notes)   /* of older backups: see backup_notes() */                              \
+    X(STRING, bitmap)  /* QEMU's dirty bitmap that began with this backup */                   \
+    X(INTEGER, size)   /* bytes of all disks or files */                                       \
+    X(INTEGER, read)   /* of these, bytes that had to be read */                               \
+    X(INTEGER, stored) /* bytes that were new in the store */                                  \
+    X(INTEGER, chunk_size)                                                                     \
+    X(INTEGER, full) /* when the guest was last read whole; seconds since 1970 */              \
+    X(JSON, disks)   /* of a VM: the file of each target */                                    \
+    X(JSON, limits)  /* of a container: bytes for root, mp0 and so on; 0: none */
+WIRE_STRUCT(BackupInfo, backup_info_of, BACKUP_INFO)
 
-#define BACKUP_FILE_MAX (16u << 20) /* of a small file, and of a manifest */
+/* These borrow from the manifest, which may be NULL. */
+BackupInfo backup_info(const json_t *manifest);
+const char *backup_notes(const json_t *manifest);
+/* "ok", "failed", or NULL: it was never verified. */
+const char *backup_verify_state(const json_t *manifest);
+/* Bytes of one file's data; -1: it has no such file. file NULL: of all together. */
+gint64 backup_file_size(const json_t *manifest, const char *file);
+
+/* ---- finding ---- */
+
+/* All backups, of one group or (NULL) of all; the newest of a group first. Elements are
+ * Backup. */
+GPtrArray *backup_list(BackupStore *store, const char *group, GError **error);
+/* The newest finished backup of a group that is not damaged or of the future; NULL: none. */
+Backup *backup_find_last(BackupStore *store, const char *group);
+
+/* ---- reading ---- */
+
+typedef struct {
+    BackupSession *session;
+    json_t *manifest;
+} BackupReader;
+
+/* Of a finished backup. WIRE_ERROR_NOT_FOUND, WIRE_ERROR_PARSE, WIRE_ERROR_PARAMS. */
+BackupReader *backup_reader_open(BackupStore *store, const char *name, const Job *job,
+                                 GError **error);
+void backup_reader_close(BackupReader *reader);
+G_DEFINE_AUTOPTR_CLEANUP_FUNC(BackupReader, backup_reader_close)
+
+gboolean backup_reader_has(const BackupReader *reader, const char *file);
+/* Each is checked against the manifest. */
+GBytes *backup_reader_blob(const BackupReader *reader, const char *file, GError **error);
+BackupIndex *backup_reader_index(const BackupReader *reader, const char *file, GError **error);
+
+/* Reads a chunk that holds length bytes, and checks that they are those. Thread-safe. */
+gboolean backup_chunk_read(BackupSession *session, const ChunkDigest *digest, void *data,
+                           size_t length, GError **error);
+/* Fails for data that a restore cannot read, and names the way on. Takes damage over. */
+gboolean backup_fail_damaged(GError **error, GError *damage);
 
 /* ---- writing ---- */
 
-typedef struct BackupWriter BackupWriter;
+typedef struct {
+    BackupSession *session;
+    json_t *files; /* of the manifest */
+} BackupWriter;
 
-/* Makes the directory of a new backup, later than all of its group that are not dated in the
- * future. owner: "root@pam". */
-BackupWriter *backup_writer_new(Datastore *store, const char *group, const char *owner,
+/* Begins a backup, later than all of its group that are not dated in the future. */
+BackupWriter *backup_writer_new(BackupStore *store, const char *group, const Job *job,
                                 GError **error);
+/* Removes the backup unless it was finished. Accepts NULL. */
+void backup_writer_free(BackupWriter *writer);
+G_DEFINE_AUTOPTR_CLEANUP_FUNC(BackupWriter, backup_writer_free)
+
 const char *backup_writer_name(const BackupWriter *writer);
 /* Small content; name ends in ".blob". */
 gboolean backup_writer_add_blob(BackupWriter *writer, const char *name, const void *data,
                                 size_t length, GError **error);
-/* The same, readable by its owner alone. It changes the umask for a moment: call it before
- * any chunk is packed. */
+/* The same, readable by the store's owner alone. */
 gboolean backup_writer_add_secret(BackupWriter *writer, const char *name, const char *text,
                                   GError **error);
 /* name ends in ".fidx" or ".didx". All of its chunks have been stored. */
@@ -40,51 +94,5 @@ gboolean backup_writer_add_index(BackupWriter *writer, const char *name,
                                  const BackupIndex *index, GError **error);
 /* unprotected (may be NULL) is borrowed. After TRUE the backup outlives any crash. */
 gboolean backup_writer_finish(BackupWriter *writer, const json_t *unprotected, GError **error);
-/* Removes the backup unless it was finished. Accepts NULL. */
-void backup_writer_free(BackupWriter *writer);
-G_DEFINE_AUTOPTR_CLEANUP_FUNC(BackupWriter, backup_writer_free)
-
-/* ---- reading ---- */
-
-typedef struct {
-    char *name;       /* vm/100/2026-12-17T20:00:00Z */
-    char *group;      /* vm/100 */
-    gint64 time;      /* seconds since 1970 */
-    json_t *manifest; /* NULL: unfinished, or damaged (problem) */
-    char *problem;    /* may be NULL */
-    gboolean kept;    /* protected from being deleted */
-    gboolean future;  /* dated later than now: this clock or that of its node was wrong */
-} Backup;
-
-void backup_free(Backup *backup);
-G_DEFINE_AUTOPTR_CLEANUP_FUNC(Backup, backup_free)
-
-/* All backups, of one group or (NULL) of all; the newest of a group first. Elements are
- * Backup. */
-GPtrArray *backup_list(const Datastore *store, const char *group, GError **error);
-/* WIRE_ERROR_NOT_FOUND, WIRE_ERROR_PARSE. */
-json_t *backup_manifest_read(const Datastore *store, const char *name, GError **error);
-/* The newest finished backup of a group that is not damaged or of the future; NULL: none. */
-Backup *backup_find_last(const Datastore *store, const char *group);
-/* The entry of a file in a manifest, or NULL. Borrowed. */
-const json_t *backup_file_find(const json_t *manifest, const char *file);
-/* Each is checked against the manifest. */
-GBytes *backup_blob_read(const Datastore *store, const char *name, const json_t *manifest,
-                         const char *file, GError **error);
-BackupIndex *backup_index_load(const Datastore *store, const char *name, const json_t *manifest,
-                               const char *file, GError **error);
-
-/* ---- changing ---- */
-
-/* Sets a key of "unprotected" (value NULL: removes it). */
-gboolean backup_set(const Datastore *store, const char *name, const char *key,
-                    const json_t *value, GError **error);
-gboolean backup_protect(const Datastore *store, const char *name, gboolean keep,
-                        GError **error);
 /* Removes one that was never finished, after a crash. FALSE when it is a finished one. */
-gboolean backup_discard(const Datastore *store, const char *name);
-/* Its chunks stay until the next clean-up. WIRE_ERROR_STATE when it is protected. */
-gboolean backup_delete(const Datastore *store, const char *name, GError **error);
-
-/* What Gantry has noted in a manifest (which may be NULL), as the guest's name; or NULL. */
-const json_t *backup_words(const json_t *manifest);
+gboolean backup_discard(BackupStore *store, const char *name);

@@ -1,69 +1,31 @@
-#include "backend/backup/backup_private.h"
+/* Finding backups and reading them. */
+#include "backend/backup/backup.h"
 #include "backend/backup/blob.h"
 #include "backend/backup/name.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
-#include <dirent.h>
-#include <errno.h>
-#include <fcntl.h>
 #include <string.h>
-#include <unistd.h>
 
-enum { LIST_MAX = 200000, NAMESPACES_MAX = 7, CLOCK_SKEW_S = 300 };
+enum { LIST_MAX = 200000, CLOCK_SKEW_S = 300 };
 
-void backup_free(Backup *backup)
+void backup_store_close(BackupStore *store)
 {
-    if (!backup)
-        return;
-    json_decref(backup->manifest);
-    g_free(backup->problem);
-    g_free(backup->name);
-    g_free(backup->group);
-    g_free(backup);
+    if (store)
+        store->ops->close(store);
 }
 
-/* ---- files ---- */
-
-int backup_directory_open(const Datastore *store, const char *name, GError **error)
-{
-    gint64 time;
-    g_autofree char *group = NULL;
-    if (!backup_name_split(name, &group, &time, error))
-        return -1;
-    int directory = openat(datastore_directory(store), name,
-                           O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (directory < 0)
-        wire_error_set(error, errno == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_STORAGE,
-                       errno == ENOENT ? "there is no backup %s" : "can't open the backup %s",
-                       name);
-    return directory;
-}
-
-static GBytes *read_file(const Datastore *store, const char *name, const char *file, size_t max,
-                         GError **error)
-{
-    int directory = backup_directory_open(store, name, error);
-    if (directory < 0)
-        return NULL;
-    GBytes *bytes = datastore_file_read(directory, file, max, error);
-    (void)close(directory);
-    if (!bytes)
-        g_prefix_error(error, "backup %s: ", name);
-    return bytes;
-}
+/* ---- manifests ---- */
 
 static GBytes *unwrap(GBytes *blob, const char *name, const char *file, GError **error)
 {
     size_t size;
-    g_autofree guint8 *data = g_malloc(BACKUP_FILE_MAX + 1);
-    if (!blob_read(g_bytes_get_data(blob, NULL), g_bytes_get_size(blob), data, BACKUP_FILE_MAX,
-                   &size, error)) {
-        g_prefix_error(error, "%s of the backup %s: ", file, name);
-        return NULL;
-    }
-    data[size] = '\0';
-    return g_bytes_new(data, size);
+    g_autofree guint8 *data = g_malloc(BACKUP_FILE_MAX);
+    if (blob_read(g_bytes_get_data(blob, NULL), g_bytes_get_size(blob), data, BACKUP_FILE_MAX,
+                  &size, error))
+        return g_bytes_new(data, size);
+    g_prefix_error(error, "%s of the backup %s: ", file, name);
+    return NULL;
 }
 
 static gboolean manifest_is_good(const json_t *manifest, const char *name)
@@ -89,11 +51,9 @@ static gboolean manifest_is_good(const json_t *manifest, const char *name)
     return TRUE;
 }
 
-json_t *backup_manifest_read(const Datastore *store, const char *name, GError **error)
+json_t *backup_manifest_parse(GBytes *blob, const char *name, GError **error)
 {
-    g_autoptr(GBytes) blob =
-        read_file(store, name, BACKUP_MANIFEST, blob_bound(BACKUP_FILE_MAX), error);
-    g_autoptr(GBytes) text = blob ? unwrap(blob, name, BACKUP_MANIFEST, error) : NULL;
+    g_autoptr(GBytes) text = unwrap(blob, name, BACKUP_MANIFEST, error);
     if (!text)
         return NULL;
     json_t *manifest = json_loadb(g_bytes_get_data(text, NULL), g_bytes_get_size(text),
@@ -105,7 +65,7 @@ json_t *backup_manifest_read(const Datastore *store, const char *name, GError **
                           name);
 }
 
-const json_t *backup_file_find(const json_t *manifest, const char *file)
+static const json_t *find_file(const json_t *manifest, const char *file)
 {
     size_t index;
     const json_t *entry;
@@ -117,156 +77,216 @@ const json_t *backup_file_find(const json_t *manifest, const char *file)
     return NULL;
 }
 
-static gboolean sum_fits(const json_t *manifest, const char *name, const char *file,
-                         const ChunkDigest *sum, GError **error)
+gint64 backup_file_size(const json_t *manifest, const char *file)
 {
-    char text[CHUNK_DIGEST_TEXT];
-    const json_t *entry = backup_file_find(manifest, file);
-    chunk_digest_print(sum, text);
-    if (!entry)
-        return wire_fail(error, WIRE_ERROR_NOT_FOUND, "the backup %s has no %s", name, file);
-    if (g_ascii_strcasecmp(wire_get_string(entry, "csum", ""), text) == 0)
-        return TRUE;
-    return wire_fail(error, WIRE_ERROR_PARSE,
-                     "%s of the backup %s is damaged: it is not what the manifest names", file,
-                     name);
+    const json_t *files = json_object_get(manifest, "files");
+    guint64 all = 0;
+    if (file)
+        return wire_get_integer(find_file(manifest, file), "size", -1);
+    for (size_t i = 0; i < json_array_size(files); i++)
+        all += (guint64)wire_get_integer(json_array_get(files, i), "size", 0);
+    return (gint64)MIN(all, G_MAXINT64);
 }
 
-GBytes *backup_blob_read(const Datastore *store, const char *name, const json_t *manifest,
-                         const char *file, GError **error)
+static const json_t *unprotected(const json_t *manifest, const char *key)
 {
-    ChunkDigest sum;
-    g_autoptr(GBytes) blob = read_file(store, name, file, blob_bound(BACKUP_FILE_MAX), error);
-    if (!blob)
-        return NULL;
-    chunk_digest_make(g_bytes_get_data(blob, NULL), g_bytes_get_size(blob), &sum);
-    return sum_fits(manifest, name, file, &sum, error) ? unwrap(blob, name, file, error) : NULL;
+    return json_object_get(json_object_get(manifest, "unprotected"), key);
 }
 
-BackupIndex *backup_index_load(const Datastore *store, const char *name, const json_t *manifest,
-                               const char *file, GError **error)
+BackupInfo backup_info(const json_t *manifest)
 {
-    ChunkDigest sum;
-    g_autoptr(GBytes) bytes =
-        read_file(store, name, file, 4096 + (size_t)CHUNK_COUNT_MAX * 40, error);
-    g_autoptr(BackupIndex) index = NULL;
-    if (!bytes)
-        return NULL;
-    index = backup_index_read(g_bytes_get_data(bytes, NULL), g_bytes_get_size(bytes), error);
-    if (!index) {
-        g_prefix_error(error, "%s of the backup %s: ", file, name);
-        return NULL;
-    }
-    backup_index_sum(index, &sum);
-    if (!sum_fits(manifest, name, file, &sum, error))
-        return NULL;
-    /* The sum is that of the chunks alone. */
-    if (wire_get_integer(backup_file_find(manifest, file), "size", -1) == (gint64)index->size)
-        return g_steal_pointer(&index);
-    return wire_fail_null(
-        error, WIRE_ERROR_PARSE,
-        "%s of the backup %s is damaged: it has not the size that the manifest says", file,
-        name);
+    return backup_info_of(unprotected(manifest, "gantry"));
+}
+
+const char *backup_notes(const json_t *manifest)
+{
+    const char *notes = json_string_value(unprotected(manifest, "notes"));
+    return notes ? notes : backup_info(manifest).notes;
+}
+
+const char *backup_verify_state(const json_t *manifest)
+{
+    return wire_get_string(unprotected(manifest, "verify_state"), "state", NULL);
 }
 
 /* ---- the list ---- */
 
-static gint compare_names(gconstpointer a, gconstpointer b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
-/* Names in a directory that are no hidden ones, in their order. */
-static GPtrArray *names_in(const Datastore *store, const char *path)
-{
-    GPtrArray *names = g_ptr_array_new_with_free_func(g_free);
-    int directory = openat(datastore_directory(store), *path ? path : ".",
-                           O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    DIR *stream = directory < 0 ? NULL : fdopendir(directory);
-    const struct dirent *entry;
-    if (!stream && directory >= 0)
-        (void)close(directory);
-    while (stream && (entry = readdir(stream)) != NULL)
-        if (*entry->d_name != '.')
-            g_ptr_array_add(names, g_strdup(entry->d_name));
-    if (stream)
-        (void)closedir(stream);
-    g_ptr_array_sort(names, compare_names);
-    return names;
-}
-
-static Backup *look_at(const Datastore *store, const char *group, const char *moment)
+Backup *backup_new(const char *group, gint64 time, GBytes *manifest)
 {
     g_autoptr(GError) error = NULL;
     Backup *backup = g_new0(Backup, 1);
+    backup->name = backup_name_join(group, time);
     backup->group = g_strdup(group);
-    backup->name = g_strdup_printf("%s/%s", group, moment);
-    backup->time = backup_time_parse(moment);
-    backup->future = backup->time > g_get_real_time() / G_USEC_PER_SEC + CLOCK_SKEW_S;
-    backup->manifest = backup_manifest_read(store, backup->name, &error);
-    if (error && wire_error_code(error) != WIRE_ERROR_NOT_FOUND)
-        backup->problem = g_strdup(error->message);
-    g_autofree char *mark = g_strdup_printf("%s/.protected", backup->name);
-    backup->kept = faccessat(datastore_directory(store), mark, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
+    backup->time = time;
+    backup->manifest = manifest ? backup_manifest_parse(manifest, backup->name, &error) : NULL;
+    backup->problem = error ? g_strdup(error->message) : NULL;
     return backup;
 }
 
-static void list_group(const Datastore *store, const char *group, GPtrArray *found)
+void backup_free(Backup *backup)
 {
-    g_autoptr(GPtrArray) moments = names_in(store, group);
-    for (guint i = moments->len; i-- > 0 && found->len < LIST_MAX;)
-        if (backup_time_parse(moments->pdata[i]) > 0)
-            g_ptr_array_add(found, look_at(store, group, moments->pdata[i]));
+    if (!backup)
+        return;
+    json_decref(backup->manifest);
+    g_free(backup->problem);
+    g_free(backup->name);
+    g_free(backup->group);
+    g_free(backup);
 }
 
-/* space: "" or "ns/a/". */
-static void list_space(const Datastore *store, const char *space, guint depth, GPtrArray *found)
+GPtrArray *backup_list(BackupStore *store, const char *group, GError **error)
 {
-    static const char *const types[] = {"vm", "ct", "host"};
-    for (size_t i = 0; i < G_N_ELEMENTS(types); i++) {
-        g_autofree char *path = g_strdup_printf("%s%s", space, types[i]);
-        g_autoptr(GPtrArray) ids = names_in(store, path);
-        for (guint k = 0; k < ids->len; k++) {
-            g_autofree char *group = g_strdup_printf("%s/%s", path, (char *)ids->pdata[k]);
-            if (backup_group_is_good(group))
-                list_group(store, group, found);
-        }
-    }
-    g_autofree char *below = g_strdup_printf("%sns", space);
-    g_autoptr(GPtrArray) spaces = names_in(store, below);
-    for (guint i = 0; i < spaces->len && depth < NAMESPACES_MAX; i++) {
-        g_autofree char *inner = g_strdup_printf("%s/%s/", below, (char *)spaces->pdata[i]);
-        list_space(store, inner, depth + 1, found);
-    }
-}
-
-GPtrArray *backup_list(const Datastore *store, const char *group, GError **error)
-{
+    g_autoptr(GPtrArray) groups = g_ptr_array_new_with_free_func(g_free);
+    g_autoptr(GPtrArray) found = g_ptr_array_new_with_free_func((GDestroyNotify)backup_free);
     if (group && !backup_group_is_good(group))
         return wire_fail_null(error, WIRE_ERROR_PARAMS, "there are no backups of %s", group);
-    GPtrArray *found = g_ptr_array_new_with_free_func((GDestroyNotify)backup_free);
     if (group)
-        list_group(store, group, found);
-    else
-        list_space(store, "", 0, found);
-    return found;
+        g_ptr_array_add(groups, g_strdup(group));
+    else if (!store->ops->groups(store, groups, error))
+        return NULL;
+    for (guint i = 0; i < groups->len && found->len < LIST_MAX; i++)
+        if (!store->ops->list(store, groups->pdata[i], found, error))
+            return NULL;
+    gint64 now = g_get_real_time() / G_USEC_PER_SEC;
+    for (guint i = 0; i < found->len; i++) {
+        Backup *backup = found->pdata[i];
+        backup->future = backup->time > now + CLOCK_SKEW_S;
+    }
+    return g_steal_pointer(&found);
 }
 
-Backup *backup_find_last(const Datastore *store, const char *group)
+Backup *backup_find_last(BackupStore *store, const char *group)
 {
     g_autoptr(GPtrArray) all = backup_list(store, group, NULL);
     for (guint i = 0; all && i < all->len; i++) {
         const Backup *backup = all->pdata[i];
-        const json_t *check =
-            json_object_get(json_object_get(backup->manifest, "unprotected"), "verify_state");
         if (backup->manifest && !backup->future &&
-            g_strcmp0(wire_get_string(check, "state", NULL), "failed") != 0)
+            g_strcmp0(backup_verify_state(backup->manifest), "failed") != 0)
             return g_ptr_array_steal_index(all, i);
     }
     return NULL;
 }
 
-const json_t *backup_words(const json_t *manifest)
+/* ---- files ---- */
+
+static GBytes *get_file(const BackupReader *reader, const char *file, size_t max,
+                        GError **error)
 {
-    return json_object_get(json_object_get(manifest, "unprotected"), "gantry");
+    BackupSession *session = reader->session;
+    if (reader->manifest && !backup_reader_has(reader, file))
+        return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "the backup %s has no %s",
+                              session->name, file);
+    GBytes *bytes = session->store->ops->get_file(session, file, max, error);
+    if (!bytes)
+        g_prefix_error(error, "backup %s: ", session->name);
+    return bytes;
+}
+
+BackupReader *backup_reader_open(BackupStore *store, const char *name, const Job *job,
+                                 GError **error)
+{
+    gint64 time;
+    g_autofree char *group = NULL;
+    BackupSession *session = backup_name_split(name, &group, &time, error)
+                                 ? store->ops->open_reader(store, name, job, error)
+                                 : NULL;
+    if (!session)
+        return NULL;
+    g_autoptr(BackupReader) reader = g_new0(BackupReader, 1);
+    reader->session = session;
+    g_autoptr(GBytes) blob =
+        get_file(reader, BACKUP_MANIFEST, blob_bound(BACKUP_FILE_MAX), error);
+    reader->manifest = blob ? backup_manifest_parse(blob, name, error) : NULL;
+    return reader->manifest ? g_steal_pointer(&reader) : NULL;
+}
+
+void backup_reader_close(BackupReader *reader)
+{
+    if (!reader)
+        return;
+    reader->session->store->ops->close_session(reader->session);
+    json_decref(reader->manifest);
+    g_free(reader);
+}
+
+gboolean backup_reader_has(const BackupReader *reader, const char *file)
+{
+    return find_file(reader->manifest, file) != NULL;
+}
+
+static gboolean check_sum(const BackupReader *reader, const char *file, const ChunkDigest *sum,
+                          GError **error)
+{
+    char text[CHUNK_DIGEST_TEXT];
+    const char *listed = wire_get_string(find_file(reader->manifest, file), "csum", "");
+    chunk_digest_print(sum, text);
+    return g_ascii_strcasecmp(listed, text) == 0 ||
+           wire_fail(error, WIRE_ERROR_PARSE,
+                     "%s of the backup %s is damaged: it is not what the manifest names", file,
+                     reader->session->name);
+}
+
+GBytes *backup_reader_blob(const BackupReader *reader, const char *file, GError **error)
+{
+    ChunkDigest sum;
+    g_autoptr(GBytes) blob = get_file(reader, file, blob_bound(BACKUP_FILE_MAX), error);
+    if (!blob)
+        return NULL;
+    chunk_digest_make(g_bytes_get_data(blob, NULL), g_bytes_get_size(blob), &sum);
+    return check_sum(reader, file, &sum, error)
+               ? unwrap(blob, reader->session->name, file, error)
+               : NULL;
+}
+
+BackupIndex *backup_reader_index(const BackupReader *reader, const char *file, GError **error)
+{
+    ChunkDigest sum;
+    g_autoptr(GBytes) bytes = get_file(reader, file, INDEX_FILE_MAX, error);
+    if (!bytes)
+        return NULL;
+    g_autoptr(BackupIndex) index =
+        backup_index_read(g_bytes_get_data(bytes, NULL), g_bytes_get_size(bytes), error);
+    if (!index) {
+        g_prefix_error(error, "%s of the backup %s: ", file, reader->session->name);
+        return NULL;
+    }
+    backup_index_sum(index, &sum);
+    if (!check_sum(reader, file, &sum, error))
+        return NULL;
+    /* The sum is that of the chunks alone. */
+    if (backup_file_size(reader->manifest, file) != (gint64)index->size ||
+        index->fixed != g_str_has_suffix(file, ".fidx"))
+        return wire_fail_null(error, WIRE_ERROR_PARSE,
+                              "%s of the backup %s is damaged: it has not the size or the kind "
+                              "that the manifest says",
+                              file, reader->session->name);
+    return g_steal_pointer(&index);
+}
+
+/* ---- chunks ---- */
+
+gboolean backup_chunk_read(BackupSession *session, const ChunkDigest *digest, void *data,
+                           size_t length, GError **error)
+{
+    char text[CHUNK_DIGEST_TEXT];
+    size_t size = 0;
+    ChunkDigest found;
+    g_autoptr(GBytes) blob = session->store->ops->get_chunk(session, digest, error);
+    if (blob && blob_read(g_bytes_get_data(blob, NULL), g_bytes_get_size(blob), data, length,
+                          &size, error)) {
+        chunk_digest_make(data, size, &found);
+        if (size == length && chunk_digest_equal(&found, digest))
+            return TRUE;
+        wire_error_set(error, WIRE_ERROR_PARSE, "it is damaged: its data is not what it was");
+    }
+    chunk_digest_print(digest, text);
+    g_prefix_error(error, "chunk %s in %s: ", text, session->store->label);
+    return FALSE;
+}
+
+gboolean backup_fail_damaged(GError **error, GError *damage)
+{
+    g_propagate_prefixed_error(error, damage,
+                               "the backup is damaged (--salvage restores the rest): ");
+    return FALSE;
 }

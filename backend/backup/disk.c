@@ -184,9 +184,9 @@ static const ChunkDigest *known(const BackupIndex *index, const BackupIndex *bef
                : NULL;
 }
 
-static gboolean read_all(Nbd *nbd, const DiskServer *server, Packer *packer, const Map *map,
-                         const BackupIndex *before, BackupIndex *index, DiskFigures *figures,
-                         GError **error)
+static gboolean read_chunks(Nbd *nbd, const DiskServer *server, Packer *packer, const Map *map,
+                            const BackupIndex *before, BackupIndex *index, DiskStats *stats,
+                            GError **error)
 {
     for (guint i = 0; i < index->count; i++) {
         const ChunkDigest *last = known(index, before, i);
@@ -195,7 +195,7 @@ static gboolean read_all(Nbd *nbd, const DiskServer *server, Packer *packer, con
         if (map->chunks[i] == SOME) {
             if (!read_chunk(nbd, server, packer, index, i, last, error))
                 return FALSE;
-            figures->read += backup_index_length(index, i);
+            stats->read += backup_index_length(index, i);
         } else if (map->dirty) {
             *backup_index_digest(index, i) = *last;
         } else if (!packer_put_zeros(packer, index, i, error)) {
@@ -207,7 +207,7 @@ static gboolean read_all(Nbd *nbd, const DiskServer *server, Packer *packer, con
 }
 
 BackupIndex *disk_save(const DiskServer *server, Packer *packer, const BackupIndex *before,
-                       const char *bitmap, DiskFigures *figures, GError **error)
+                       const char *bitmap, DiskStats *stats, GError **error)
 {
     g_autofree char *context =
         bitmap ? g_strdup_printf("qemu:dirty-bitmap:%s", bitmap) : g_strdup("base:allocation");
@@ -236,16 +236,16 @@ BackupIndex *disk_save(const DiskServer *server, Packer *packer, const BackupInd
                .size = (guint64)size,
                .chunk_size = server->chunk_size,
                .chunks = chunks};
-    DiskFigures found = {.size = (guint64)size};
+    DiskStats found = {.size = (guint64)size};
     if (!can_tell)
         memset(chunks, SOME, index->count);
     if ((can_tell && !ask(nbd, server, &map, error)) ||
-        !read_all(nbd, server, packer, &map, before, index, &found, error)) {
+        !read_chunks(nbd, server, packer, &map, before, index, &found, error)) {
         /* Chunks that are on their way have their places in the index. */
         (void)packer_wait(packer, NULL);
         return NULL;
     }
-    *figures = found;
+    *stats = found;
     return g_steal_pointer(&index);
 }
 
@@ -254,7 +254,7 @@ BackupIndex *disk_save(const DiskServer *server, Packer *packer, const BackupInd
 /* Threads with a connection each take the next chunk in turn. */
 typedef struct {
     const DiskServer *server;
-    const Datastore *store;
+    BackupSession *session;
     const BackupIndex *index;
     ChunkDigest zeros;
     gboolean salvage;
@@ -274,12 +274,11 @@ static gboolean restore_chunk(Restore *restore, Nbd *nbd, guint8 *buffer, guint 
         return TRUE;
     guint64 start = backup_index_start(index, place);
     g_autoptr(GError) damage = NULL;
-    if (datastore_chunk_read(restore->store, digest, buffer, length,
-                             restore->salvage ? &damage : error))
+    if (backup_chunk_read(restore->session, digest, buffer, length, &damage))
         return transfer(nbd, TRUE, buffer, length, start, &reason) ||
                refuse(restore->server, "written", reason, error);
-    if (!damage)
-        return FALSE;
+    if (!restore->salvage)
+        return backup_fail_damaged(error, g_steal_pointer(&damage));
     g_atomic_int_inc(&restore->lost);
     job_log(restore->server->job, "%s: %zu bytes at offset %" G_GUINT64_FORMAT " are lost: %s",
             restore->server->what, length, start, damage->message);
@@ -338,10 +337,10 @@ guint64 disk_data_size(const BackupIndex *index)
     return size;
 }
 
-gboolean disk_restore(const DiskServer *server, const Datastore *store,
+gboolean disk_restore(const DiskServer *server, BackupSession *session,
                       const BackupIndex *index, gboolean salvage, GError **error)
 {
-    Restore restore = {server, store, index, digest_of_zeros(index), salvage};
+    Restore restore = {server, session, index, digest_of_zeros(index), salvage};
     GThread *threads[RESTORE_THREADS];
     g_mutex_init(&restore.mutex);
     for (size_t i = 0; i < G_N_ELEMENTS(threads); i++)

@@ -6,6 +6,7 @@
  */
 #pragma once
 
+#include "backend/backup/backup.h"
 #include "backend/backup/packer.h"
 
 typedef struct {
@@ -20,18 +21,18 @@ typedef struct {
 typedef struct {
     guint64 size;
     guint64 read; /* bytes that were asked for; the rest was known or empty */
-} DiskFigures;
+} DiskStats;
 
 /* Reads a disk into a new index; its chunks are stored after packer_wait(). before (may be
  * NULL): the disk's last backup, of the same size where there is a bitmap. bitmap (may be
  * NULL): a dirty bitmap of the export in pieces of chunk_size; only what it marks is read and
  * the rest is what before says. WIRE_ERROR_UNAVAILABLE when the server fails. */
 BackupIndex *disk_save(const DiskServer *server, Packer *packer, const BackupIndex *before,
-                       const char *bitmap, DiskFigures *figures, GError **error);
+                       const char *bitmap, DiskStats *stats, GError **error);
 
 /* The most bytes that disk_restore() writes: those of the chunks that are not all zeros. */
 guint64 disk_data_size(const BackupIndex *index);
 /* Writes the image to a disk that is at least as large and reads as zeros. With salvage, chunks
  * that cannot be read stay zeros, and the job is warned. */
-gboolean disk_restore(const DiskServer *server, const Datastore *store,
+gboolean disk_restore(const DiskServer *server, BackupSession *session,
                       const BackupIndex *index, gboolean salvage, GError **error);

@@ -2,7 +2,7 @@
 backup_deps = [wire, job, storage, threads, dependency('libnbd'), dependency('libzstd'), dependency('openssl', version: '>=3.0'), dependency('libdeflate')]
 backup_lib = static_library('backup',
   'archive_acl.c', 'archive_before.c', 'archive_flags.c', 'archive_items.c', 'archive_read.c', 'archive_tree.c',
-  'archive_unpack.c', 'archive_write.c', 'backup.c', 'backup_change.c', 'backup_read.c',
-  'blob.c', 'chunks.c', 'collect.c', 'datastore.c', 'disk.c', 'index.c', 'name.c', 'packer.c', 'prune.c', 'stream.c', 'verify.c',
+  'archive_unpack.c', 'archive_write.c', 'backup.c', 'backup_read.c', 'blob.c', 'datastore.c', 'datastore_backups.c',
+  'datastore_chunks.c', 'datastore_collect.c', 'datastore_verify.c', 'disk.c', 'index.c', 'name.c', 'packer.c', 'prune.c', 'stream.c',
   include_directories: root_inc, dependencies: backup_deps)
 backup = declare_dependency(link_with: backup_lib, dependencies: backup_deps)

@@ -11,19 +11,20 @@ typedef struct {
     guint place;
     guint8 *buffer;
     size_t length;
-    gboolean has_before;
+    gboolean has_before, reread;
     ChunkDigest before;
 } Piece;
 
 struct Packer {
-    Datastore *store;
+    BackupSession *session;
+    const BackupStoreOps *ops;
     GThreadPool *pool;
     GMutex mutex; /* over all below */
     GCond changed;
     GPtrArray *idle; /* buffers */
     guint buffers, busy;
     GError *failure;
-    PackerFigures figures;
+    PackerStats stats;
     size_t zeros_length; /* of the chunk of zeros that was stored last; 0: none */
     ChunkDigest zeros;
 };
@@ -34,9 +35,10 @@ static gboolean store_piece(const Packer *packer, const Piece *piece, ChunkDiges
 {
     chunk_digest_make(piece->buffer, piece->length, digest);
     if (piece->has_before && chunk_digest_equal(digest, &piece->before) &&
-        datastore_chunk_touch(packer->store, digest))
+        packer->ops->has_chunk(packer->session, digest))
         return TRUE;
-    return datastore_chunk_put(packer->store, digest, piece->buffer, piece->length, put, error);
+    return packer->ops->put_chunk(packer->session, digest, piece->buffer, piece->length,
+                                  piece->reread, put, error);
 }
 
 static void run_piece(gpointer data, gpointer user)
@@ -54,10 +56,10 @@ static void run_piece(gpointer data, gpointer user)
     g_mutex_lock(&packer->mutex);
     if (good) {
         *backup_index_digest(piece->index, piece->place) = digest;
-        packer->figures.read += piece->length;
-        packer->figures.fresh += put.stored > 0 ? piece->length : 0;
-        packer->figures.stored += put.stored;
-        packer->figures.healed += put.healed;
+        packer->stats.read += piece->length;
+        packer->stats.fresh += put.stored > 0 ? piece->length : 0;
+        packer->stats.stored += put.stored;
+        packer->stats.healed += put.healed;
     } else if (!packer->failure) {
         packer->failure = g_steal_pointer(&error);
     }
@@ -68,12 +70,13 @@ static void run_piece(gpointer data, gpointer user)
     g_free(piece);
 }
 
-Packer *packer_new(Datastore *store, guint threads)
+Packer *packer_new(BackupSession *session, guint threads)
 {
     Packer *packer = g_new0(Packer, 1);
     if (threads == 0)
         threads = MIN(g_get_num_processors() + 1 /* that waits for the disk */, THREADS_MAX);
-    packer->store = store;
+    packer->session = session;
+    packer->ops = session->store->ops;
     packer->buffers = threads + 3; /* an archive's three streams hold one each */
     packer->idle = g_ptr_array_new_with_free_func(g_free);
     g_mutex_init(&packer->mutex);
@@ -128,38 +131,35 @@ void packer_return(Packer *packer, guint8 *buffer)
     g_mutex_unlock(&packer->mutex);
 }
 
-static void push(Packer *packer, BackupIndex *index, gboolean append, guint place,
-                 guint8 *buffer, size_t length, const ChunkDigest *before)
+static void push(Packer *packer, Piece piece, gboolean append)
 {
-    Piece *piece = g_new0(Piece, 1);
-    *piece = (Piece){.index = index, .place = place, .buffer = buffer, .length = length};
-    if (before) {
-        piece->has_before = TRUE;
-        piece->before = *before;
-    }
     g_mutex_lock(&packer->mutex);
     if (append)
-        piece->place = backup_index_append(index, length);
+        piece.place = backup_index_append(piece.index, piece.length);
     packer->busy++;
     g_mutex_unlock(&packer->mutex);
-    g_thread_pool_push(packer->pool, piece, NULL);
+    g_thread_pool_push(packer->pool, g_memdup2(&piece, sizeof piece), NULL);
 }
 
 void packer_put(Packer *packer, BackupIndex *index, guint place, guint8 *buffer, size_t length,
                 const ChunkDigest *before)
 {
-    push(packer, index, FALSE, place, buffer, length, before);
+    Piece piece = {index, place, buffer, length, .has_before = before != NULL};
+    if (before)
+        piece.before = *before;
+    push(packer, piece, FALSE);
 }
 
-void packer_append(Packer *packer, BackupIndex *index, guint8 *buffer, size_t length)
+void packer_append(Packer *packer, BackupIndex *index, guint8 *buffer, size_t length,
+                   gboolean reread)
 {
-    push(packer, index, TRUE, 0, buffer, length, NULL);
+    push(packer, (Piece){index, 0, buffer, length, .reread = reread}, TRUE);
 }
 
 gboolean packer_append_known(Packer *packer, BackupIndex *index, const ChunkDigest *digest,
                              guint64 length, GError **error)
 {
-    if (!datastore_chunk_touch(packer->store, digest))
+    if (!packer->ops->has_chunk(packer->session, digest))
         return wire_fail(error, WIRE_ERROR_STORAGE,
                          "a chunk of the last backup is missing: take the backup again");
     g_mutex_lock(&packer->mutex);
@@ -178,10 +178,10 @@ gboolean packer_put_zeros(Packer *packer, BackupIndex *index, guint place, GErro
         ChunkPut put = {0};
         g_autofree guint8 *data = g_malloc0(length);
         chunk_digest_make(data, length, &digest);
-        if (!datastore_chunk_put(packer->store, &digest, data, length, &put, error))
+        if (!packer->ops->put_chunk(packer->session, &digest, data, length, FALSE, &put, error))
             return FALSE;
         g_mutex_lock(&packer->mutex);
-        packer->figures.stored += put.stored;
+        packer->stats.stored += put.stored;
         g_mutex_unlock(&packer->mutex);
         packer->zeros = digest;
         packer->zeros_length = length;
@@ -202,10 +202,10 @@ gboolean packer_wait(Packer *packer, GError **error)
     return good;
 }
 
-PackerFigures packer_figures(Packer *packer)
+PackerStats packer_stats(Packer *packer)
 {
     g_mutex_lock(&packer->mutex);
-    PackerFigures figures = packer->figures;
+    PackerStats stats = packer->stats;
     g_mutex_unlock(&packer->mutex);
-    return figures;
+    return stats;
 }

@@ -11,7 +11,7 @@
  */
 #pragma once
 
-#include "backend/backup/datastore.h"
+#include "backend/backup/store.h"
 
 #define PACKER_BUFFER (8u << 20) /* bytes of each buffer: the largest chunk */
 
@@ -20,12 +20,12 @@ typedef struct {
     guint64 fresh;  /* of these, bytes that the store did not have */
     guint64 stored; /* bytes that they take there, compressed */
     guint healed;   /* damaged chunks that were replaced */
-} PackerFigures;
+} PackerStats;
 
 typedef struct Packer Packer;
 
-/* threads 0: one more than there are processors, but few. */
-Packer *packer_new(Datastore *store, guint threads);
+/* session: a writer. threads 0: one more than there are processors, but few. */
+Packer *packer_new(BackupSession *session, guint threads);
 /* Waits for what is under way. */
 void packer_free(Packer *packer);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(Packer, packer_free)
@@ -39,8 +39,9 @@ void packer_return(Packer *packer, guint8 *buffer);
  * is relied upon without a look into it. */
 void packer_put(Packer *packer, BackupIndex *index, guint place, guint8 *buffer, size_t length,
                 const ChunkDigest *before);
-/* Adds a chunk to a dynamic index and stores it for that place. */
-void packer_append(Packer *packer, BackupIndex *index, guint8 *buffer, size_t length);
+/* Adds a chunk to a dynamic index and stores it for that place. reread: as for put_chunk(). */
+void packer_append(Packer *packer, BackupIndex *index, guint8 *buffer, size_t length,
+                   gboolean reread);
 /* Adds a chunk that the store has to a dynamic index. */
 gboolean packer_append_known(Packer *packer, BackupIndex *index, const ChunkDigest *digest,
                              guint64 length, GError **error);
@@ -50,4 +51,4 @@ gboolean packer_put_zeros(Packer *packer, BackupIndex *index, guint place, GErro
 /* All that was put is stored and every digest in its place, or it failed. */
 gboolean packer_wait(Packer *packer, GError **error);
 /* May be asked at any time. */
-PackerFigures packer_figures(Packer *packer);
+PackerStats packer_stats(Packer *packer);

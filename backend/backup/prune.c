@@ -10,7 +10,7 @@ static const char *kept_anyway(const Backup *backup)
 {
     const json_t *check =
         json_object_get(json_object_get(backup->manifest, "unprotected"), "verify_state");
-    if (backup->kept)
+    if (backup->is_protected)
         return "protected";
     if (backup->future)
         return "future";

@@ -32,17 +32,19 @@ static const guint64 *gear(void)
 struct ChunkStream {
     Packer *packer;
     BackupIndex *index;
+    gboolean reread;
     guint8 *buffer;        /* NULL: none is begun */
     size_t length, looked; /* bytes in it, and how many of them were looked at for a cut */
     guint64 hash;
     guint64 start; /* of the buffer in the stream */
 };
 
-ChunkStream *chunk_stream_new(Packer *packer, BackupIndex *index)
+ChunkStream *chunk_stream_new(Packer *packer, BackupIndex *index, gboolean reread)
 {
     ChunkStream *stream = g_new0(ChunkStream, 1);
     stream->packer = packer;
     stream->index = index;
+    stream->reread = reread;
     return stream;
 }
 
@@ -86,7 +88,7 @@ static gboolean send(ChunkStream *stream, size_t length, GError **error)
             return FALSE;
         memcpy(next, stream->buffer + length, rest);
     }
-    packer_append(stream->packer, stream->index, stream->buffer, length);
+    packer_append(stream->packer, stream->index, stream->buffer, length, stream->reread);
     stream->buffer = next;
     stream->start += length;
     stream->length = rest;
@@ -156,17 +158,17 @@ gboolean chunk_stream_add_known(ChunkStream *stream, const ChunkDigest *digest, 
 /* ---- reading ---- */
 
 struct ChunkReader {
-    const Datastore *store;
+    BackupSession *session;
     const BackupIndex *index;
     guint8 *data; /* of the chunk at place; NULL: of none */
     guint place;
     size_t room;
 };
 
-ChunkReader *chunk_reader_new(const Datastore *store, const BackupIndex *index)
+ChunkReader *chunk_reader_new(BackupSession *session, const BackupIndex *index)
 {
     ChunkReader *reader = g_new0(ChunkReader, 1);
-    reader->store = store;
+    reader->session = session;
     reader->index = index;
     return reader;
 }
@@ -195,8 +197,8 @@ static gboolean load(ChunkReader *reader, guint place, GError **error)
         reader->room = length;
     }
     reader->place = place;
-    if (datastore_chunk_read(reader->store, backup_index_digest(reader->index, place),
-                             reader->data, length, error))
+    if (backup_chunk_read(reader->session, backup_index_digest(reader->index, place),
+                          reader->data, length, error))
         return TRUE;
     g_clear_pointer(&reader->data, g_free);
     return FALSE;

@@ -7,14 +7,16 @@
  */
 #pragma once
 
+#include "backend/backup/backup.h"
 #include "backend/backup/packer.h"
 
 /* ---- writing ---- */
 
 typedef struct ChunkStream ChunkStream;
 
-/* index: dynamic. Both must live longer than the stream. */
-ChunkStream *chunk_stream_new(Packer *packer, BackupIndex *index);
+/* index: dynamic. Both must live longer than the stream. reread: the writer's session can
+ * read it again. */
+ChunkStream *chunk_stream_new(Packer *packer, BackupIndex *index, gboolean reread);
 void chunk_stream_free(ChunkStream *stream);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(ChunkStream, chunk_stream_free)
 
@@ -36,7 +38,7 @@ gboolean chunk_stream_add_known(ChunkStream *stream, const ChunkDigest *digest, 
 typedef struct ChunkReader ChunkReader;
 
 /* Keeps one chunk in memory. Both must live longer than the reader. */
-ChunkReader *chunk_reader_new(const Datastore *store, const BackupIndex *index);
+ChunkReader *chunk_reader_new(BackupSession *session, const BackupIndex *index);
 void chunk_reader_free(ChunkReader *reader);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(ChunkReader, chunk_reader_free)
 guint64 chunk_reader_size(const ChunkReader *reader);

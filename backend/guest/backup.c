@@ -13,31 +13,28 @@ gboolean guest_backup_note(const GuestBackup *backup, json_t *extra, GError **er
 
 gboolean guest_backup_finish(GuestBackup *backup, GError **error)
 {
-    PackerFigures figures;
     if (!packer_wait(backup->packer, error))
         return FALSE;
-    figures = packer_figures(backup->packer);
-    json_object_set_new(backup->words, "read", json_integer((json_int_t)backup->read));
-    json_object_set_new(backup->words, "stored", json_integer((json_int_t)figures.stored));
-    json_object_set_new(backup->words, "size", json_integer((json_int_t)backup->size));
+    backup->info.stored = (gint64)packer_stats(backup->packer).stored;
     job_progress(backup->job, 99, "bringing the backup to the disk");
-    g_autoptr(json_t) unprotected = json_pack("{s:O}", "gantry", backup->words);
+    g_autoptr(json_t) unprotected = json_pack(
+        "{s:o,s:s*}", "gantry", backup_info_of_json(&backup->info), "notes", backup->notes);
     return backup_writer_finish(backup->writer, unprotected, error);
 }
 
 BackupIndex *guest_backup_known(const GuestBackup *backup, const char *file)
 {
-    if (backup->full || !backup->before || !backup_file_find(backup->before->manifest, file))
+    BackupSession *session = backup->writer->session;
+    if (backup->full || !backup->before || !backup_reader_has(backup->before, file))
         return NULL;
     g_autoptr(GError) error = NULL;
-    g_autoptr(BackupIndex) index = backup_index_load(backup->store, backup->before->name,
-                                                     backup->before->manifest, file, &error);
+    g_autoptr(BackupIndex) index = backup_reader_index(backup->before, file, &error);
     if (!index) {
         job_log(backup->job, "%s; everything is read", error->message);
         return NULL;
     }
     for (guint i = 0; i < index->count; i++)
-        if (!datastore_chunk_touch(backup->store, backup_index_digest(index, i))) {
+        if (!session->store->ops->has_chunk(session, backup_index_digest(index, i))) {
             job_log(backup->job, "a chunk of %s of the last backup is missing; all is read",
                     file);
             return NULL;
@@ -52,5 +49,5 @@ gboolean guest_restore_permits(const GuestRestore *restore, const char *what, GE
     return wire_fail_field(error, WIRE_ERROR_STATE, "trust",
                            "the guest in %s reaches into this node, by '%.200s'. If you "
                            "know that, restore it with --trust",
-                           restore->backup, what);
+                           restore->backup->session->name, what);
 }

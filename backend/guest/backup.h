@@ -19,22 +19,21 @@
 #include "backend/guest/driver.h"
 
 typedef struct GuestBackup {
-    Datastore *store; /* locked for sharing */
     BackupWriter *writer;
     Packer *packer;
-    const Backup *before; /* the guest's last one there; NULL: none */
-    guint chunk_size;     /* bytes, for disks */
-    const char *scratch;  /* a directory of this node for what is needed meanwhile */
-    gboolean full;        /* read everything, whatever `before` has */
+    const BackupReader *before; /* the guest's last one there; NULL: none */
+    guint chunk_size;           /* bytes, for disks */
+    const char *scratch;        /* a directory of this node for what is needed meanwhile */
+    gboolean full;              /* read everything, whatever `before` has */
     guint freeze_seconds; /* how long a VM's agent may take to freeze; 0: it is not asked */
     /* The agent was asked and did not answer in time: has somebody call GuestSaver.thaw. */
     void (*thaw_later)(const struct GuestBackup *backup);
     gconstpointer user;
     const Job *job;
     const json_t *note; /* an object: what the caller's recovery needs, part of each note */
-    json_t *words;      /* an object that becomes "gantry" in the manifest */
-    guint64 size;       /* bytes of all disks or files */
-    guint64 read;       /* of these, bytes that had to be read */
+    const char *notes;  /* may be NULL */
+    /* For the manifest. The driver counts size and read, and lends what else it knows. */
+    BackupInfo info;
 } GuestBackup;
 
 /* Makes the note durable, with the caller's part. extra is taken over. */
@@ -45,9 +44,7 @@ gboolean guest_backup_finish(GuestBackup *backup, GError **error);
 BackupIndex *guest_backup_known(const GuestBackup *backup, const char *file);
 
 typedef struct GuestRestore {
-    const Datastore *store; /* locked for sharing */
-    const char *backup;     /* its name */
-    const json_t *manifest;
+    const BackupReader *backup;
     const char *native, *name; /* of the restored guest */
     const char *uuid;          /* of a new container; NULL: a fresh one */
     /* That guest is there, and must be off. Its old disks or files stay, unused. */

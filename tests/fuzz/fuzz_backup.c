@@ -3,32 +3,19 @@
 #include "backend/backup/archive.h"
 #include "backend/backup/blob.h"
 
-#include <glib/gstdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 int LLVMFuzzerTestOneInput(const guint8 *data, size_t size);
 
-static char *path;
+/* A store that has one chunk. */
+typedef struct {
+    BackupSession base;
+    GBytes *blob;
+} Session;
 
-static void remove_store(void)
+static GBytes *get_chunk(BackupSession *session, const ChunkDigest *digest, GError **error)
 {
-    const char *words[] = {"rm", "-rf", path, NULL};
-    (void)g_spawn_sync(NULL, (char **)(gintptr)words, NULL, G_SPAWN_SEARCH_PATH, NULL, NULL,
-                       NULL, NULL, NULL, NULL);
-}
-
-static Datastore *store(void)
-{
-    static Datastore *opened;
-    if (!opened) {
-        path = g_strdup_printf("/dev/shm/fuzz-backup-%d", (int)getpid());
-        g_assert_true(datastore_create(path, NULL));
-        opened = datastore_open(path, NULL);
-        (void)atexit(remove_store);
-    }
-    return opened;
+    return g_bytes_ref(((Session *)session)->blob);
 }
 
 /* Until the end or the first error; what comes must keep what archive.h promises. */
@@ -49,24 +36,23 @@ static void read_archive(ArchiveReader *reader)
 
 static void try_archive(const guint8 *data, size_t size)
 {
-    ChunkPut put;
-    char text[CHUNK_DIGEST_TEXT];
+    static const BackupStoreOps operations = {.get_chunk = get_chunk};
+    char label[] = "fuzz";
+    BackupStore store = {&operations, label};
     if (size == 0)
         return;
     g_autoptr(BackupIndex) index = backup_index_new_dynamic();
     (void)backup_index_append(index, size);
     chunk_digest_make(data, size, backup_index_digest(index, 0));
-    g_assert_true(
-        datastore_chunk_put(store(), backup_index_digest(index, 0), data, size, &put, NULL));
+    guint8 *wrapped = g_malloc(blob_bound(size));
+    g_autoptr(GBytes) blob = g_bytes_new_take(wrapped, blob_write(wrapped, data, size));
+    Session session = {{&store, NULL}, blob};
     for (gboolean split = FALSE; split <= TRUE; split++) {
-        g_autoptr(ChunkReader) metadata = chunk_reader_new(store(), index);
-        g_autoptr(ChunkReader) payload = split ? chunk_reader_new(store(), index) : NULL;
+        g_autoptr(ChunkReader) metadata = chunk_reader_new(&session.base, index);
+        g_autoptr(ChunkReader) payload = split ? chunk_reader_new(&session.base, index) : NULL;
         g_autoptr(ArchiveReader) reader = archive_reader_new(metadata, payload);
         read_archive(reader);
     }
-    chunk_digest_print(backup_index_digest(index, 0), text);
-    g_autofree char *chunk = g_strdup_printf("%s/.chunks/%.4s/%s", path, text, text);
-    (void)g_unlink(chunk);
 }
 
 static void try_index(const guint8 *data, size_t size)

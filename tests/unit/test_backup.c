@@ -1,12 +1,15 @@
 /* The store of backups: the format's known values, and what is written is read again, also
- * by tests/lib/datastore.py, which shares no code with it. */
+ * by tests/lib/datastore.py, which shares no code with it. All that needs a store runs against
+ * a datastore and against a server (backup_server.h). */
+#include "backup_server.h"
+
 #include "backend/backup/archive_private.h"
 #include "backend/backup/backup.h"
 #include "backend/backup/blob.h"
-#include "backend/backup/collect.h"
+#include "backend/backup/datastore.h"
 #include "backend/backup/name.h"
 #include "backend/backup/prune.h"
-#include "backend/backup/verify.h"
+#include "backend/storage/tree.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -16,8 +19,6 @@
 #include <sys/stat.h>
 #include <sys/xattr.h>
 #include <unistd.h>
-
-static char *work; /* a directory that is removed at the end */
 
 static void assert_digest(const ChunkDigest *digest, const char *expected)
 {
@@ -126,32 +127,92 @@ static void test_goodbye(void)
 
 /* ---- a store ---- */
 
-/* All tests have one, since it takes its time to make. */
-static Datastore *open_store(char **path)
+typedef struct {
+    BackupStore *store;
+    char *directory; /* the test's own */
+    char *path;      /* of the datastore; NULL: it is a server */
+} Fixture;
+
+static void set_up(Fixture *fixture, gconstpointer is_server)
 {
-    g_autoptr(GError) error = NULL;
-    *path = g_build_filename(work, "store", NULL);
-    g_assert_true(datastore_create(*path, &error));
-    g_assert_no_error(error);
-    Datastore *store = datastore_open(*path, &error);
-    g_assert_no_error(error);
-    g_assert_true(datastore_lock(store, DATASTORE_SHARED, FALSE, NULL, &error));
-    return store;
+    fixture->directory = g_dir_make_tmp("backup-XXXXXX", NULL);
+    fixture->path = is_server ? NULL : g_build_filename(fixture->directory, "store", NULL);
+    fixture->store =
+        is_server ? backup_server_new() : datastore_open(fixture->path, TRUE, NULL);
+    g_assert_nonnull(fixture->store);
+}
+
+static void tear_down(Fixture *fixture, gconstpointer is_server)
+{
+    backup_store_close(fixture->store);
+    g_assert_true(tree_remove(fixture->directory, NULL));
+    g_free(fixture->directory);
+    g_free(fixture->path);
 }
 
 /* What the reader in Python prints. */
-static char *look(const char *what, const char *store, const char *backup, const char *name)
+static char *look(const char *what, const Fixture *fixture, const char *backup,
+                  const char *name)
 {
     g_autofree char *program =
         g_build_filename(g_getenv("SOURCE_ROOT"), "tests/lib/datastore.py", NULL);
-    const char *words[] = {"python3", program, what, store, backup, name, NULL};
-    g_autoptr(GError) error = NULL;
+    g_autofree char *copy = g_build_filename(fixture->directory, "export", NULL);
+    const char *argv[] = {"python3", program, what, fixture->path ? fixture->path : copy,
+                          backup,    name,    NULL};
     char *output = NULL;
     int status;
-    g_assert_true(g_spawn_sync(NULL, (char **)(gintptr)words, NULL, G_SPAWN_SEARCH_PATH, NULL,
-                               NULL, &output, NULL, &status, &error));
+    if (!fixture->path)
+        backup_server_export(fixture->store, copy);
+    g_assert_true(g_spawn_sync(NULL, (char **)(gintptr)argv, NULL, G_SPAWN_SEARCH_PATH, NULL,
+                               NULL, &output, NULL, &status, NULL));
     g_assert_cmpint(status, ==, 0);
+    g_assert_true(tree_remove(copy, NULL));
     return output;
+}
+
+static ChunkDigest chunk_of(BackupStore *store, const char *backup, guint place)
+{
+    g_autoptr(BackupReader) reader = backup_reader_open(store, backup, NULL, NULL);
+    g_autoptr(BackupIndex) index = backup_reader_index(reader, "drive-scsi0.img.fidx", NULL);
+    return *backup_index_digest(index, place);
+}
+
+static char *chunk_path(const Fixture *fixture, const ChunkDigest *digest)
+{
+    char text[CHUNK_DIGEST_TEXT];
+    chunk_digest_print(digest, text);
+    return g_strdup_printf("%s/.chunks/%.4s/%s", fixture->path, text, text);
+}
+
+/* As it is stored, past the table; NULL: it is not there. */
+static GByteArray *stored_chunk(const Fixture *fixture, const ChunkDigest *digest)
+{
+    char *content;
+    gsize length;
+    if (!fixture->path) {
+        GBytes *blob = backup_server_chunk(fixture->store, digest);
+        return blob ? g_bytes_unref_to_array(g_bytes_ref(blob)) : NULL;
+    }
+    g_autofree char *path = chunk_path(fixture, digest);
+    return g_file_get_contents(path, &content, &length, NULL)
+               ? g_byte_array_new_take((guint8 *)content, length)
+               : NULL;
+}
+
+static gboolean has_chunk(const Fixture *fixture, const ChunkDigest *digest)
+{
+    g_autoptr(GByteArray) blob = stored_chunk(fixture, digest);
+    return blob != NULL;
+}
+
+static void replace_chunk(const Fixture *fixture, const ChunkDigest *digest, const guint8 *blob,
+                          gsize length)
+{
+    g_autofree char *path = fixture->path ? chunk_path(fixture, digest) : NULL;
+    if (path)
+        g_assert_true(g_file_set_contents(path, (const char *)blob, (gssize)length, NULL));
+    else
+        backup_server_replace_chunk(fixture->store, digest, g_bytes_new(blob, length));
 }
 
 static void fill(guint8 *data, size_t length, guint32 seed)
@@ -161,13 +222,13 @@ static void fill(guint8 *data, size_t length, guint32 seed)
 }
 
 /* An image of so many chunks; those from `changed` on have other data in each round. */
-static char *save_image(Datastore *store, const char *group, guint chunks, guint changed,
-                        guint32 round, PackerFigures *figures)
+static char *save_image(BackupStore *store, const char *group, guint chunks, guint changed,
+                        guint32 round, PackerStats *stats)
 {
     g_autoptr(GError) error = NULL;
-    g_autoptr(BackupWriter) writer = backup_writer_new(store, group, "root@pam", &error);
+    g_autoptr(BackupWriter) writer = backup_writer_new(store, group, NULL, &error);
     g_assert_no_error(error);
-    g_autoptr(Packer) packer = packer_new(store, 2);
+    g_autoptr(Packer) packer = packer_new(writer->session, 2);
     g_autoptr(BackupIndex) index =
         backup_index_new_fixed((guint64)chunks * CHUNK_SIZE + 5, CHUNK_SIZE);
     for (guint i = 0; i < index->count; i++) {
@@ -181,7 +242,7 @@ static char *save_image(Datastore *store, const char *group, guint chunks, guint
         packer_put(packer, index, i, buffer, length, NULL);
     }
     g_assert_true(packer_wait(packer, &error));
-    *figures = packer_figures(packer);
+    *stats = packer_stats(packer);
     g_assert_true(backup_writer_add_index(writer, "drive-scsi0.img.fidx", index, &error));
     g_assert_true(backup_writer_add_blob(writer, "domain.xml.blob", "<domain/>", 9, &error));
     g_assert_true(backup_writer_finish(writer, NULL, &error));
@@ -189,18 +250,17 @@ static char *save_image(Datastore *store, const char *group, guint chunks, guint
     return g_strdup(backup_writer_name(writer));
 }
 
-static void test_image(void)
+static void test_image(Fixture *fixture, gconstpointer data)
 {
-    PackerFigures figures;
-    g_autofree char *path = NULL;
-    g_autoptr(Datastore) store = open_store(&path);
-    g_autofree char *first = save_image(store, "vm/100", 4, 3, 1, &figures);
-    g_assert_cmpuint(figures.fresh, ==, 3 * CHUNK_SIZE + 5);
-    g_autofree char *second = save_image(store, "vm/100", 4, 3, 2, &figures);
-    g_assert_cmpuint(figures.fresh, ==, CHUNK_SIZE + 5);
+    PackerStats stats;
+    BackupStore *store = fixture->store;
+    g_autofree char *first = save_image(store, "vm/100", 4, 3, 1, &stats);
+    g_assert_cmpuint(stats.fresh, ==, 3 * CHUNK_SIZE + 5);
+    g_autofree char *second = save_image(store, "vm/100", 4, 3, 2, &stats);
+    g_assert_cmpuint(stats.fresh, ==, CHUNK_SIZE + 5);
     g_assert_cmpstr(first, <, second);
 
-    g_autofree char *checked = look("check", path, NULL, NULL);
+    g_autofree char *checked = look("check", fixture, NULL, NULL);
     g_assert_nonnull(strstr(checked, first));
     g_assert_nonnull(strstr(checked, second));
 
@@ -208,119 +268,107 @@ static void test_image(void)
     g_assert_cmpuint(all->len, ==, 2);
     const Backup *newest = all->pdata[0];
     g_assert_cmpstr(newest->name, ==, second);
-    g_autoptr(GBytes) xml =
-        backup_blob_read(store, second, newest->manifest, "domain.xml.blob", NULL);
+    g_autoptr(BackupReader) reader = backup_reader_open(store, second, NULL, NULL);
+    g_autoptr(GBytes) xml = backup_reader_blob(reader, "domain.xml.blob", NULL);
     g_assert_cmpmem(g_bytes_get_data(xml, NULL), g_bytes_get_size(xml), "<domain/>", 9);
 
-    g_assert_true(backup_protect(store, first, TRUE, NULL));
-    g_assert_false(backup_delete(store, first, NULL));
-    g_assert_true(backup_protect(store, first, FALSE, NULL));
-    g_assert_true(backup_delete(store, first, NULL));
-    g_autoptr(GPtrArray) rest = backup_list(store, "vm/100", NULL);
+    g_assert_true(store->ops->protect(store, first, TRUE, NULL));
+    g_assert_false(store->ops->remove(store, first, NULL));
+    g_assert_true(store->ops->protect(store, first, FALSE, NULL));
+    g_assert_true(store->ops->remove(store, first, NULL));
+    g_assert_true(store->ops->set_notes(store, second, "the last", NULL));
+    g_autoptr(GPtrArray) rest = backup_list(store, NULL, NULL);
     g_assert_cmpuint(rest->len, ==, 1);
-}
-
-static char *chunk_path(const char *store, const BackupIndex *index, guint place)
-{
-    char text[CHUNK_DIGEST_TEXT];
-    chunk_digest_print(backup_index_digest(index, place), text);
-    return g_strdup_printf("%s/.chunks/%.4s/%s", store, text, text);
+    g_assert_cmpstr(backup_notes(((Backup *)rest->pdata[0])->manifest), ==, "the last");
 }
 
 /* A crash may leave a chunk without its data under its name; the next backup that has the
  * same data must not rely on it. */
-static void test_torn_chunk(void)
+static void test_torn_chunk(Fixture *fixture, gconstpointer data)
 {
-    PackerFigures figures;
-    g_autofree char *path = NULL;
-    g_autoptr(Datastore) store = open_store(&path);
-    g_autofree char *first = save_image(store, "vm/200", 2, 9, 0, &figures);
-    g_autoptr(json_t) manifest = backup_manifest_read(store, first, NULL);
-    g_autoptr(BackupIndex) index =
-        backup_index_load(store, first, manifest, "drive-scsi0.img.fidx", NULL);
-    g_autofree char *chunk = chunk_path(path, index, 0);
-    g_assert_cmpint(truncate(chunk, 100), ==, 0);
-    g_autofree char *second = save_image(store, "vm/200", 2, 9, 0, &figures);
-    g_assert_cmpuint(figures.healed, ==, 1);
-    g_free(look("check", path, NULL, NULL));
+    PackerStats stats;
+    BackupStore *store = fixture->store;
+    g_autofree char *first = save_image(store, "vm/200", 2, 9, 0, &stats);
+    const ChunkDigest chunk = chunk_of(store, first, 0);
+    g_autoptr(GByteArray) blob = stored_chunk(fixture, &chunk);
+    replace_chunk(fixture, &chunk, blob->data, 100);
+    g_autofree char *second = save_image(store, "vm/200", 2, 9, 0, &stats);
+    g_assert_cmpuint(stats.healed, ==, 1);
+    g_free(look("check", fixture, NULL, NULL));
 }
 
-static void test_unfinished(void)
+static void test_unfinished(Fixture *fixture, gconstpointer data)
 {
-    g_autofree char *path = NULL;
-    g_autoptr(Datastore) store = open_store(&path);
-    BackupWriter *writer = backup_writer_new(store, "ct/7", "root@pam", NULL);
+    BackupStore *store = fixture->store;
+    BackupWriter *writer = backup_writer_new(store, "ct/7", NULL, NULL);
     g_autofree char *name = g_strdup(backup_writer_name(writer));
     g_assert_true(backup_writer_add_blob(writer, "a.blob", "x", 1, NULL));
-    g_assert_null(backup_manifest_read(store, name, NULL));
+    g_assert_null(backup_reader_open(store, name, NULL, NULL));
     g_assert_null(backup_find_last(store, "ct/7"));
     backup_writer_free(writer);
-    g_autofree char *directory = g_build_filename(path, name, NULL);
-    g_assert_false(g_file_test(directory, G_FILE_TEST_EXISTS));
+    g_autoptr(GPtrArray) all = backup_list(store, NULL, NULL);
+    g_assert_cmpuint(all->len, ==, 0);
 }
 
-static void test_locks(void)
+/* Sessions go on side by side, and no chunk is taken from under one. */
+static void test_sessions(Fixture *fixture, gconstpointer data)
 {
-    g_autofree char *path = NULL;
-    g_autoptr(Datastore) writer = open_store(&path);
-    g_autoptr(Datastore) other = datastore_open(path, NULL);
+    BackupStore *store = fixture->store;
+    const CollectOptions at_once = {.wait = FALSE};
+    CollectStats collected;
+    PackerStats stats;
     g_autoptr(GError) error = NULL;
-    g_assert_true(datastore_lock(other, DATASTORE_SHARED, FALSE, NULL, NULL));
-    g_assert_false(datastore_lock(other, DATASTORE_CLEAN, FALSE, NULL, &error));
+    BackupWriter *writer = backup_writer_new(store, "ct/7", NULL, NULL);
+    g_autofree char *name = save_image(store, "vm/8", 0, 0, 0, &stats);
+    g_assert_false(store->ops->collect(store, at_once, NULL, &collected, &error));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_BUSY);
-    g_clear_pointer(&writer, datastore_close);
-    g_assert_true(datastore_lock(other, DATASTORE_CLEAN, FALSE, NULL, NULL));
+    backup_writer_free(writer);
+    BackupReader *reader = backup_reader_open(store, name, NULL, NULL);
+    g_autoptr(BackupIndex) index = backup_reader_index(reader, "drive-scsi0.img.fidx", NULL);
+    g_assert_false(store->ops->collect(store, at_once, NULL, &collected, NULL));
+    backup_reader_close(reader);
+    g_assert_true(store->ops->collect(store, at_once, NULL, &collected, NULL));
 }
 
 /* What only a deleted backup had goes, and nothing else. */
-static void test_collect(void)
+static void test_collect(Fixture *fixture, gconstpointer data)
 {
-    PackerFigures figures;
-    CollectFigures collected;
+    PackerStats stats;
+    CollectStats collected;
     g_autoptr(GError) error = NULL;
-    g_autofree char *path = NULL;
-    g_autoptr(Datastore) store = open_store(&path);
-    g_autofree char *first = save_image(store, "vm/300", 3, 2, 31, &figures);
-    g_autofree char *second = save_image(store, "vm/300", 3, 2, 32, &figures);
-    g_autoptr(json_t) manifest = backup_manifest_read(store, first, NULL);
-    g_autoptr(BackupIndex) index =
-        backup_index_load(store, first, manifest, "drive-scsi0.img.fidx", NULL);
-    g_autofree char *common = chunk_path(path, index, 0), *own = chunk_path(path, index, 2);
-    g_assert_true(backup_delete(store, first, NULL));
-    g_assert_true(g_file_test(own, G_FILE_TEST_EXISTS));
-    g_assert_true(datastore_lock(store, DATASTORE_CLEAN, FALSE, NULL, NULL));
-    g_assert_true(datastore_collect(store, NULL, &collected, &error));
+    BackupStore *store = fixture->store;
+    g_autofree char *first = save_image(store, "vm/300", 3, 2, 31, &stats);
+    g_autofree char *second = save_image(store, "vm/300", 3, 2, 32, &stats);
+    const ChunkDigest common = chunk_of(store, first, 0), own = chunk_of(store, first, 2);
+    g_assert_true(store->ops->remove(store, first, NULL));
+    g_assert_true(has_chunk(fixture, &own));
+    g_assert_true(store->ops->collect(store, (CollectOptions){0}, NULL, &collected, &error));
     g_assert_no_error(error);
     g_assert_cmpuint(collected.removed, >=, 2);
-    g_assert_false(g_file_test(own, G_FILE_TEST_EXISTS));
-    g_assert_true(g_file_test(common, G_FILE_TEST_EXISTS));
-    g_free(look("check", path, NULL, NULL));
+    g_assert_false(has_chunk(fixture, &own));
+    g_assert_true(has_chunk(fixture, &common));
+    g_free(look("check", fixture, NULL, NULL));
 }
 
 /* One flipped bit is found, its backup named, and the next backup heals it. */
-static void test_verify(void)
+static void test_verify(Fixture *fixture, gconstpointer data)
 {
-    PackerFigures figures;
-    VerifyFigures verified;
-    g_autofree char *path = NULL;
-    g_autoptr(Datastore) store = open_store(&path);
-    g_autofree char *name = save_image(store, "vm/400", 2, 0, 41, &figures);
-    g_autoptr(json_t) manifest = backup_manifest_read(store, name, NULL);
-    g_autoptr(BackupIndex) index =
-        backup_index_load(store, name, manifest, "drive-scsi0.img.fidx", NULL);
-    g_autofree char *chunk = chunk_path(path, index, 0), *bytes = NULL;
-    gsize length;
-    g_assert_true(datastore_verify(store, "node1", NULL, &verified, NULL));
+    PackerStats stats;
+    VerifyStats verified;
+    BackupStore *store = fixture->store;
+    g_autofree char *name = save_image(store, "vm/400", 2, 0, 41, &stats);
+    const ChunkDigest chunk = chunk_of(store, name, 0);
+    g_autoptr(GByteArray) blob = stored_chunk(fixture, &chunk);
+    g_assert_true(store->ops->verify(store, "node1", NULL, &verified, NULL));
     g_assert_cmpuint(verified.bad + verified.hurt, ==, 0);
-    g_assert_true(g_file_get_contents(chunk, &bytes, &length, NULL));
-    bytes[length / 2] ^= 1;
-    g_assert_true(g_file_set_contents(chunk, bytes, (gssize)length, NULL));
-    g_assert_true(datastore_verify(store, "node1", NULL, &verified, NULL));
+    blob->data[blob->len / 2] ^= 1;
+    replace_chunk(fixture, &chunk, blob->data, blob->len);
+    g_assert_true(store->ops->verify(store, "node1", NULL, &verified, NULL));
     g_assert_cmpuint(verified.bad, ==, 1);
     g_assert_cmpuint(verified.hurt, ==, 1);
     g_assert_null(backup_find_last(store, "vm/400"));
-    g_autofree char *again = save_image(store, "vm/400", 2, 0, 41, &figures);
-    g_assert_true(datastore_verify(store, "node1", NULL, &verified, NULL));
+    g_autofree char *again = save_image(store, "vm/400", 2, 0, 41, &stats);
+    g_assert_true(store->ops->verify(store, "node1", NULL, &verified, NULL));
     g_assert_cmpuint(verified.bad + verified.hurt, ==, 0);
 }
 
@@ -334,7 +382,7 @@ static void test_prune(void)
         Backup *backup = g_new0(Backup, 1);
         backup->time = g_date_time_to_unix(midnight) + (gint64)hours[i] * 3600;
         backup->manifest = json_object();
-        backup->kept = i == 4;
+        backup->is_protected = i == 4;
         g_ptr_array_add(backups, backup);
     }
     prune_choose(&(PruneKeep){.last = 2, .daily = 2}, backups, why);
@@ -360,45 +408,62 @@ static void put_file(const char *root, const char *name, size_t length, guint32 
 }
 
 typedef struct {
-    Archive archive;
-    ArchiveFigures figures;
-    PackerFigures packed;
+    ArchiveStats stats;
+    PackerStats packed;
     guint omitted;
 } Saved;
 
-static char *save_tree(Datastore *store, const char *root, const Archive *before, Saved *saved)
+static Archive open_archive(const BackupReader *reader)
+{
+    return (Archive){backup_reader_index(reader, "root.mpxar.didx", NULL),
+                     backup_reader_index(reader, "root.ppxar.didx", NULL),
+                     backup_reader_index(reader, "root.stamps.didx", NULL), reader->session};
+}
+
+/* With a second pass as for a container that runs, which must read what the first has stored.
+ */
+static char *save_tree(BackupStore *store, const char *root, const char *last, Saved *saved)
 {
     g_autoptr(GError) error = NULL;
-    g_autoptr(Packer) packer = packer_new(store, 2);
-    g_autoptr(BackupWriter) writer = backup_writer_new(store, "ct/101", "root@pam", &error);
-    int directory = open(root, O_RDONLY | O_DIRECTORY);
+    g_autoptr(BackupWriter) writer = backup_writer_new(store, "ct/101", NULL, &error);
+    g_autoptr(BackupReader) reader = last ? backup_reader_open(store, last, NULL, NULL) : NULL;
+    g_autoptr(Packer) packer = packer_new(writer->session, 2);
     g_autoptr(GPtrArray) omitted = g_ptr_array_new_with_free_func(g_free);
-    ArchiveSource source = {.directory = directory,
+    g_auto(Archive) before = last ? open_archive(reader) : (Archive){0}, first = {0},
+                    second = {0};
+    ArchiveStats again = {0};
+    ArchiveSource source = {.directory = open(root, O_RDONLY | O_DIRECTORY),
                             .settled = G_MAXINT64,
-                            .before = before,
-                            .store = store,
+                            .before = last ? &before : NULL,
+                            .session = writer->session,
                             .packer = packer,
                             .omitted = omitted};
-    gboolean good = archive_write(&source, &saved->archive, &saved->figures, &error);
-    g_assert_no_error(error);
-    g_assert_true(good && packer_wait(packer, &error));
-    g_assert_true(
-        backup_writer_add_index(writer, "root.mpxar.didx", saved->archive.metadata, &error));
-    g_assert_true(
-        backup_writer_add_index(writer, "root.ppxar.didx", saved->archive.payload, &error));
-    g_assert_true(backup_writer_finish(writer, NULL, &error));
-    g_assert_no_error(error);
+    gboolean good =
+        archive_write(&source, &first, &saved->stats, &error) && packer_wait(packer, &error);
     saved->omitted = omitted->len;
-    saved->packed = packer_figures(packer);
-    (void)close(directory);
+    source.before = &first;
+    source.use_all = TRUE;
+    good = good && archive_write(&source, &second, &again, &error) &&
+           packer_wait(packer, &error) &&
+           backup_writer_add_index(writer, "root.mpxar.didx", first.metadata, &error) &&
+           backup_writer_add_index(writer, "root.ppxar.didx", first.payload, &error) &&
+           backup_writer_add_index(writer, "root.stamps.didx", first.stamps, &error) &&
+           backup_writer_finish(writer, NULL, &error);
+    g_assert_no_error(error);
+    g_assert_true(good);
+    g_assert_cmpuint(again.read, ==, 0);
+    saved->packed = packer_stats(packer);
+    (void)close(source.directory);
     return g_strdup(backup_writer_name(writer));
 }
 
-static void unpack_tree(const Datastore *store, const Saved *saved, const char *to)
+static void unpack_tree(BackupStore *store, const char *name, const char *to)
 {
     g_autoptr(GError) error = NULL;
-    g_autoptr(ChunkReader) metadata = chunk_reader_new(store, saved->archive.metadata);
-    g_autoptr(ChunkReader) payload = chunk_reader_new(store, saved->archive.payload);
+    g_autoptr(BackupReader) backup = backup_reader_open(store, name, NULL, NULL);
+    g_auto(Archive) archive = open_archive(backup);
+    g_autoptr(ChunkReader) metadata = chunk_reader_new(backup->session, archive.metadata);
+    g_autoptr(ChunkReader) payload = chunk_reader_new(backup->session, archive.payload);
     g_autoptr(ArchiveReader) reader = archive_reader_new(metadata, payload);
     g_assert_cmpint(g_mkdir(to, 0700), ==, 0);
     int directory = open(to, O_RDONLY | O_DIRECTORY);
@@ -444,41 +509,39 @@ static void make_tree(const char *root)
     (void)setxattr(first, "user.colour", "blue", 4, 0);
 }
 
-static void test_tree(void)
+static void test_tree(Fixture *fixture, gconstpointer data)
 {
-    g_autofree char *path = NULL, *root = g_build_filename(work, "tree", NULL);
-    g_autofree char *copy = g_build_filename(work, "copy", NULL);
-    g_autofree char *copy2 = g_build_filename(work, "copy2", NULL);
-    g_autoptr(Datastore) store = open_store(&path);
+    g_autofree char *root = g_build_filename(fixture->directory, "tree", NULL);
+    g_autofree char *copy = g_build_filename(fixture->directory, "copy", NULL);
+    g_autofree char *copy2 = g_build_filename(fixture->directory, "copy2", NULL);
+    BackupStore *store = fixture->store;
     Saved first, second;
     make_tree(root);
     g_autofree char *name = save_tree(store, root, NULL, &first);
-    g_assert_cmpuint(first.figures.read, ==, first.figures.bytes);
-    unpack_tree(store, &first, copy);
+    g_assert_cmpuint(first.stats.read, ==, first.stats.bytes);
+    unpack_tree(store, name, copy);
     g_autofree char *was = describe(root), *is = describe(copy);
     g_assert_cmpstr(was, ==, is);
-    g_autofree char *listed = look("tree", path, name, "root");
+    g_autofree char *listed = look("tree", fixture, name, "root");
     g_assert_nonnull(strstr(listed, "\"/etc/a/b/f49\""));
 
     put_file(root, "etc/small", 101, 9);
-    g_autofree char *again = save_tree(store, root, &first.archive, &second);
-    g_assert_cmpuint(second.figures.read, <, 10 << 20);
+    g_autofree char *again = save_tree(store, root, name, &second);
+    g_assert_cmpuint(second.stats.read, <, 10 << 20);
     g_assert_cmpuint(second.packed.stored, <, 10 << 20);
-    unpack_tree(store, &second, copy2);
+    unpack_tree(store, again, copy2);
     g_autofree char *now = describe(root), *then = describe(copy2);
     g_assert_cmpstr(now, ==, then);
-    g_free(look("tree", path, again, "root"));
-    g_free(look("check", path, NULL, NULL));
-    archive_clear(&first.archive);
-    archive_clear(&second.archive);
+    g_free(look("tree", fixture, again, "root"));
+    g_free(look("check", fixture, NULL, NULL));
 }
 
 /* What lies below the limit is named, and all above it comes back. */
-static void test_deep_tree(void)
+static void test_deep_tree(Fixture *fixture, gconstpointer data)
 {
-    g_autofree char *path = NULL, *root = g_build_filename(work, "deep", NULL);
-    g_autofree char *copy = g_build_filename(work, "deep-copy", NULL);
-    g_autoptr(Datastore) store = open_store(&path);
+    g_autofree char *root = g_build_filename(fixture->directory, "deep", NULL);
+    g_autofree char *copy = g_build_filename(fixture->directory, "deep-copy", NULL);
+    BackupStore *store = fixture->store;
     Saved saved;
     g_assert_cmpint(g_mkdir(root, 0700), ==, 0);
     int directory = open(root, O_RDONLY | O_DIRECTORY), inner;
@@ -488,9 +551,9 @@ static void test_deep_tree(void)
         (void)close(directory);
     }
     (void)close(directory);
-    g_free(save_tree(store, root, NULL, &saved));
+    g_autofree char *name = save_tree(store, root, NULL, &saved);
     g_assert_cmpuint(saved.omitted, ==, 1);
-    unpack_tree(store, &saved, copy);
+    unpack_tree(store, name, copy);
     int depth = 0;
     for (directory = open(copy, O_RDONLY | O_DIRECTORY); directory >= 0; directory = inner) {
         inner = openat(directory, "dir", O_RDONLY | O_DIRECTORY);
@@ -498,7 +561,14 @@ static void test_deep_tree(void)
         depth++;
     }
     g_assert_cmpint(depth, ==, ARCHIVE_DEPTH_MAX);
-    archive_clear(&saved.archive);
+}
+
+static void add_for_both(const char *name, void (*test)(Fixture *, gconstpointer))
+{
+    g_autofree char *datastore = g_strconcat("/backup/datastore/", name, NULL);
+    g_autofree char *server = g_strconcat("/backup/server/", name, NULL);
+    g_test_add(datastore, Fixture, NULL, set_up, test, tear_down);
+    g_test_add(server, Fixture, "server", set_up, test, tear_down);
 }
 
 int main(int argc, char **argv)
@@ -507,24 +577,18 @@ int main(int argc, char **argv)
     /* Others may keep the disk busy, and a backup waits until all of it is written. */
     if (g_file_test("/dev/shm", G_FILE_TEST_IS_DIR))
         (void)g_setenv("TMPDIR", "/dev/shm", TRUE);
-    work = g_dir_make_tmp("backup-XXXXXX", NULL);
     g_test_add_func("/backup/blob", test_blob);
     g_test_add_func("/backup/index", test_index);
     g_test_add_func("/backup/names", test_names);
     g_test_add_func("/backup/goodbye", test_goodbye);
-    g_test_add_func("/backup/image", test_image);
-    g_test_add_func("/backup/torn-chunk", test_torn_chunk);
-    g_test_add_func("/backup/unfinished", test_unfinished);
-    g_test_add_func("/backup/locks", test_locks);
     g_test_add_func("/backup/prune", test_prune);
-    g_test_add_func("/backup/tree", test_tree);
-    g_test_add_func("/backup/deep-tree", test_deep_tree);
-    g_test_add_func("/backup/collect", test_collect);
-    g_test_add_func("/backup/verify", test_verify);
-    int status = g_test_run();
-    const char *words[] = {"rm", "-rf", work, NULL};
-    (void)g_spawn_sync(NULL, (char **)(gintptr)words, NULL, G_SPAWN_SEARCH_PATH, NULL, NULL,
-                       NULL, NULL, NULL, NULL);
-    g_free(work);
-    return status;
+    add_for_both("image", test_image);
+    add_for_both("torn-chunk", test_torn_chunk);
+    add_for_both("unfinished", test_unfinished);
+    add_for_both("sessions", test_sessions);
+    add_for_both("tree", test_tree);
+    add_for_both("deep-tree", test_deep_tree);
+    add_for_both("collect", test_collect);
+    add_for_both("verify", test_verify);
+    return g_test_run();
 }

@@ -4,10 +4,9 @@
  *
  * KILLS=100 SEED=7 test-backup-kills: more of them, other ones. */
 #include "backend/backup/backup.h"
-#include "backend/backup/collect.h"
+#include "backend/backup/datastore.h"
 #include "backend/backup/packer.h"
 #include "backend/backup/prune.h"
-#include "backend/backup/verify.h"
 
 #include <fcntl.h>
 #include <glib-unix.h>
@@ -40,27 +39,26 @@ static void tell(const Worker *worker, char sign, const char *name)
     g_assert_cmpint(write(worker->told, line, strlen(line)), ==, strlen(line));
 }
 
-static Datastore *open_store(const Worker *worker, DatastoreUse use)
+static BackupStore *open_store(const Worker *worker)
 {
-    Datastore *store = datastore_open(worker->path, NULL);
+    BackupStore *store = datastore_open(worker->path, FALSE, NULL);
     g_assert_nonnull(store);
-    g_assert_true(datastore_lock(store, use, TRUE, NULL, NULL));
     return store;
 }
 
 /* Some chunks are those of earlier backups, of other guests, too. */
 static void save(const Worker *worker, const char *group)
 {
-    g_autoptr(Datastore) store = open_store(worker, DATASTORE_SHARED);
-    g_autoptr(BackupWriter) writer = backup_writer_new(store, group, "root@pam", NULL);
-    g_autoptr(Packer) packer = packer_new(store, 2);
-    g_autoptr(BackupIndex) index = backup_index_new_dynamic();
+    g_autoptr(BackupStore) store = open_store(worker);
+    g_autoptr(BackupWriter) writer = backup_writer_new(store, group, NULL, NULL);
     g_assert_nonnull(writer);
+    g_autoptr(Packer) packer = packer_new(writer->session, 2);
+    g_autoptr(BackupIndex) index = backup_index_new_dynamic();
     for (guint i = 0; i < CHUNKS; i++) {
         guint8 *buffer = packer_take(packer, NULL);
         g_assert_nonnull(buffer);
         memset(buffer, g_rand_int_range(worker->random, 0, 40), LENGTH);
-        packer_append(packer, index, buffer, LENGTH);
+        packer_append(packer, index, buffer, LENGTH, FALSE);
     }
     g_assert_true(packer_wait(packer, NULL));
     g_assert_true(backup_writer_add_index(writer, "root.ppxar.didx", index, NULL));
@@ -78,7 +76,7 @@ static void save_container(const Worker *worker)
     save(worker, "ct/200");
 }
 
-static void prune_group(const Worker *worker, const Datastore *store, const char *group)
+static void prune_group(const Worker *worker, BackupStore *store, const char *group)
 {
     g_autoptr(GPtrArray) all = backup_list(store, group, NULL);
     g_autofree const char **why = g_new0(const char *, all->len + 1);
@@ -88,26 +86,27 @@ static void prune_group(const Worker *worker, const Datastore *store, const char
         if (why[i])
             continue;
         tell(worker, '-', backup->name);
-        g_assert_true(backup_delete(store, backup->name, NULL));
+        g_assert_true(store->ops->remove(store, backup->name, NULL));
     }
 }
 
 static void prune_and_clean(const Worker *worker)
 {
-    CollectFigures figures;
-    g_autoptr(Datastore) store = open_store(worker, DATASTORE_CLEAN);
+    CollectStats stats;
+    g_autoptr(BackupStore) store = open_store(worker);
     prune_group(worker, store, "vm/100");
     prune_group(worker, store, "ct/200");
-    g_assert_true(datastore_collect(store, NULL, &figures, NULL));
+    g_assert_true(
+        store->ops->collect(store, (CollectOptions){.wait = TRUE}, NULL, &stats, NULL));
 }
 
 /* What is found good must be: it reads all, as a restore does. */
 static void verify(const Worker *worker)
 {
-    VerifyFigures figures;
-    g_autoptr(Datastore) store = open_store(worker, DATASTORE_SHARED);
-    g_assert_true(datastore_verify(store, "node1", NULL, &figures, NULL));
-    g_assert_cmpuint(figures.hurt, ==, 0);
+    VerifyStats stats;
+    g_autoptr(BackupStore) store = open_store(worker);
+    g_assert_true(store->ops->verify(store, "node1", NULL, &stats, NULL));
+    g_assert_cmpuint(stats.hurt, ==, 0);
 }
 
 static pid_t start(void (*act)(const Worker *worker), const char *path, int told, guint32 seed)
@@ -188,7 +187,7 @@ static void test_kills(void)
     g_assert_nonnull(path);
     g_assert_true(g_unix_open_pipe(told, FD_CLOEXEC, NULL));
     g_assert_true(g_unix_set_fd_nonblocking(told[0], TRUE, NULL));
-    g_assert_true(datastore_create(path, NULL));
+    backup_store_close(datastore_open(path, TRUE, NULL));
     guint kills = number_of("KILLS", KILLS);
     for (guint i = 1; i <= kills; i++) {
         run_round(path, told[1], random);

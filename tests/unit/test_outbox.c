@@ -246,9 +246,10 @@ static void assert_choice(const char *params, const char *words, gboolean takes)
 {
     g_autoptr(json_t) guest =
         json_pack("{s:s,s:s,s:[s,s]}", "id", "vm/100", "name", "db", "tags", "prod", "sql");
-    g_autoptr(json_t) choice = json_loads(params, 0, NULL);
-    g_autofree char *said = backup_choice_words(choice);
-    g_assert_cmpint(backup_choice_takes(choice, guest), ==, takes);
+    g_autoptr(json_t) object = json_loads(params, 0, NULL);
+    BackupAllParams choice = backup_all_params(object);
+    g_autofree char *said = backup_choice_words(&choice);
+    g_assert_cmpint(backup_choice_takes(&choice, guest), ==, takes);
     g_assert_cmpstr(said, ==, words);
 }
 

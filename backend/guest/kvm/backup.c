@@ -174,7 +174,7 @@ static gboolean save_disk(Live *live, guint place, const char *archive, GError *
     Watch watch = {.live = live, .job = live->backup->job};
     const Job job = {&events, &watch};
     const KvmFrozenDisk *disk = live->frozen.disks->pdata[place];
-    DiskFigures figures;
+    DiskStats stats;
     DiskServer server = {.socket = live->frozen.socket,
                          .name = disk->target,
                          .what = disk->target,
@@ -185,14 +185,14 @@ static gboolean save_disk(Live *live, guint place, const char *archive, GError *
     g_autoptr(GError) failure = NULL;
     g_autoptr(BackupIndex) index =
         disk_save(&server, live->backup->packer, live->before->pdata[place],
-                  disk->changes ? live->frozen.before : NULL, &figures, &failure);
+                  disk->changes ? live->frozen.before : NULL, &stats, &failure);
     if (!index) {
         g_propagate_error(error, watch.failure ? watch.failure : g_steal_pointer(&failure));
         return FALSE;
     }
     live->done += disk->size;
-    live->backup->size += figures.size;
-    live->backup->read += figures.read;
+    live->backup->info.size += (gint64)stats.size;
+    live->backup->info.read += (gint64)stats.read;
     return packer_wait(live->backup->packer, error) &&
            backup_writer_add_index(live->backup->writer, archive, index, error);
 }
@@ -219,7 +219,7 @@ static void let_go(gpointer user)
 {
     KvmFrozen *frozen = user;
     job_log(frozen->backup->job, "%s does not answer: the VM goes on without its backup",
-            datastore_path(frozen->backup->store));
+            frozen->backup->writer->session->store->label);
     (void)kvm_frozen_end(frozen, FALSE, NULL);
 }
 
@@ -257,18 +257,18 @@ static gboolean save_running(GuestBackup *backup, KvmDomain *domain, const json_
 {
     g_autofree char *bitmap =
         g_strdup_printf("gantry-%08x%08x", g_random_int(), g_random_int());
-    const json_t *words = backup->before ? backup_words(backup->before->manifest) : NULL;
+    BackupInfo before = backup_info(backup->before ? backup->before->manifest : NULL);
     Live live = {.backup = backup,
                  .frozen = {.domain = domain,
                             .backup = backup,
                             .bitmap = bitmap,
-                            .before = wire_get_string(words, "bitmap", NULL),
+                            .before = before.bitmap,
                             .reserve = reserve_of(backup->scratch)},
                  .before = g_ptr_array_new_with_free_func(index_release)};
     gboolean good = kvm_frozen_look(&live.frozen, error);
     if (good) {
         decide(&live, archives);
-        json_object_set_new(backup->words, "bitmap", json_string(bitmap));
+        backup->info.bitmap = bitmap;
         good = save_frozen(&live, archives, error);
         good = kvm_frozen_end(&live.frozen, good, good ? error : NULL) && good;
     }
@@ -283,7 +283,7 @@ static gboolean save_image(GuestBackup *backup, KvmConnection *connection, KvmXm
                            const KvmXmlDisk *disk, const char *archive, GError **error)
 {
     ImageServer images = {0};
-    DiskFigures figures;
+    DiskStats stats;
     g_auto(StorageAddress) address = {0};
     kvm_disk_locate(connection, xml, disk, &address);
     if (!address.path && !address.network)
@@ -301,12 +301,12 @@ static gboolean save_image(GuestBackup *backup, KvmConnection *connection, KvmXm
                          .from = 0,
                          .to = disk->seed ? 0 : 98};
     g_autoptr(BackupIndex) index =
-        disk_save(&server, backup->packer, before, NULL, &figures, error);
+        disk_save(&server, backup->packer, before, NULL, &stats, error);
     (void)image_server_stop(&images, NULL);
     if (!index || !packer_wait(backup->packer, error))
         return FALSE;
-    backup->size += figures.size;
-    backup->read += figures.read;
+    backup->info.size += (gint64)stats.size;
+    backup->info.read += (gint64)stats.read;
     return backup_writer_add_index(backup->writer, archive, index, error);
 }
 
@@ -388,7 +388,7 @@ static gboolean kvm_backup(const GuestSettings *settings, const char *native,
     g_autoptr(json_t) archives = NULL;
     if (!domain || !add_definition(backup, domain, &archives, error))
         return FALSE;
-    json_object_set(backup->words, "disks", archives);
+    backup->info.disks = archives;
     if (virDomainIsActive(domain) != 1)
         return save_stopped(settings, native, backup, archives, error);
     return save_resting(backup, connection, domain, TRUE, archives, error) &&

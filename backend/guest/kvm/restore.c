@@ -85,11 +85,11 @@ static void plan_small(const Restoring *restoring, const char *name, const char 
  * the VM's UUID. */
 static void plan_firmware(const Restoring *restoring)
 {
-    const json_t *manifest = restoring->restore->manifest;
+    const BackupReader *backup = restoring->restore->backup;
     xmlNode *os = kvm_edit_element(kvm_edit_root(restoring->xml), "os");
     const char *old = kvm_xml_text(kvm_xml_child(os, "nvram"));
     g_autofree char *tpm = kvm_xml_tpm(restoring->xml);
-    gboolean saved = backup_file_find(manifest, "nvram.blob") != NULL;
+    gboolean saved = backup_reader_has(backup, "nvram.blob");
     if (saved || old) {
         g_autofree char *directory =
             old ? g_path_get_dirname(old) : g_strdup("/var/lib/libvirt/qemu/nvram");
@@ -99,7 +99,7 @@ static void plan_firmware(const Restoring *restoring)
             plan_small(restoring, "nvram.blob", path);
         kvm_edit_text(os, "nvram", "%s", path);
     }
-    if (tpm && backup_file_find(manifest, "tpm.blob")) {
+    if (tpm && backup_reader_has(backup, "tpm.blob")) {
         plan_small(restoring, "tpm.blob", tpm);
         g_autofree char *kept = g_strdup_printf("%s.before-%s", tpm, restoring->id);
         json_object_set_new(
@@ -113,8 +113,7 @@ static gboolean fill_small(const Restoring *restoring, const json_t *file, GErro
     const GuestRestore *restore = restoring->restore;
     const char *path = wire_get_string(file, "from", "");
     g_autoptr(GBytes) content =
-        backup_blob_read(restore->store, restore->backup, restore->manifest,
-                         wire_get_string(file, "blob", ""), error);
+        backup_reader_blob(restore->backup, wire_get_string(file, "blob", ""), error);
     g_autofree char *directory = g_path_get_dirname(path);
     g_autoptr(GError) failure = NULL;
     if (!content)
@@ -177,14 +176,14 @@ static gboolean check_wanted(const Restoring *restoring, GError **error)
     return TRUE;
 }
 
-/* The manifest's entry of a disk that comes back, else NULL. */
-static const json_t *saved_file(const Restoring *restoring, const KvmXmlDisk *disk)
+/* Of a disk that comes back, else -1. */
+static gint64 saved_size(const Restoring *restoring, const KvmXmlDisk *disk)
 {
     const char *archive =
         wire_get_string(restoring->archives, disk->target ? disk->target : "", "");
     return is_wanted(restoring->restore->disks, disk->target)
-               ? backup_file_find(restoring->restore->manifest, archive)
-               : NULL;
+               ? backup_file_size(restoring->restore->backup->manifest, archive)
+               : -1;
 }
 
 /* A storage wants free space for all of a new disk. Where it has less, a thin disk is made as
@@ -223,9 +222,8 @@ static gboolean make_disk(const GuestRestore *restore, const KvmXmlDisk *disk,
 static gboolean restore_disk(Restoring *restoring, const KvmXmlDisk *disk, GError **error)
 {
     const GuestRestore *restore = restoring->restore;
-    g_autoptr(BackupIndex) index =
-        backup_index_load(restore->store, restore->backup, restore->manifest,
-                          wire_get_string(restoring->archives, disk->target, ""), error);
+    g_autoptr(BackupIndex) index = backup_reader_index(
+        restore->backup, wire_get_string(restoring->archives, disk->target, ""), error);
     g_auto(StorageAddress) address = {0};
     ImageServer images = {0};
     if (!index)
@@ -244,7 +242,8 @@ static gboolean restore_disk(Restoring *restoring, const KvmXmlDisk *disk, GErro
                          .from = 98.0 * (double)restoring->done / (double)restoring->all,
                          .to = 98.0 * (double)(restoring->done + index->size) /
                                (double)restoring->all};
-    gboolean good = disk_restore(&server, restore->store, index, restore->salvage, error);
+    gboolean good =
+        disk_restore(&server, restore->backup->session, index, restore->salvage, error);
     restoring->done += index->size;
     return image_server_stop(&images, good ? error : NULL) && good;
 }
@@ -269,11 +268,10 @@ static gboolean restore_disks(Restoring *restoring, GError **error)
     const GuestRestore *restore = restoring->restore;
     g_autoptr(GPtrArray) disks = kvm_xml_disks(restoring->xml);
     for (guint i = 0; i < disks->len; i++)
-        restoring->all +=
-            (guint64)wire_get_integer(saved_file(restoring, disks->pdata[i]), "size", 0);
+        restoring->all += (guint64)MAX(saved_size(restoring, disks->pdata[i]), 0);
     for (guint i = 0; i < disks->len; i++) {
         const KvmXmlDisk *disk = disks->pdata[i];
-        gboolean saved = disk->target && saved_file(restoring, disk);
+        gboolean saved = disk->target && saved_size(restoring, disk) >= 0;
         if (saved && !restore_disk(restoring, disk, error))
             return FALSE;
         if (!saved && disk->target && !(restore->over && json_array_size(restore->disks)))
@@ -389,8 +387,7 @@ static KvmXml *read_definition(const GuestRestore *restore, KvmXml *present, GEr
 {
     if (present && json_array_size(restore->disks))
         return xmlCopyDoc(present, 1);
-    g_autoptr(GBytes) text = backup_blob_read(restore->store, restore->backup,
-                                              restore->manifest, "domain.xml.blob", error);
+    g_autoptr(GBytes) text = backup_reader_blob(restore->backup, "domain.xml.blob", error);
     return text ? kvm_xml_parse(g_bytes_get_data(text, NULL), g_bytes_get_size(text), error)
                 : NULL;
 }
@@ -439,16 +436,17 @@ static gboolean restore_as(const GuestRestore *restore, KvmConnection *connectio
     g_autoptr(KvmXml) xml = read_definition(restore, present, error);
     if (!xml || !guest_restore_permits(restore, find_way_out(xml), error))
         return FALSE;
-    const json_t *words = backup_words(restore->manifest);
     g_autofree char *random = g_uuid_string_random();
     g_autoptr(json_t) files = json_array();
     Restoring restoring = {.restore = restore,
                            .xml = xml,
                            .present = present,
                            .uuid = restore->native,
-                           .archives = json_object_get(words, "disks"),
+                           .archives =
+                               json_deep_copy(backup_info(restore->backup->manifest).disks),
                            .files = files};
     g_strlcpy(restoring.id, random, sizeof restoring.id);
+    g_autoptr(json_t) archives = restoring.archives;
     if (!restore_all(&restoring, connection, error))
         return FALSE;
     if (present)

@@ -53,7 +53,7 @@ typedef struct {
     gint64 settled;
     Archive archive;
     GPtrArray *omitted;
-    ArchiveFigures figures;
+    ArchiveStats stats;
 } Tree;
 
 static void tree_free(gpointer data)
@@ -70,6 +70,7 @@ typedef struct {
     GuestBackup *backup;
     LxcHandle *handle;
     GPtrArray *trees;
+    json_t *limits; /* for BackupInfo */
 } Saving;
 
 static gboolean open_tree_at(Tree *tree, const char *path, GError **error)
@@ -108,8 +109,6 @@ static BackupIndex *known_index(const GuestBackup *backup, guint place, const ch
 static gboolean open_trees(Saving *saving, const GPtrArray *mounts, GError **error)
 {
     GuestBackup *backup = saving->backup;
-    json_t *limits = json_object();
-    json_object_set_new(backup->words, "limits", limits);
     for (guint i = 0; i < mounts->len; i++) {
         const LxcMount *mount = mounts->pdata[i];
         if (!mount->own) {
@@ -123,9 +122,10 @@ static gboolean open_trees(Saving *saving, const GPtrArray *mounts, GError **err
         if (!open_tree_at(tree, mount->source, error))
             return FALSE;
         g_autofree char *name = file_name(i, "");
-        json_object_set_new(limits, name, json_integer(read_limit(tree)));
+        json_object_set_new(saving->limits, name, json_integer(read_limit(tree)));
         tree->volume = archive_volume(tree->directory);
         Archive *old = &tree->archive;
+        old->session = backup->before ? backup->before->session : NULL;
         old->stamps = known_index(backup, i, STAMPS);
         old->metadata = old->stamps ? known_index(backup, i, METADATA) : NULL;
         old->payload = old->metadata ? known_index(backup, i, PAYLOAD) : NULL;
@@ -155,7 +155,7 @@ static gboolean read_trees(Saving *saving, double from, double to, GError **erro
                                       .settled = tree->settled,
                                       .before = before.payload ? &before : NULL,
                                       .use_all = from > 0,
-                                      .store = backup->store,
+                                      .session = backup->writer->session,
                                       .packer = backup->packer,
                                       .job = backup->job,
                                       .from = from + share * i,
@@ -163,11 +163,11 @@ static gboolean read_trees(Saving *saving, double from, double to, GError **erro
                                       .expected = before.payload ? before.payload->size : 0,
                                       .omitted = tree->omitted};
         g_ptr_array_set_size(tree->omitted, 0);
-        tree->figures = (ArchiveFigures){0};
-        gboolean good = archive_write(&source, &tree->archive, &tree->figures, error);
+        tree->stats = (ArchiveStats){0};
+        gboolean good = archive_write(&source, &tree->archive, &tree->stats, error);
         if (!packer_wait(backup->packer, good ? error : NULL) || !good)
             return FALSE;
-        backup->read += tree->figures.read;
+        backup->info.read += (gint64)tree->stats.read;
     }
     return TRUE;
 }
@@ -297,7 +297,7 @@ static gboolean take_snapshots(Saving *saving, GError **error)
 static gboolean snapshots_were_whole(const Saving *saving)
 {
     for (guint i = 0; i < saving->trees->len; i++)
-        if (((const Tree *)saving->trees->pdata[i])->figures.hollow > 0)
+        if (((const Tree *)saving->trees->pdata[i])->stats.hollow > 0)
             return FALSE;
     return TRUE;
 }
@@ -326,8 +326,8 @@ static gboolean is_running(const Saving *saving)
 static gboolean has_changed_since(const Saving *saving, gint64 time)
 {
     for (guint i = 0; i < saving->trees->len; i++) {
-        const ArchiveFigures *figures = &((const Tree *)saving->trees->pdata[i])->figures;
-        if (figures->newest > time || figures->torn > 0)
+        const ArchiveStats *stats = &((const Tree *)saving->trees->pdata[i])->stats;
+        if (stats->newest > time || stats->torn > 0)
             return TRUE;
     }
     return FALSE;
@@ -375,9 +375,9 @@ static gboolean finish(const Saving *saving, GError **error)
     GuestBackup *backup = saving->backup;
     for (guint i = 0; i < saving->trees->len; i++) {
         const Tree *tree = saving->trees->pdata[i];
-        backup->size += tree->figures.bytes;
-        if (tree->figures.torn > 0)
-            job_warn(backup->job, "%u files changed while they were read", tree->figures.torn);
+        backup->info.size += (gint64)tree->stats.bytes;
+        if (tree->stats.torn > 0)
+            job_warn(backup->job, "%u files changed while they were read", tree->stats.torn);
         for (guint k = 0; k < tree->omitted->len; k++)
             job_warn(backup->job, "the backup lacks what is in %s/%s",
                      tree->place ? tree->mount->inside : "", (char *)tree->omitted->pdata[k]);
@@ -422,14 +422,15 @@ static gboolean lxc_backup(const GuestSettings *settings, const char *native,
     g_autofree char *config = with_root(handle, written);
     g_autoptr(GPtrArray) mounts = lxc_mounts_read(config);
     g_autoptr(GPtrArray) trees = g_ptr_array_new_with_free_func(tree_free);
-    Saving saving = {backup, handle, trees};
+    g_autoptr(json_t) limits = json_object();
+    Saving saving = {backup, handle, trees, limits};
     if (!lxc_mounts_find(mounts, "/"))
         return wire_fail(
             error, WIRE_ERROR_UNAVAILABLE,
             "only containers whose root file system is a directory can be saved so far");
     g_autofree char *uuid = lxc_config_uuid(config);
-    if (uuid)
-        json_object_set_new(backup->words, "uuid", json_string(uuid));
+    backup->info.uuid = uuid;
+    backup->info.limits = limits;
     gboolean good = backup_writer_add_blob(backup->writer, "lxc.conf.blob", config,
                                            strlen(config), error) &&
                     open_trees(&saving, mounts, error) && read_all(&saving, error) &&
@@ -484,7 +485,7 @@ static BackupIndex *load_index(const GuestRestore *restore, guint place, const c
                                GError **error)
 {
     g_autofree char *name = file_name(place, ending);
-    return backup_index_load(restore->store, restore->backup, restore->manifest, name, error);
+    return backup_reader_index(restore->backup, name, error);
 }
 
 static gboolean unpack(const GuestRestore *restore, guint place, const char *files,
@@ -495,8 +496,8 @@ static gboolean unpack(const GuestRestore *restore, guint place, const char *fil
         metadata ? load_index(restore, place, PAYLOAD, error) : NULL;
     if (!payload)
         return FALSE;
-    g_autoptr(ChunkReader) first = chunk_reader_new(restore->store, metadata);
-    g_autoptr(ChunkReader) second = chunk_reader_new(restore->store, payload);
+    g_autoptr(ChunkReader) first = chunk_reader_new(restore->backup->session, metadata);
+    g_autoptr(ChunkReader) second = chunk_reader_new(restore->backup->session, payload);
     g_autoptr(ArchiveReader) reader = archive_reader_new(first, second);
     int directory = open(files, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     gboolean good = archive_unpack(reader, directory, restore->salvage, restore->job, error);
@@ -515,8 +516,7 @@ static void restore_limit(const GuestRestore *restore, guint place, const LxcMou
 {
     g_autofree char *name = file_name(place, "");
     g_autoptr(GError) failure = NULL;
-    gint64 limit =
-        wire_get_integer(json_object_get(backup_words(restore->manifest), "limits"), name, 0);
+    gint64 limit = wire_get_integer(backup_info(restore->backup->manifest).limits, name, 0);
     if (limit <= 0 || restore->resize(restore, STORAGE_TREE, (guint64)limit, &failure))
         return;
     g_autofree char *size = g_format_size_full((guint64)limit, G_FORMAT_SIZE_IEC_UNITS);
@@ -590,8 +590,7 @@ static gboolean check_programs(const GuestRestore *restore, const char *config, 
 /* Fills new volumes; the configuration that names them. */
 static GString *restore_files(const GuestRestore *restore, const char *present, GError **error)
 {
-    g_autoptr(GBytes) blob = backup_blob_read(restore->store, restore->backup,
-                                              restore->manifest, "lxc.conf.blob", error);
+    g_autoptr(GBytes) blob = backup_reader_blob(restore->backup, "lxc.conf.blob", error);
     if (!blob)
         return NULL;
     g_autofree char *text = g_strndup(g_bytes_get_data(blob, NULL), g_bytes_get_size(blob));
@@ -617,9 +616,9 @@ static GString *restore_files(const GuestRestore *restore, const char *present, 
     }
     grant_ids(restore, config->str);
     choose_addresses(restore, config, present);
-    const char *old = wire_get_string(backup_words(restore->manifest), "native", "");
+    const char *old = backup_info(restore->backup->manifest).native;
     g_autofree char *moved =
-        lxc_config_move(config->str, *old ? old : restore->native, restore->native);
+        lxc_config_move(config->str, old && *old ? old : restore->native, restore->native);
     return g_string_new(moved);
 }
 

@@ -1,6 +1,17 @@
-#include "backend/backup/collect.h"
-
-#include "backend/backup/backup_private.h"
+/* Giving back the space of chunks that no backup needs any more.
+ *
+ * Under the exclusive lock nobody writes or reads, so what no index names is garbage at once,
+ * and a backup without a manifest is what a crash has left.
+ *
+ * All indexes are read first, wherever they lie, and each of their chunks sets a bit that is
+ * chosen by a part of its digest, drawn anew for each run. Chunks whose bit is not set go. By
+ * chance a few stay that could go; the next run, with other bits, finds them. So memory is the
+ * same for stores of any size, and no clock is relied upon.
+ *
+ * An index that can't be read ends the run before anything is deleted: its chunks are not
+ * known.
+ */
+#include "backend/backup/backup.h"
 #include "backend/backup/datastore_private.h"
 #include "backend/wire/error.h"
 
@@ -11,14 +22,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { BITS = 29, PLACES = 28, DEPTH_MAX = 24 };
+enum { BITS = 29, PLACES = 28, DEPTH_MAX = 24, FOLDERS = 65536 };
 
 typedef struct {
     const Datastore *store;
     const Job *job;
     guint8 *bits;
     guint place; /* of the part of a digest that chooses the bit */
-    CollectFigures figures;
+    CollectStats stats;
 } Collect;
 
 static guint32 bit_of(const Collect *collect, const ChunkDigest *digest)
@@ -39,8 +50,7 @@ static gboolean is_needed(const Collect *collect, const ChunkDigest *digest)
 static gboolean mark_index(const Collect *collect, int directory, const char *name,
                            GError **error)
 {
-    g_autoptr(GBytes) bytes =
-        datastore_file_read(directory, name, 4096 + (size_t)CHUNK_COUNT_MAX * 40, error);
+    g_autoptr(GBytes) bytes = datastore_file_read(directory, name, INDEX_FILE_MAX, error);
     g_autoptr(BackupIndex) index =
         bytes ? backup_index_read(g_bytes_get_data(bytes, NULL), g_bytes_get_size(bytes), error)
               : NULL;
@@ -55,7 +65,7 @@ static gboolean mark_directory(const Collect *collect, const char *path, guint d
                                GError **error)
 {
     struct stat status;
-    int directory = openat(datastore_directory(collect->store), path,
+    int directory = openat(collect->store->directory, path,
                            O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     DIR *stream = directory < 0 ? NULL : fdopendir(directory);
     if (!stream || depth > DEPTH_MAX) {
@@ -141,11 +151,11 @@ static void sweep_folder(Collect *collect, int folder)
             continue;
         guint64 bytes = (guint64)status.st_blocks * 512;
         if (!is_garbage(collect, folder, entry->d_name)) {
-            collect->figures.chunks++;
-            collect->figures.bytes += bytes;
+            collect->stats.chunks++;
+            collect->stats.bytes += bytes;
         } else if (unlinkat(folder, entry->d_name, 0) == 0) {
-            collect->figures.removed++;
-            collect->figures.freed += bytes;
+            collect->stats.removed++;
+            collect->stats.freed += bytes;
         }
     }
     if (stream)
@@ -172,29 +182,47 @@ static gboolean sweep(Collect *collect, GError **error)
     return TRUE;
 }
 
-static void remove_unfinished(Collect *collect)
+static guint remove_unfinished(BackupStore *store)
 {
-    g_autoptr(GPtrArray) all = backup_list(collect->store, NULL, NULL);
+    g_autoptr(GPtrArray) all = backup_list(store, NULL, NULL);
+    guint removed = 0;
     for (guint i = 0; all && i < all->len; i++) {
         const Backup *backup = all->pdata[i];
-        if (!backup->manifest && !backup->problem &&
-            backup_discard(collect->store, backup->name))
-            collect->figures.unfinished++;
+        removed += !backup->manifest && !backup->problem && backup_discard(store, backup->name);
     }
+    return removed;
 }
 
-gboolean datastore_collect(const Datastore *store, const Job *job, CollectFigures *figures,
-                           GError **error)
+/* Proxmox's server wants to see them all before it takes a datastore over. Gantry makes each
+ * when it needs it, since they take their time. */
+static gboolean make_folders(const Datastore *store, GError **error)
 {
-    Collect collect = {.store = store,
-                       .job = job,
-                       .bits = g_malloc0((1u << BITS) / 8),
-                       .place = (guint)g_random_int_range(0, PLACES + 1)};
+    char name[5];
+    for (unsigned i = 0; i < FOLDERS; i++) {
+        g_snprintf(name, sizeof name, "%04x", i);
+        if (!datastore_make_folder(store, store->chunks, name, 0750))
+            return wire_fail(error, WIRE_ERROR_STORAGE,
+                             "can't make the folders of chunks in %s: %s", store->base.label,
+                             g_strerror(errno));
+    }
+    return TRUE;
+}
+
+gboolean datastore_collect(BackupStore *base, CollectOptions options, const Job *job,
+                           CollectStats *stats, GError **error)
+{
+    const Datastore *store = datastore_of(base);
+    int lock = datastore_lock(store, TRUE, options.wait, job, error);
+    if (lock < 0)
+        return FALSE;
+    g_autofree guint8 *bits = g_malloc0((1u << BITS) / 8);
+    Collect collect = {store, job, bits, (guint)g_random_int_range(0, PLACES + 1)};
     job_progress(job, 0, "finding out what backups need");
-    remove_unfinished(&collect);
-    gboolean good = mark_directory(&collect, ".", 0, error) && sweep(&collect, error);
-    g_free(collect.bits);
+    collect.stats.unfinished = remove_unfinished(base);
+    gboolean good = (!options.complete || make_folders(store, error)) &&
+                    mark_directory(&collect, ".", 0, error) && sweep(&collect, error);
+    (void)close(lock);
     if (good)
-        *figures = collect.figures;
+        *stats = collect.stats;
     return good;
 }

@@ -1,6 +1,7 @@
 #include "backend/backup/blob.h"
 #include "backend/backup/datastore_private.h"
 #include "backend/wire/error.h"
+#include "backend/wire/io.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -9,9 +10,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { BLOCK = 4096 };
+enum { BLOCK = 4096, CHUNK_PATH_MAX = 96 };
 
-void datastore_chunk_path(const ChunkDigest *digest, char path[CHUNK_PATH_MAX])
+/* Relative to .chunks: "ab12/ab12...". */
+static void chunk_path(const ChunkDigest *digest, char path[CHUNK_PATH_MAX])
 {
     char text[CHUNK_DIGEST_TEXT];
     chunk_digest_print(digest, text);
@@ -25,11 +27,12 @@ static void mark_as_used(const Datastore *store, const char *path)
     (void)utimensat(store->chunks, path, times, AT_SYMLINK_NOFOLLOW);
 }
 
-gboolean datastore_chunk_touch(const Datastore *store, const ChunkDigest *digest)
+gboolean datastore_has_chunk(BackupSession *session, const ChunkDigest *digest)
 {
+    const Datastore *store = datastore_of(session->store);
     char path[CHUNK_PATH_MAX];
     struct stat status;
-    datastore_chunk_path(digest, path);
+    chunk_path(digest, path);
     if (fstatat(store->chunks, path, &status, AT_SYMLINK_NOFOLLOW) != 0 ||
         !S_ISREG(status.st_mode) || status.st_size <= BLOB_HEAD)
         return FALSE;
@@ -46,8 +49,7 @@ static gboolean write_uncached(int file, const guint8 *blob, size_t length)
     if (direct < 0 && errno != EINVAL && errno != EINTR)
         return FALSE;
     size_t done = (size_t)MAX(direct, 0);
-    return fcntl(file, F_SETFL, 0) == 0 &&
-           datastore_write_all(file, blob + done, length - done);
+    return fcntl(file, F_SETFL, 0) == 0 && io_write_all(file, blob + done, length - done);
 }
 
 static gboolean write_chunk(const Datastore *store, const char *path, const void *blob,
@@ -58,7 +60,7 @@ static gboolean write_chunk(const Datastore *store, const char *path, const void
     g_snprintf(draft, sizeof draft, "%s.tmp_%d_%d", path, (int)getpid(),
                g_atomic_int_add(&serial, 1));
     g_autofree char *folder = g_strndup(path, 4);
-    (void)datastore_make_folder(store, store->chunks, folder);
+    (void)datastore_make_folder(store, store->chunks, folder, 0750);
     int file = openat(store->chunks, draft,
                       O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0644);
     gboolean good = file >= 0 && write_uncached(file, blob, length);
@@ -69,7 +71,7 @@ static gboolean write_chunk(const Datastore *store, const char *path, const void
     if (good && renameat(store->chunks, draft, store->chunks, path) == 0)
         return TRUE;
     wire_error_set(error, WIRE_ERROR_STORAGE, "can't write a chunk of the backup to %s: %s",
-                   store->path, g_strerror(errno));
+                   store->base.label, g_strerror(errno));
     (void)unlinkat(store->chunks, draft, 0);
     return FALSE;
 }
@@ -85,12 +87,14 @@ static gboolean is_whole(const Datastore *store, const char *path, gboolean *pre
     return blob && blob_is_whole(g_bytes_get_data(blob, NULL), g_bytes_get_size(blob));
 }
 
-gboolean datastore_chunk_put(const Datastore *store, const ChunkDigest *digest,
-                             const void *data, size_t length, ChunkPut *put, GError **error)
+gboolean datastore_put_chunk(BackupSession *session, const ChunkDigest *digest,
+                             const void *data, size_t length, gboolean reread, ChunkPut *put,
+                             GError **error)
 {
+    const Datastore *store = datastore_of(session->store);
     char path[CHUNK_PATH_MAX];
     gboolean present;
-    datastore_chunk_path(digest, path);
+    chunk_path(digest, path);
     if (is_whole(store, path, &present)) {
         mark_as_used(store, path);
         *put = (ChunkPut){0};
@@ -99,31 +103,17 @@ gboolean datastore_chunk_put(const Datastore *store, const ChunkDigest *digest,
     g_autofree guint8 *room = g_malloc(blob_bound(length) + BLOCK);
     guint8 *blob = room + BLOCK - (guintptr)room % BLOCK;
     size_t size = blob_write(blob, data, length);
-    if (!datastore_has_room(store, size, error) || !write_chunk(store, path, blob, size, error))
+    if (!datastore_has_space(store, size, error) ||
+        !write_chunk(store, path, blob, size, error))
         return FALSE;
     *put = (ChunkPut){.stored = size, .healed = present};
     return TRUE;
 }
 
-gboolean datastore_chunk_read(const Datastore *store, const ChunkDigest *digest, void *data,
-                              size_t length, GError **error)
+GBytes *datastore_get_chunk(BackupSession *session, const ChunkDigest *digest, GError **error)
 {
     char path[CHUNK_PATH_MAX];
-    size_t size = 0;
-    ChunkDigest found;
-    datastore_chunk_path(digest, path);
-    g_autoptr(GBytes) blob =
-        datastore_file_read(store->chunks, path, blob_bound(CHUNK_MAX), error);
-    gboolean good = blob && blob_read(g_bytes_get_data(blob, NULL), g_bytes_get_size(blob),
-                                      data, length, &size, error);
-    if (good) {
-        chunk_digest_make(data, size, &found);
-        good = size == length && chunk_digest_equal(&found, digest);
-        if (!good)
-            wire_error_set(error, WIRE_ERROR_PARSE,
-                           "it is damaged: its data is not what it was");
-    }
-    if (!good)
-        g_prefix_error(error, "chunk %s in %s: ", path, store->path);
-    return good;
+    chunk_path(digest, path);
+    return datastore_file_read(datastore_of(session->store)->chunks, path,
+                               blob_bound(CHUNK_MAX), error);
 }

@@ -1,5 +1,9 @@
-#include "backend/backup/verify.h"
-
+/* Reading all that is stored, to find what has been damaged.
+ *
+ * First every chunk is read once. A damaged one is put aside (its name gets ".0.bad" at its
+ * end), so that the next backup that has the same data stores it anew. Then each backup is
+ * looked through for what it lacks. Memory does not grow with the store.
+ */
 #include "backend/backup/backup.h"
 #include "backend/backup/blob.h"
 #include "backend/backup/datastore_private.h"
@@ -15,11 +19,11 @@
 enum { BAD_MAX = 10 };
 
 typedef struct {
-    const Datastore *store;
+    BackupStore *store;
     const char *node;
     const Job *job;
     guint8 *data;
-    VerifyFigures figures;
+    VerifyStats stats;
 } Verify;
 
 /* ---- chunks ---- */
@@ -33,7 +37,7 @@ static gboolean chunk_is_good(Verify *verify, int folder, const char *name)
     if (!blob || !blob_read(g_bytes_get_data(blob, NULL), g_bytes_get_size(blob), verify->data,
                             CHUNK_MAX, &size, NULL))
         return FALSE;
-    verify->figures.bytes += g_bytes_get_size(blob);
+    verify->stats.bytes += g_bytes_get_size(blob);
     chunk_digest_make(verify->data, size, &digest);
     chunk_digest_print(&digest, text);
     return g_str_equal(text, name);
@@ -57,9 +61,9 @@ static gboolean verify_folder(Verify *verify, int folder, GError **error)
     while (stream && good && (entry = readdir(stream)) != NULL) {
         if (strlen(entry->d_name) != CHUNK_DIGEST_TEXT - 1)
             continue;
-        verify->figures.chunks++;
+        verify->stats.chunks++;
         if (!chunk_is_good(verify, folder, entry->d_name)) {
-            verify->figures.bad++;
+            verify->stats.bad++;
             put_aside(verify, folder, entry->d_name);
         }
         good = job_continue(verify->job, error);
@@ -73,11 +77,11 @@ static gboolean verify_folder(Verify *verify, int folder, GError **error)
 
 static gboolean verify_chunks(Verify *verify, GError **error)
 {
-    g_autoptr(GPtrArray) names = datastore_folders(verify->store);
+    g_autoptr(GPtrArray) names = datastore_folders(datastore_of(verify->store));
     for (guint i = 0; i < names->len; i++) {
         if (i % 64 == 0)
             job_progress(verify->job, 95.0 * i / names->len, "reading all chunks");
-        int folder = openat(verify->store->chunks, names->pdata[i],
+        int folder = openat(datastore_of(verify->store)->chunks, names->pdata[i],
                             O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
         if (folder >= 0 && !verify_folder(verify, folder, error))
             return FALSE;
@@ -87,19 +91,16 @@ static gboolean verify_chunks(Verify *verify, GError **error)
 
 /* ---- backups ---- */
 
-static gboolean file_is_good(const Verify *verify, const Backup *backup, const char *name,
-                             GError **error)
+static gboolean file_is_good(const BackupReader *reader, const char *name, GError **error)
 {
     if (g_str_has_suffix(name, ".blob")) {
-        g_autoptr(GBytes) content =
-            backup_blob_read(verify->store, backup->name, backup->manifest, name, error);
+        g_autoptr(GBytes) content = backup_reader_blob(reader, name, error);
         return content != NULL;
     }
-    g_autoptr(BackupIndex) index =
-        backup_index_load(verify->store, backup->name, backup->manifest, name, error);
+    g_autoptr(BackupIndex) index = backup_reader_index(reader, name, error);
     guint missing = 0;
     for (guint i = 0; index && i < index->count; i++)
-        missing += !datastore_chunk_touch(verify->store, backup_index_digest(index, i));
+        missing += !datastore_has_chunk(reader->session, backup_index_digest(index, i));
     if (missing > 0)
         wire_error_set(error, WIRE_ERROR_PARSE, "%u of %u chunks of %s are damaged or missing",
                        missing, index->count, name);
@@ -115,44 +116,58 @@ static json_t *state_json(const Verify *verify, const char *state)
     return json_pack("{s:s,s:s}", "upid", task, "state", state);
 }
 
-static void verify_backup(Verify *verify, const Backup *backup)
+/* Adds a line for each file that is damaged. FALSE: it is unfinished, or has been deleted. */
+static gboolean find_damage(const Verify *verify, const char *name, GPtrArray *damage)
 {
-    size_t index;
-    const json_t *file;
-    gboolean good = TRUE;
-    if (!backup->manifest) {
-        if (!backup->problem)
-            return;
-        verify->figures.hurt++;
-        job_log(verify->job, "backup %s is damaged: %s", backup->name, backup->problem);
-        return;
-    }
-    verify->figures.backups++;
-    json_array_foreach(json_object_get(backup->manifest, "files"), index, file)
-    {
-        g_autoptr(GError) error = NULL;
-        if (file_is_good(verify, backup, wire_get_string(file, "filename", ""), &error))
-            continue;
-        good = FALSE;
-        job_log(verify->job, "backup %s is damaged: %s", backup->name, error->message);
-    }
-    verify->figures.hurt += !good;
-    g_autoptr(json_t) state = state_json(verify, good ? "ok" : "failed");
     g_autoptr(GError) error = NULL;
-    if (!backup_set(verify->store, backup->name, "verify_state", state, &error))
-        job_log(verify->job, "%s", error->message);
+    g_autoptr(BackupReader) reader =
+        backup_reader_open(verify->store, name, verify->job, &error);
+    if (!reader) {
+        g_ptr_array_add(damage, g_strdup(error->message));
+        return wire_error_code(error) != WIRE_ERROR_NOT_FOUND;
+    }
+    const json_t *files = json_object_get(reader->manifest, "files");
+    for (size_t i = 0; i < json_array_size(files); i++, g_clear_error(&error))
+        if (!file_is_good(reader, wire_get_string(json_array_get(files, i), "filename", ""),
+                          &error))
+            g_ptr_array_add(damage, g_strdup(error->message));
+    return TRUE;
 }
 
-gboolean datastore_verify(const Datastore *store, const char *node, const Job *job,
-                          VerifyFigures *figures, GError **error)
+static void verify_backup(Verify *verify, const Backup *backup)
 {
-    Verify verify = {.store = store, .node = node, .job = job, .data = g_malloc(CHUNK_MAX)};
-    gboolean good = verify_chunks(&verify, error);
-    g_autoptr(GPtrArray) all = good ? backup_list(store, NULL, error) : NULL;
+    g_autoptr(GPtrArray) damage = g_ptr_array_new_with_free_func(g_free);
+    g_autoptr(GError) error = NULL;
+    if (!find_damage(verify, backup->name, damage))
+        return;
+    if (backup->manifest &&
+        !datastore_annotate(verify->store, backup->name, "verify_state",
+                            state_json(verify, damage->len ? "failed" : "ok"), &error)) {
+        if (wire_error_code(error) == WIRE_ERROR_NOT_FOUND)
+            return; /* it was deleted while it was read */
+        job_log(verify->job, "%s", error->message);
+    }
+    verify->stats.backups += backup->manifest != NULL;
+    verify->stats.hurt += damage->len > 0;
+    for (guint i = 0; i < damage->len; i++)
+        job_log(verify->job, "backup %s is damaged: %s", backup->name,
+                (char *)damage->pdata[i]);
+}
+
+gboolean datastore_verify(BackupStore *store, const char *node, const Job *job,
+                          VerifyStats *stats, GError **error)
+{
+    int lock = datastore_lock(datastore_of(store), FALSE, TRUE, job, error);
+    if (lock < 0)
+        return FALSE;
+    g_autofree guint8 *data = g_malloc(CHUNK_MAX);
+    Verify verify = {store, node, job, data};
+    g_autoptr(GPtrArray) all =
+        verify_chunks(&verify, error) ? backup_list(store, NULL, error) : NULL;
     for (guint i = 0; all && i < all->len; i++)
         verify_backup(&verify, all->pdata[i]);
-    g_free(verify.data);
+    (void)close(lock);
     if (all)
-        *figures = verify.figures;
+        *stats = verify.stats;
     return all != NULL;
 }

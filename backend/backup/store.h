@@ -1,0 +1,138 @@
+/* backup/store - where backups are kept: one table of operations a kind of store.
+ *
+ * The table asks for no more than a Proxmox Backup Server offers. A store has groups (vm/100)
+ * of backups; a backup has a manifest, small files and indexes; indexes name chunks. Files and
+ * chunks are reached through a session, which reads or writes one backup. How a store keeps
+ * sessions and its clean-up out of each other's way is its own business.
+ *
+ * Invariants:
+ *   - A backup is finished when its manifest is there, and then it outlives any crash.
+ *   - While a session is open, no chunk vanishes that it has put, or that an index names which
+ *     it has read, or of which has_chunk() was TRUE.
+ *   - What a store returns is not trusted: backup.h checks it against sums and digests.
+ *   - Names of groups and backups have passed name.h before a store sees them.
+ *
+ * Every operation blocks. The chunk operations of one session may be called by several threads
+ * at once. Code outside of the stores uses backup.h, and collect() and verify() from here.
+ */
+#pragma once
+
+#include "backend/backup/index.h"
+#include "backend/job/job.h"
+#include "backend/wire/message.h"
+
+#define BACKUP_MANIFEST "index.json.blob"
+#define BACKUP_FILE_MAX (16u << 20) /* bytes of a small file, and of a manifest */
+
+/* Each kind has these two as the first members of structs of its own. */
+typedef struct {
+    const struct BackupStoreOps *ops;
+    char *label; /* for people: a directory, or a server and its datastore */
+} BackupStore;
+
+typedef struct {
+    BackupStore *store;
+    char *name; /* of its backup: vm/100/2026-12-17T20:00:00Z */
+} BackupSession;
+
+typedef struct {
+    char *name;       /* vm/100/2026-12-17T20:00:00Z */
+    char *group;      /* vm/100 */
+    gint64 time;      /* seconds since 1970 */
+    json_t *manifest; /* at least "files" and "unprotected"; NULL: unfinished, or damaged */
+    char *problem;    /* why it is damaged; may be NULL */
+    gboolean is_protected;
+    gboolean future; /* dated later than now: this clock or that of its node was wrong */
+} Backup;
+
+typedef struct {
+    guint64 stored;  /* bytes that were written; 0: the chunk was there */
+    gboolean healed; /* a damaged one was in its place */
+} ChunkPut;
+
+typedef struct {
+    gboolean wait;     /* for open sessions; else WIRE_ERROR_BUSY if they are in the way */
+    gboolean complete; /* also make what Proxmox's server needs to take the store over */
+} CollectOptions;
+
+typedef struct {
+    guint64 chunks, bytes;  /* that are kept */
+    guint64 removed, freed; /* chunks that went, and their bytes */
+    guint unfinished;       /* backups without a manifest that went */
+} CollectStats;
+
+typedef struct {
+    guint64 chunks, bytes; /* that were read */
+    guint bad;             /* damaged chunks */
+    guint backups, hurt;   /* looked through; of these, with something damaged */
+} VerifyStats;
+
+typedef struct BackupStoreOps {
+    void (*close)(BackupStore *store);
+
+    /* Adds the name of each group, of all namespaces, in a stable order (g_strdup). */
+    gboolean (*groups)(BackupStore *store, GPtrArray *groups, GError **error);
+    /* Adds a Backup for each of the group's, the newest first; `future` is not its to set. */
+    gboolean (*list)(BackupStore *store, const char *group, GPtrArray *backups, GError **error);
+    /* Also an unfinished one. Its chunks stay. WIRE_ERROR_STATE when it is protected. */
+    gboolean (*remove)(BackupStore *store, const char *name, GError **error);
+    gboolean (*protect)(BackupStore *store, const char *name, gboolean on, GError **error);
+    gboolean (*set_notes)(BackupStore *store, const char *name, const char *notes,
+                          GError **error);
+
+    /* The rest is NULL in a store whose backups are whole archives (import/vzdump.h). */
+
+    /* Frees the chunks that no backup needs, and the backups that were never finished. */
+    gboolean (*collect)(BackupStore *store, CollectOptions options, const Job *job,
+                        CollectStats *stats, GError **error);
+    /* Reads all that is stored. TRUE also when something is damaged: the job's log names each
+     * such backup, and its manifest gets a "verify_state" in the name of that node. A damaged
+     * chunk is stored anew by the next backup that has its data. */
+    gboolean (*verify)(BackupStore *store, const char *node, const Job *job, VerifyStats *stats,
+                       GError **error);
+
+    /* A session may have to wait for a clean-up, which its job is told, and can cancel. The job
+     * and the store must outlive it. WIRE_ERROR_NOT_FOUND. */
+    BackupSession *(*open_reader)(BackupStore *store, const char *name, const Job *job,
+                                  GError **error);
+    /* Begins a backup that is dated now, or as little later as it takes to be new and not
+     * before `earliest`. */
+    BackupSession *(*open_writer)(BackupStore *store, const char *group, gint64 earliest,
+                                  const Job *job, GError **error);
+    /* A backup that was begun and not finished goes. */
+    void (*close_session)(BackupSession *session);
+
+    /* Readers: a blob or an index as it is stored, of at most max bytes. */
+    GBytes *(*get_file)(BackupSession *session, const char *file, size_t max, GError **error);
+    /* The blob of a chunk. A reader gets those of the indexes that it has read, and a writer
+     * those that it has put with `reread`. */
+    GBytes *(*get_chunk)(BackupSession *session, const ChunkDigest *digest, GError **error);
+
+    /* Writers: whether an index may name the chunk without put_chunk(). It is asked only for
+     * chunks of this backup and of the group's last one, and FALSE is always safe. */
+    gboolean (*has_chunk)(BackupSession *session, const ChunkDigest *digest);
+    /* Compresses and stores data of that digest, unless it is there and whole. */
+    gboolean (*put_chunk)(BackupSession *session, const ChunkDigest *digest, const void *data,
+                          size_t length, gboolean reread, ChunkPut *put, GError **error);
+    /* secret: for the store's owner alone. */
+    gboolean (*put_blob)(BackupSession *session, const char *file, GBytes *blob,
+                         gboolean secret, GError **error);
+    gboolean (*put_index)(BackupSession *session, const char *file, const BackupIndex *index,
+                          GError **error);
+    /* Makes all that was put durable, then the manifest's blob. */
+    gboolean (*finish)(BackupSession *session, GBytes *manifest, GError **error);
+} BackupStoreOps;
+
+void backup_store_close(BackupStore *store); /* accepts NULL */
+G_DEFINE_AUTOPTR_CLEANUP_FUNC(BackupStore, backup_store_close)
+
+/* ---- for the stores ---- */
+
+/* A finished backup by its manifest's blob, which may be damaged; NULL: an unfinished one. */
+Backup *backup_new(const char *group, gint64 time, GBytes *manifest);
+void backup_free(Backup *backup);
+G_DEFINE_AUTOPTR_CLEANUP_FUNC(Backup, backup_free)
+
+/* Between a manifest and its blob. WIRE_ERROR_PARSE, also for that of another backup. */
+json_t *backup_manifest_parse(GBytes *blob, const char *name, GError **error);
+GBytes *backup_manifest_print(const json_t *manifest);
