@@ -1,4 +1,4 @@
-/* agent - the parts of a running gantryd, and who owns them: agent/main.c makes
+/* agent - the parts of a running gantryd, and who owns them: agent/run.c makes
  * them in this order and frees them in the reverse one. Each part is described
  * in its own header. Everything here belongs to the main loop's thread.
  */
@@ -38,4 +38,8 @@ struct Agent {
     struct HaManager *ha; /* high availability; NULL until the store is read */
     struct Peers *peers;  /* the other agents of the cluster */
     struct SessionTable *sessions;
+
+    /* What the lower folders are told of the higher ones; see tables.h. */
+    const struct RequestRoutes *routes;
+    const struct GuestSupervisor *supervisor;
 };

@@ -7,15 +7,17 @@
 #include "agent/guest/stop_all.h"
 #include "agent/ha/away.h"
 #include "agent/ha/gate.h"
+#include "agent/move/connection.h"
 #include "agent/move/tree.h"
 #include "agent/net/change.h"
 #include "agent/peer/peers.h"
 #include "agent/rpc/bridge.h"
 #include "agent/run.h"
 #include "agent/storage/ask.h"
+#include "agent/storage/upload.h"
 #include "agent/stream/stream.h"
+#include "agent/tables.h"
 #include "agent/task/child.h"
-#include "agent/task/kinds.h"
 #include "config.h"
 
 #include <locale.h>
@@ -98,7 +100,17 @@ static int check_command(void)
 
 static int task_command(int argc, char **argv)
 {
-    return task_child_main(task_kind_find, argc, argv);
+    return task_child_main(agent_task_hooks.find, argc, argv);
+}
+
+static int stream_command(int argc, char **argv)
+{
+    return stream_main(upload_receive);
+}
+
+static int peer_command(int argc, char **argv)
+{
+    return peer_main(&move_connections);
 }
 
 static int run_command(int argc, char **argv)
@@ -144,9 +156,9 @@ static int dispatch(int argc, char **argv)
     } commands[] = {
         {"bridge", bridge_command},
         {"task", task_command},
-        {"stream", stream_main},
+        {"stream", stream_command},
         {"storage", storage_ask_main},
-        {"peer", peer_main},
+        {"peer", peer_command},
         {"restore-network", net_restore_main},
         {"join", move_join_main},
         {"launcher", launcher_command},

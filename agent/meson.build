@@ -1,23 +1,27 @@
-agent_sources = files('run.c')
-subdir('api')
+agent_sources = files('run.c', 'tables.c')
+# From the bottom up: a folder includes only those before it (tests/lib/shape.sh).
 subdir('local')
-subdir('task')
-subdir('move')
-subdir('backup')
-subdir('cluster')
 subdir('core')
+subdir('store')
+subdir('rpc')
+subdir('task')
+subdir('peer')
+subdir('stream')
+subdir('history')
+subdir('cluster')
+subdir('storage')
 subdir('guest')
-subdir('ha')
 subdir('net')
 subdir('node')
+subdir('ha')
+subdir('move')
 subdir('notify')
-subdir('peer')
-subdir('rpc')
 subdir('schedule')
-subdir('storage')
-subdir('stream')
+subdir('backup')
+subdir('api')
+subdir('session')
 
-agent_deps = [wire, ha, guest, node, net, storage, store, membership, local, task, peer, move, conf,
+agent_deps = [wire, ha, keeper, guest, node, net, storage, store, membership, local, task, peer, move, conf,
   dependency('libsystemd'), dependency('libcrypto'), cc.find_library('pam'), cc.find_library('crypt'),
   libm]
 agent_lib = static_library('agent', agent_sources, include_directories: root_inc,

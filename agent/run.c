@@ -1,4 +1,6 @@
 #include "agent/run.h"
+#include "agent/ha/supervisor.h"
+#include "agent/tables.h"
 
 #include "agent/agent.h"
 #include "agent/cluster/cluster.h"
@@ -11,16 +13,16 @@
 #include "agent/guest/boot.h"
 #include "agent/guest/guests.h"
 #include "agent/ha/manager.h"
+#include "agent/history/history.h"
 #include "agent/net/links.h"
-#include "agent/node/history.h"
 #include "agent/node/identity.h"
 #include "agent/node/monitor.h"
 #include "agent/node/survey.h"
 #include "agent/notify/notifier.h"
 #include "agent/peer/peers.h"
 #include "agent/rpc/listener.h"
-#include "agent/rpc/session.h"
 #include "agent/schedule/schedules.h"
+#include "agent/session/session.h"
 #include "agent/storage/storages.h"
 #include "agent/stream/stream.h"
 #include "agent/task/board.h"
@@ -290,13 +292,15 @@ static void start_parts(Run *run)
     Agent *agent = &run->agent;
     g_autofree char *store_path = g_build_filename(agent->config->state, "store.db", NULL);
     agent->node = agent->config->node;
+    agent->routes = &agent_routes;
+    agent->supervisor = &ha_supervisor;
     agent->loop = g_main_loop_new(NULL, FALSE);
     agent->workers = worker_pool_new();
     agent->inventory = inventory_new();
     inventory_on_watched(agent->inventory, on_watch_begun, agent);
     agent->events = event_log_new(agent);
     agent->alarms = alarms_new(agent);
-    agent->tasks = task_board_new(agent);
+    agent->tasks = task_board_new(agent, &agent_task_hooks);
     event_log_load(agent->events);
     agent->history = history_keeper_new(agent);
     agent->monitor = node_monitor_new(agent);
@@ -305,7 +309,7 @@ static void start_parts(Run *run)
     agent->links = link_table_new(agent);
     agent->streams = stream_table_new(agent);
     agent->peers = peers_new(agent);
-    agent->cluster = cluster_part_new(agent);
+    agent->cluster = cluster_part_new(agent, &agent_cluster_hooks);
     agent->sessions = session_table_new(agent);
     agent->store = store_open(&(StoreSettings){.path = store_path}, &store_events, run);
     warn_of_unknown_keys(agent);

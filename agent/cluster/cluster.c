@@ -14,7 +14,6 @@
 #include "agent/cluster/store.h"
 #include "agent/core/alarms.h"
 #include "agent/core/inventory.h"
-#include "agent/guest/guests.h"
 #include "agent/peer/peers.h"
 #include "agent/task/board.h"
 #include "backend/corosync/files.h"
@@ -32,6 +31,7 @@ enum {
 
 struct ClusterPart {
     Agent *agent;
+    const ClusterHooks *hooks;
     Membership *membership;
     ClusterFollow *follow;
     ClusterStore *store;
@@ -153,8 +153,7 @@ static gboolean on_settled(gpointer user);
 
 static void tell_lost(ClusterPart *part)
 {
-    if (part->agent->guests)
-        guest_table_set_lost(part->agent->guests, cluster_lost_nodes(part->lost));
+    part->hooks->lost(part->agent, cluster_lost_nodes(part->lost));
 }
 
 static void tell(ClusterPart *part)
@@ -406,13 +405,14 @@ static void on_recalled(gpointer user)
     tell(part);
 }
 
-ClusterPart *cluster_part_new(Agent *agent)
+ClusterPart *cluster_part_new(Agent *agent, const ClusterHooks *hooks)
 {
     static const char *const groups[] = {CLUSTER_GROUPS_NAMES, NULL};
     static const MembershipEvents events = {
         .changed = on_changed, .members = on_members, .message = on_message};
     ClusterPart *part = g_new0(ClusterPart, 1);
     part->agent = agent;
+    part->hooks = hooks;
     part->waiting = g_ptr_array_new();
     part->alarms = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
     part->lost = cluster_lost_new(agent->local, on_recalled, part);
@@ -424,8 +424,14 @@ ClusterPart *cluster_part_new(Agent *agent)
     part->follow = cluster_follow_new(agent, part->membership, on_followed, part);
     part->store =
         cluster_store_new(agent, part->membership, CLUSTER_GROUP_AGENTS, on_store_told, part);
+    cluster_store_on_left(part->store, hooks->left);
     refresh(part);
     return part;
+}
+
+gboolean cluster_part_may_leave(const ClusterPart *part, GError **error)
+{
+    return part->hooks->may_leave(part->agent, error);
 }
 
 void cluster_part_free(ClusterPart *part)

@@ -21,7 +21,16 @@ enum { CLUSTER_GROUP_AGENTS, CLUSTER_GROUP_CONFIG, CLUSTER_GROUP_VITALS };
 
 typedef struct ClusterPart ClusterPart;
 
-ClusterPart *cluster_part_new(Agent *agent);
+/* What membership means for guests and high availability, which it does not know. */
+typedef struct {
+    /* The nodes that are not seen, by name, are others now. */
+    void (*lost)(Agent *agent, GHashTable *nodes);
+    /* This node is alone again. */
+    void (*left)(Agent *agent);
+    gboolean (*may_leave)(const Agent *agent, GError **error);
+} ClusterHooks;
+
+ClusterPart *cluster_part_new(Agent *agent, const ClusterHooks *hooks);
 void cluster_part_free(ClusterPart *part);
 
 /* corosync.conf as it was read last; NULL: this node is in no cluster. Borrowed. */
@@ -44,6 +53,9 @@ void cluster_part_store_changed(ClusterPart *part);
 Membership *cluster_part_membership(const ClusterPart *part);
 /* The file, or corosync's run, has been changed by the agent: look again. */
 void cluster_part_refresh(ClusterPart *part);
+
+/* WIRE_ERROR_STATE when something on this node still needs the cluster. */
+gboolean cluster_part_may_leave(const ClusterPart *part, GError **error);
 
 /* The nodes of the cluster as the store has them: cluster_nodes_list(). */
 json_t *cluster_part_nodes(const ClusterPart *part);

@@ -1,7 +1,7 @@
 #include "agent/cluster/console_settings.h"
 
-#include "agent/cluster/document.h"
 #include "agent/core/inventory.h"
+#include "agent/store/document.h"
 
 struct ConsoleSettings {
     Agent *agent;

@@ -1,13 +1,11 @@
 agent_sources += files(
   'addresses.c',
-  'audit.c',
   'certificates.c',
   'change.c',
   'change_methods.c',
   'clocks.c',
   'cluster.c',
   'console_settings.c',
-  'document.c',
   'events.c',
   'follow.c',
   'join_methods.c',

@@ -6,7 +6,6 @@
 #include "agent/cluster/recover.h"
 #include "agent/cluster/request.h"
 #include "agent/cluster/store.h"
-#include "agent/ha/manager.h"
 #include "agent/rpc/handlers.h"
 #include "agent/task/board.h"
 #include "backend/net/link.h"
@@ -258,7 +257,7 @@ static void serve_leave(Request *request)
     if (needs_cluster(request, &error) &&
         needs_confirm(request, request->agent->node, &error) && !alone &&
         cluster_needs_quorum(request, &error) &&
-        ha_manager_lets_leave(request->agent->ha, &error))
+        cluster_part_may_leave(request->agent->cluster, &error))
         (void)rest_is_quorate(request, &error);
     if (error || alone)
         submit_leave(request, error);

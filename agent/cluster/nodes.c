@@ -1,8 +1,7 @@
 #include "agent/cluster/nodes.h"
 
-#include "agent/cluster/document.h"
 #include "agent/core/inventory.h"
-#include "agent/node/monitor.h"
+#include "agent/store/document.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "config.h"
@@ -55,7 +54,7 @@ static json_t *describe_own(const ClusterNodes *nodes, const ClusterFacts *facts
     } copied[] = {
         {"cpus", "cpus"}, {"mem_total", "memory"}, {"kvm", "kvm"}, {"host_uuid", "host"}};
     const Agent *agent = nodes->agent;
-    node_monitor_publish(agent->monitor);
+    inventory_refresh(agent->inventory, OBJECT_NODE);
     const json_t *own = inventory_find(agent->inventory, OBJECT_NODE, agent->node);
     json_t *object = json_pack("{s:s}", "agent", GANTRY_VERSION);
     g_autoptr(CorosyncNode) node =

@@ -1,10 +1,10 @@
 #include "agent/cluster/problems.h"
+#include "agent/store/paths.h"
 
-#include "agent/cluster/document.h"
 #include "agent/cluster/follow.h"
 #include "agent/cluster/nodes.h"
 #include "agent/cluster/recover.h"
-#include "agent/guest/documents.h"
+#include "agent/store/document.h"
 #include "backend/corosync/quorum_device.h"
 #include "backend/store/stream.h"
 #include "backend/wire/message.h"

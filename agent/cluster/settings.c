@@ -1,6 +1,6 @@
 #include "agent/cluster/settings.h"
 
-#include "agent/cluster/document.h"
+#include "agent/store/document.h"
 #include "backend/ha/lease.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"

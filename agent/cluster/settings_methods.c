@@ -3,10 +3,10 @@
 #include "agent/agent.h"
 #include "agent/cluster/cluster.h"
 #include "agent/cluster/console_settings.h"
-#include "agent/cluster/document.h"
 #include "agent/cluster/settings.h"
 #include "agent/rpc/audit.h"
 #include "agent/rpc/handlers.h"
+#include "agent/store/document.h"
 #include "backend/wire/error.h"
 #include "conf/console.h"
 

@@ -2,7 +2,6 @@
 #include "agent/cluster/reconcile.h"
 #include "agent/cluster/recover.h"
 #include "agent/cluster/store_private.h"
-#include "agent/guest/guests.h"
 
 enum { STAY_AFTER = 10 /* seconds in which a leave that was asked for may begin */ };
 
@@ -112,8 +111,8 @@ static void part_with(ClusterStore *part)
     g_clear_handle_id(&part->hello_timer, g_source_remove);
     store_packer_drop(part->packer);
     store_part(part->agent->store);
-    if (part->agent->guests)
-        guest_table_prune(part->agent->guests);
+    if (part->left_cluster)
+        part->left_cluster(part->agent);
 }
 
 void cluster_store_settle(ClusterStore *part)
@@ -212,6 +211,11 @@ ClusterStore *cluster_store_new(Agent *agent, Membership *membership, guint grou
     part->peers = g_ptr_array_new_with_free_func(cluster_store_process_free);
     part->packer = store_packer_new();
     return part;
+}
+
+void cluster_store_on_left(ClusterStore *part, void (*left)(Agent *agent))
+{
+    part->left_cluster = left;
 }
 
 void cluster_store_free(ClusterStore *part)

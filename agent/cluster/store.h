@@ -31,6 +31,8 @@ typedef struct ClusterStore ClusterStore;
 ClusterStore *cluster_store_new(Agent *agent, Membership *membership, guint group,
                                 void (*changed)(gpointer user), gpointer user);
 void cluster_store_free(ClusterStore *part);
+/* Called when the store has parted with the cluster's. */
+void cluster_store_on_left(ClusterStore *part, void (*left)(Agent *agent));
 
 /* corosync.conf as it is now (NULL: there is none), and the number of the store that this
  * node was let out of (0: none). */

@@ -31,6 +31,7 @@ struct ClusterStore {
     Agent *agent;
     Membership *membership;
     guint group;
+    void (*left_cluster)(Agent *agent); /* may be NULL */
     void (*changed)(gpointer user);
     gpointer user;
 

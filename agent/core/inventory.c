@@ -419,6 +419,12 @@ void inventory_on_watched(Inventory *inventory, void (*begun)(ObjectKind kind, g
     inventory->begun_user = user;
 }
 
+void inventory_refresh(const Inventory *inventory, ObjectKind kind)
+{
+    if (inventory->begun)
+        inventory->begun(kind, inventory->begun_user);
+}
+
 static void send_snapshot(const Inventory *inventory, InventoryWatch *watch)
 {
     g_autoptr(GPtrArray) done = g_ptr_array_new_with_free_func(g_free);
@@ -443,9 +449,9 @@ InventoryWatch *inventory_watch(Inventory *inventory, unsigned kinds, int number
     for (int kind = 0; kind < OBJECT_KIND_COUNT; kind++)
         if (kinds & (1u << kind) && !inventory_watched(inventory, (ObjectKind)kind))
             fresh |= 1u << kind;
-    for (int kind = 0; kind < OBJECT_KIND_COUNT && inventory->begun; kind++)
+    for (int kind = 0; kind < OBJECT_KIND_COUNT; kind++)
         if (fresh & (1u << kind))
-            inventory->begun((ObjectKind)kind, inventory->begun_user);
+            inventory_refresh(inventory, (ObjectKind)kind);
 
     /* What is pending goes to the others now, so that nobody gets it twice. */
     if (inventory->flush) {

@@ -55,6 +55,8 @@ gboolean inventory_watched(const Inventory *inventory, ObjectKind kind);
 /* Called when a kind begins to be watched, so that figures can be put in. */
 void inventory_on_watched(Inventory *inventory, void (*begun)(ObjectKind kind, gpointer user),
                           gpointer user);
+/* Has the figures of that kind put in now, also when nobody watches. */
+void inventory_refresh(const Inventory *inventory, ObjectKind kind);
 
 /* kinds: bits 1 << ObjectKind. number is the watcher's own, sent as "watch". */
 InventoryWatch *inventory_watch(Inventory *inventory, unsigned kinds, int number,

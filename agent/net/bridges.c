@@ -3,97 +3,10 @@
 #include "agent/guest/guests.h"
 #include "agent/guest/tasks.h"
 #include "backend/guest/fields.h"
-#include "backend/net/link.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
-
-/* ---- the bridge of a new NIC ---- */
-
-static gboolean has_address(const NetLink *link)
-{
-    for (char **address = link->addresses; *address; address++)
-        if (!g_str_has_prefix(*address, "fe80:"))
-            return TRUE;
-    return FALSE;
-}
-
-static gboolean is_nat(const char *name)
-{
-    return g_str_has_prefix(name, "lxcbr") || g_str_has_prefix(name, "virbr");
-}
-
-/* How good a default it is; 0: none. libvirt's and LXC's NAT bridges come last, and Docker's
- * are not for guests. */
-static int rank_of(const NetLink *link)
-{
-    if (link->type != NET_LINK_BRIDGE ||
-        g_regex_match_simple("^(docker|podman|cni|br-[0-9a-f]{12}$)", link->name, G_REGEX_RAW,
-                             0))
-        return 0;
-    if (strcmp(link->name, "vmbr0") == 0)
-        return 5;
-    if (is_nat(link->name))
-        return link->name[0] == 'v' ? 2 : 1;
-    return 3 + has_address(link);
-}
-
-static gboolean refuse(const GPtrArray *links, const char *missing, GError **error)
-{
-    g_autoptr(GString) others = g_string_new(NULL);
-    const char *nic = NULL;
-    for (guint i = 0; i < links->len; i++) {
-        const NetLink *link = links->pdata[i];
-        if (link->type == NET_LINK_BRIDGE)
-            g_string_append_printf(others, "%s%s", others->len ? ", " : "choose ", link->name);
-        else if (!nic && link->type != NET_LINK_LOOPBACK && !link->master && has_address(link))
-            nic = link->name;
-    }
-    return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "bridge",
-                           "this node has no bridge %s: %s%screate one with 'gantry network "
-                           "bridge %s%s%s', or use "
-                           "--bridge none for no network",
-                           missing ? missing : "for guests", others->str,
-                           others->len ? ", " : "", nic && !others->len ? nic : "NIC",
-                           missing ? " --name " : "", missing ? missing : "");
-}
-
-gboolean net_bridge_resolve(json_t *params, gboolean with_default, GError **error)
-{
-    const char *name = wire_get_string(params, "bridge", NULL);
-    if (name ? strcmp(name, "none") == 0 : !with_default)
-        return TRUE;
-    g_autoptr(GPtrArray) links = net_links_read(error);
-    const NetLink *best = NULL;
-    if (!links)
-        return FALSE;
-    for (guint i = 0; i < links->len; i++) {
-        const NetLink *link = links->pdata[i];
-        if (name ? link->type == NET_LINK_BRIDGE && strcmp(link->name, name) == 0
-                 : rank_of(link) > (best ? rank_of(best) : 0))
-            best = link;
-    }
-    if (!best)
-        return refuse(links, name, error);
-    json_object_set_new(params, "bridge", wire_string(best->name));
-    return TRUE;
-}
-
-void net_bridge_warn_of_nat(const json_t *params, const Job *job)
-{
-    const char *name = wire_get_string(params, "bridge", "");
-    g_autoptr(json_t) unnamed = json_object();
-    if (is_nat(name) && net_bridge_resolve(unnamed, TRUE, NULL) &&
-        is_nat(wire_get_string(unnamed, "bridge", "")))
-        job_warn(
-            job,
-            "the guest is on %s, behind NAT, so only this node reaches it: 'gantry network "
-            "bridge NIC' creates a bridge to your network",
-            name);
-}
-
-/* ---- the guests of a bridge ---- */
 
 json_t *net_bridge_list_guests(const Agent *agent)
 {

@@ -1,5 +1,4 @@
 agent_sources += files(
-  'history.c',
   'identity.c',
   'methods.c',
   'monitor.c',

@@ -1,8 +1,9 @@
 /* node.*, link.*, event.*, alarm.*: what this node shows of itself. */
 #include "agent/agent.h"
+#include "agent/core/inventory.h"
 #include "agent/guest/guests.h"
+#include "agent/history/history.h"
 #include "agent/net/links.h"
-#include "agent/node/history.h"
 #include "agent/node/monitor.h"
 #include "agent/node/survey.h"
 #include "agent/rpc/handlers.h"

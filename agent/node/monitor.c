@@ -3,8 +3,8 @@
 #include "agent/core/alarms.h"
 #include "agent/core/figure.h"
 #include "agent/core/inventory.h"
+#include "agent/history/history.h"
 #include "agent/net/links.h"
-#include "agent/node/history.h"
 #include "backend/node/figures.h"
 #include "backend/wire/message.h"
 

@@ -1,10 +1,10 @@
 /* notify.*: who is told of what needs attention. */
 #include "agent/agent.h"
-#include "agent/cluster/document.h"
 #include "agent/notify/message.h"
 #include "agent/notify/notifier.h"
 #include "agent/rpc/audit.h"
 #include "agent/rpc/handlers.h"
+#include "agent/store/document.h"
 #include "backend/wire/error.h"
 
 #include <string.h>

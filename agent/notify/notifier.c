@@ -1,12 +1,12 @@
 #include "agent/notify/notifier.h"
 
 #include "agent/cluster/cluster.h"
-#include "agent/cluster/document.h"
 #include "agent/cluster/store.h"
 #include "agent/core/alarms.h"
 #include "agent/core/inventory.h"
 #include "agent/notify/message.h"
 #include "agent/rpc/request.h"
+#include "agent/store/document.h"
 #include "backend/wire/message.h"
 
 #include <string.h>

@@ -2,10 +2,10 @@
  * and notify.ping, a sign of life to a schedule's monitor. Mail goes by the node's own
  * sendmail(1), the rest by curl(1). A message that was refused for good fails with the field
  * NOTIFY_REFUSED. */
-#include "agent/cluster/document.h"
 #include "agent/notify/message.h"
 #include "agent/notify/notifier.h"
-#include "agent/schedule/schedules.h"
+#include "agent/store/document.h"
+#include "agent/store/paths.h"
 #include "agent/task/kind.h"
 #include "agent/task/start.h"
 #include "backend/proc/program.h"

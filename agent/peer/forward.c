@@ -1,6 +1,6 @@
 #include "agent/peer/forward.h"
 
-#include "agent/move/purpose.h"
+#include "agent/peer/purpose.h"
 #include "backend/wire/error.h"
 #include "backend/wire/io.h"
 #include "backend/wire/message.h"
@@ -11,8 +11,8 @@
 static PeerStream *reach(const PeerBook *book, const char *own, const json_t *settings,
                          GError **error)
 {
-    json_t *purpose = move_purpose_line(&(MovePurpose){
-        .kind = MOVE_PURPOSE_RPC,
+    json_t *purpose = peer_purpose_line(&(PeerPurpose){
+        .kind = PEER_PURPOSE_RPC,
         .person = wire_get_string(settings, "person", ""),
         .stream = wire_get_string(settings, "stream", NULL),
         .role = wire_get_string(settings, "role", wire_role_name(WIRE_ROLE_VIEWER))});

@@ -4,7 +4,7 @@
  * (corosync.conf) for the other members, and on nothing else. A connection from an address that
  * is no member's, and never was, is closed at once; the others become a child process each,
  * `gantryd peer`, which speaks TLS (backend/peer/stream.h), hears what the connection is for
- * (agent/move/purpose.h) and joins it to that. So a connection that hangs or is attacked is
+ * (agent/peer/purpose.h) and joins it to that. So a connection that hangs or is attacked is
  * only that child.
  *
  * The other way, a session of a person here may go on to the agent of another node; that is a
@@ -19,7 +19,9 @@
 #pragma once
 
 #include "agent/agent.h"
+#include "agent/peer/purpose.h"
 #include "backend/corosync/conf.h"
+#include "backend/peer/stream.h"
 
 #define PEERS_MAX            128
 #define PEERS_AGENTS_MAX     16
@@ -49,5 +51,14 @@ gboolean peers_may_forward(const Peers *peers, GError **error);
 /* Takes the descriptor of a client that waits for the answer to hello. */
 void peers_forward(Peers *peers, const PeersForward *forward, int descriptor);
 
+/* Serves a member's connection that is no session, in the child. */
+typedef struct {
+    /* The descriptor that it is to be joined to, or -1. */
+    int (*open)(const PeerPurpose *purpose, GError **error);
+    /* Carries bytes both ways until one side ends. */
+    gboolean (*join)(const PeerPurpose *purpose, PeerStream *stream, int descriptor,
+                     GError **error);
+} PeerService;
+
 /* `gantryd peer`: the child. Returns its exit status. */
-int peer_main(int argc, char **argv);
+int peer_main(const PeerService *service);

@@ -1,8 +1,8 @@
 #include "agent/rpc/audit.h"
 
 #include "agent/agent.h"
-#include "agent/cluster/audit.h"
 #include "agent/local/database.h"
+#include "agent/store/audit.h"
 #include "backend/wire/message.h"
 
 enum { TEXT_MAX = 256 };
@@ -27,6 +27,15 @@ static json_t *fit_for_record(const WireMethod *method, const json_t *params)
         }
     }
     return fit;
+}
+
+/* What only administrators may change, and long work such as migrations. Starts and stops are
+ * many, and are in the audit of their node. */
+static gboolean is_for_cluster(const Request *request)
+{
+    const WireMethod *method = request->method;
+    return method->audited &&
+           (method->role >= WIRE_ROLE_ADMIN || request->agent->routes->is_long(method->name));
 }
 
 static json_t *entry_for_cluster(const Agent *agent, const LocalAudit *audit)
@@ -55,7 +64,7 @@ void audit_record(const Request *request, const json_t *result, const GError *er
     const LocalAudit audit = entry_of(
         request, recorded, error ? error->message : wire_get_string(result, "task", "ok"));
     local_audit_add(request->agent->local, &audit, NULL, NULL);
-    if (error || request->recorded || !cluster_audit_wants(audit.method))
+    if (error || request->recorded || !is_for_cluster(request))
         return;
     g_autoptr(json_t) entry = entry_for_cluster(request->agent, &audit);
     cluster_audit_add(request->agent, entry);
@@ -74,7 +83,7 @@ static StoreTransaction *build_audited(const Store *store, gpointer user, GError
     const AuditedChange *change = user;
     Request *request = change->request;
     StoreTransaction *transaction = change->build(store, request, error);
-    request->recorded = transaction && cluster_audit_wants(request->method->name);
+    request->recorded = transaction && is_for_cluster(request);
     if (request->recorded) {
         g_autoptr(json_t) params = fit_for_record(request->method, request->params);
         const LocalAudit audit = entry_of(request, params, "ok");

@@ -1,15 +1,9 @@
 agent_sources += files(
   'audit.c',
   'bridge.c',
-  'handlers.c',
   'identity.c',
   'listener.c',
-  'methods.c',
   'record_methods.c',
   'request.c',
-  'role_methods.c',
   'roles.c',
-  'session.c',
-  'session_hello.c',
-  'session_serve.c',
 )

@@ -1,8 +1,8 @@
 /* event.list, audit.list: what the local database remembers. */
 #include "agent/agent.h"
-#include "agent/cluster/audit.h"
 #include "agent/local/database.h"
 #include "agent/rpc/handlers.h"
+#include "agent/store/audit.h"
 
 enum { ROWS_DEFAULT = 200 };
 

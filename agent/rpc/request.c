@@ -1,15 +1,13 @@
 #include "agent/rpc/request.h"
 
-#include "agent/agent.h"
 #include "agent/rpc/audit.h"
-#include "agent/rpc/handlers.h"
 
-Request *request_new(Agent *agent, Session *session, const Identity *who, uid_t uid,
+Request *request_new(Agent *agent, RequestClient *client, const Identity *who, uid_t uid,
                      const WireMessage *message, const WireMethod *method)
 {
     Request *request = g_new0(Request, 1);
     request->agent = agent;
-    request->session = session;
+    request->client = client;
     request->id = message->id;
     request->method = method;
     request->params = json_incref(message->params);
@@ -18,19 +16,21 @@ Request *request_new(Agent *agent, Session *session, const Identity *who, uid_t 
         request->user = g_strdup(who->user);
         request->role = who->role;
         request->peer = g_strdup(who->peer);
+        request->token = g_strdup(who->token);
     }
-    session_add_request(session, request);
+    g_ptr_array_add(client->requests, request);
     return request;
 }
 
 void request_free(Request *request)
 {
-    if (request->session)
-        session_forget_request(request->session, request);
+    if (request->client)
+        g_ptr_array_remove(request->client->requests, request);
     json_decref(request->params);
     g_free(request->object);
     g_free(request->user);
     g_free(request->peer);
+    g_free(request->token);
     g_free(request);
 }
 
@@ -44,7 +44,7 @@ void request_call(Agent *agent, const char *who, const char *method, json_t *par
 {
     GError *error = NULL;
     const WireMethod *row = wire_method_find(method);
-    const RequestHandler handler = row ? handlers_find(method) : NULL;
+    const RequestHandler handler = row ? agent->routes->find(method) : NULL;
     g_return_if_fail(handler);
     Request *request = g_new0(Request, 1);
     request->agent = agent;
@@ -66,8 +66,8 @@ void request_answer(Request *request, json_t *result)
         audit_record(request, result, NULL);
     if (request->done)
         request->done(result, NULL, request->done_user);
-    if (request->session)
-        session_send(request->session, wire_message_response(request->id, result));
+    if (request->client)
+        request->client->send(request->client, wire_message_response(request->id, result));
     else
         json_decref(result);
     request_free(request);
@@ -75,13 +75,13 @@ void request_answer(Request *request, json_t *result)
 
 void request_answer_list(Request *request, const char *member, GString *list)
 {
-    if (request->session) {
+    if (request->client) {
         g_autofree char *head = g_strdup_printf(
             "{\"jsonrpc\":\"2.0\",\"id\":%" G_GINT64_FORMAT ",\"result\":{\"%s\":", request->id,
             member);
         g_string_prepend(list, head);
         g_string_append(list, "}}");
-        session_send(request->session, g_string_free(list, FALSE));
+        request->client->send(request->client, g_string_free(list, FALSE));
     } else {
         g_string_free(list, TRUE);
     }
@@ -94,8 +94,8 @@ void request_fail(Request *request, GError *error)
         audit_record(request, NULL, error);
     if (request->done)
         request->done(NULL, error, request->done_user);
-    if (request->session)
-        session_send(request->session, wire_message_failure(request->id, error));
+    if (request->client)
+        request->client->send(request->client, wire_message_failure(request->id, error));
     g_error_free(error);
     request_free(request);
 }

@@ -8,16 +8,27 @@
  */
 #pragma once
 
-#include "agent/rpc/session.h"
+#include "agent/agent.h"
+#include "agent/rpc/identity.h"
 #include "backend/wire/message.h"
 #include "backend/wire/method.h"
 
 /* Both borrowed; one of them is NULL. */
 typedef void (*RequestDone)(const json_t *result, const GError *error, gpointer user);
 
-typedef struct Request {
+typedef struct Request Request;
+
+/* The connection that a request came from. */
+typedef struct RequestClient {
+    /* Takes what wire_message_*() made. */
+    void (*send)(struct RequestClient *client, char *line);
+    /* Its requests under way. When it ends, it sets their client to NULL. */
+    GPtrArray *requests;
+} RequestClient;
+
+struct Request {
     Agent *agent;
-    Session *session; /* NULL once the session has ended */
+    RequestClient *client; /* NULL once the session has ended */
     gint64 id;
     const WireMethod *method;
     json_t *params; /* checked; owned by the request */
@@ -26,15 +37,23 @@ typedef struct Request {
     uid_t uid;
     WireRole role;
     char *peer;        /* the node whose agent asks; NULL: a person */
+    char *token;       /* the API token that was shown, as in Identity; or NULL */
     gboolean recorded; /* its entry of the cluster's audit went with the change */
     RequestDone done;  /* of request_call(): hears the answer */
     gpointer done_user;
-} Request;
+};
 
 typedef void (*RequestHandler)(Request *request);
 
+typedef struct RequestRoutes {
+    /* NULL when nothing serves that method. */
+    RequestHandler (*find)(const char *method);
+    /* Whether it starts a task that does more than start, stop or adjust a guest. */
+    gboolean (*is_long)(const char *method);
+} RequestRoutes;
+
 /* A request of a session: who is the session's identity, or NULL before hello. */
-Request *request_new(Agent *agent, Session *session, const Identity *who, uid_t uid,
+Request *request_new(Agent *agent, RequestClient *client, const Identity *who, uid_t uid,
                      const WireMessage *message, const WireMethod *method);
 /* Whether what it answers with is known here. */
 gboolean request_is_known(const Agent *agent, const WireMethod *method, GError **error);

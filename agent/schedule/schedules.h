@@ -32,10 +32,10 @@
 #pragma once
 
 #include "agent/agent.h"
-#include "agent/cluster/document.h"
 #include "agent/rpc/request.h"
+#include "agent/store/document.h"
+#include "agent/store/paths.h"
 
-#define SCHEDULE_FOLDER   "schedule"
 #define SCHEDULE_NAME_MAX 64
 
 typedef struct ScheduleTable ScheduleTable;

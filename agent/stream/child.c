@@ -1,7 +1,6 @@
 /* The process behind one stream: reads its request from standard input, joins
  * descriptor 3 to the guest (or to the image that comes from there), takes "resize" lines from
  * descriptor 4, and writes how it ended to standard output. */
-#include "agent/storage/upload.h"
 #include "agent/stream/stream.h"
 #include "backend/guest/driver.h"
 #include "backend/wire/error.h"
@@ -21,12 +20,13 @@ static char **string_list(const json_t *list)
     return strings;
 }
 
-static gboolean run(const json_t *request, int *exit_status, GError **error)
+static gboolean run(const json_t *request, StreamReceive receive, int *exit_status,
+                    GError **error)
 {
     const json_t *upload = json_object_get(request, "upload");
     if (upload) {
         *exit_status = 0;
-        return upload_receive(upload, CHILD_DATA, error);
+        return receive(upload, CHILD_DATA, error);
     }
     const GuestDriver *driver = guest_driver_find(wire_get_string(request, "driver", ""));
     if (!driver)
@@ -51,14 +51,14 @@ static gboolean run(const json_t *request, int *exit_status, GError **error)
                           error);
 }
 
-int stream_main(int argc, char **argv)
+int stream_main(StreamReceive receive)
 {
     g_autoptr(json_t) request = json_loadf(stdin, 0, NULL);
     g_autoptr(GError) error = NULL;
     int exit_status = -1;
     signal(SIGPIPE, SIG_IGN);
     json_t *outcome;
-    if (run(request, &exit_status, &error))
+    if (run(request, receive, &exit_status, &error))
         outcome = exit_status < 0 ? json_pack("{s:n}", "exit")
                                   : json_pack("{s:i}", "exit", exit_status);
     else

@@ -50,5 +50,8 @@ gboolean stream_resize(StreamTable *table, const char *stream, uid_t uid, int ro
 /* Answers the request when the stream ends. */
 void stream_wait(StreamTable *table, const char *stream, Request *request);
 
+/* Takes what StreamAsk.upload describes from the descriptor. */
+typedef gboolean (*StreamReceive)(const json_t *upload, int data, GError **error);
+
 /* `gantryd stream`: the child. Returns its exit status. */
-int stream_main(int argc, char **argv);
+int stream_main(StreamReceive receive);

@@ -3,10 +3,6 @@
 #include "agent/core/alarms.h"
 #include "agent/core/events.h"
 #include "agent/core/inventory.h"
-#include "agent/guest/guests.h"
-#include "agent/guest/tasks.h"
-#include "agent/storage/catalog.h"
-#include "agent/task/kinds.h"
 #include "backend/store/store.h"
 #include "backend/wire/error.h"
 
@@ -14,6 +10,7 @@
 
 struct TaskBoard {
     Agent *agent;
+    const TaskHooks *hooks;
     TaskEngine *engine;
     char *directory;
     GPtrArray *waiters; /* of Waiter */
@@ -31,6 +28,10 @@ typedef struct {
 } Waiter;
 
 enum { TRIM_EVERY = 3600, STORE_PATIENCE = 20 }; /* seconds */
+
+/* What every task may have among its parameters. */
+#define TASK_COMMON(X) X(BOOLEAN, plan)
+WIRE_STRUCT(TaskCommon, task_common, TASK_COMMON)
 
 /* ---- waiting for an end ---- */
 
@@ -112,18 +113,18 @@ static void tell_end(const TaskBoard *board, const TaskInfo *info)
                       info->state == TASK_DONE ? "is done" : "was cancelled");
 }
 
-gboolean task_is_plan(const TaskInfo *info)
+/* A plan that was only looked at changes nothing, so it is in no list of tasks. */
+static gboolean is_plan(const TaskKind *kind, const TaskInfo *info)
 {
-    const TaskKind *kind = task_kind_find(info->method);
-    return (kind && kind->plans) || wire_get_boolean(info->params, "plan", FALSE);
+    return (kind && kind->plans) || task_common(info->params).plan;
 }
 
 static void show(TaskBoard *board, const TaskInfo *info)
 {
-    const TaskKind *kind = task_kind_find(info->method);
+    const TaskKind *kind = board->hooks->find(info->method);
     if (kind && kind->changed)
         kind->changed(board->agent, info);
-    if (!task_is_plan(info))
+    if (!is_plan(kind, info))
         inventory_update(board->agent->inventory, OBJECT_TASK, info->id,
                          info_json(board, info, FALSE));
     if (task_info_ended(info))
@@ -170,12 +171,12 @@ static void ending_tell(gpointer user)
 
 /* What a kind writes to the store at its end belongs to the task: a script that has deleted a
  * guest must not find that guest in the cluster's list, or its number taken. */
-static void on_guest_seen(gpointer user)
+static void on_object_seen(gpointer user)
 {
     const Ending *seen = user;
     Agent *agent = seen->board->agent;
     const TaskInfo *info = ending_find_task(seen);
-    const TaskKind *kind = info ? task_kind_find(info->method) : NULL;
+    const TaskKind *kind = info ? seen->board->hooks->find(info->method) : NULL;
     Ending *ending = ending_new(seen->board, seen->id);
     if (!kind || !kind->ended) {
         ending_tell(ending);
@@ -189,10 +190,9 @@ static void end_task(TaskBoard *board, const TaskInfo *info)
 {
     Ending *ending = ending_new(board, info->id);
     g_hash_table_add(board->ending, g_strdup(info->id));
-    if (guest_table_look_then(board->agent->guests, info->object, on_guest_seen, ending,
-                              ending_free))
+    if (board->hooks->refresh(board->agent, info->object, on_object_seen, ending, ending_free))
         return;
-    on_guest_seen(ending);
+    on_object_seen(ending);
     ending_free(ending);
 }
 
@@ -203,15 +203,13 @@ static void on_task_changed(const TaskInfo *info, gpointer user)
     if (g_hash_table_contains(board->ending, info->id))
         return;
     const json_t *before = inventory_find(board->agent->inventory, OBJECT_TASK, info->id);
-    const char *state = wire_get_string(before, "state", NULL);
     /* Another one may be at work on it: a backup lets a start through. */
     const TaskInfo *working =
         ended ? task_engine_find_object(board->engine, info->object) : info;
     if (*info->object)
-        guest_table_set_task(board->agent->guests, info->object, working ? working->id : NULL,
-                             working ? working->owner : NULL);
+        board->hooks->set_task(board->agent, info->object, working);
     /* An end is news once, and not when it is read back at the agent's start. */
-    if (ended && state && (g_str_equal(state, "queued") || g_str_equal(state, "running")))
+    if (ended && !task_state_has_ended(task_state_of(before)))
         end_task(board, info);
     else
         show(board, info);
@@ -256,11 +254,12 @@ static gboolean on_trim(gpointer user)
     return G_SOURCE_CONTINUE;
 }
 
-TaskBoard *task_board_new(Agent *agent)
+TaskBoard *task_board_new(Agent *agent, const TaskHooks *hooks)
 {
     g_autofree char *path = g_build_filename(agent->config->state, "local.db", NULL);
     TaskBoard *board = g_new0(TaskBoard, 1);
     board->agent = agent;
+    board->hooks = hooks;
     board->directory = g_build_filename(agent->config->state, "tasks", NULL);
     board->waiters = g_ptr_array_new_with_free_func(waiter_free);
     board->ending = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
@@ -269,23 +268,18 @@ TaskBoard *task_board_new(Agent *agent)
     return board;
 }
 
-static void adapt_settings(json_t *settings, const char *id)
-{
-    storage_catalog_restrict(json_object_get(settings, "storages"), id);
-}
-
 static TaskSettings settings_of(const TaskBoard *board, const json_t *told)
 {
     const AgentConfig *config = board->agent->config;
     return (TaskSettings){.directory = board->directory,
                           .node = config->node,
-                          .find = task_kind_find,
+                          .find = board->hooks->find,
                           .parallel = config->task_parallel,
                           .bulk = config->task_bulk,
                           .patient = config->task_patient,
                           .keep_days = config->task_keep_days,
                           .settings = told,
-                          .adapt = adapt_settings};
+                          .adapt = board->hooks->adapt_settings};
 }
 
 static json_t *words_json(char *const *words)
@@ -300,10 +294,10 @@ static json_t *words_json(char *const *words)
 static json_t *task_settings(const TaskBoard *board)
 {
     const AgentConfig *config = board->agent->config;
-    json_t *settings = guest_task_settings(
-        &(GuestSettings){config->libvirt_uri, (const char *const *)config->lxc_paths});
+    json_t *settings = json_object();
+    board->hooks->add_settings(board->agent, settings);
     json_object_set_new(settings, "node", wire_string(config->node));
-    json_object_set_new(settings, "storages", storage_catalog(board->agent));
+
     json_object_set_new(settings, "state", wire_string(config->state));
     json_object_set_new(settings, "socket", wire_string(config->socket));
     json_object_set_new(settings, "cluster_port", json_integer(config->cluster_port));
@@ -346,6 +340,11 @@ void task_board_free(TaskBoard *board)
     g_hash_table_unref(board->ending);
     g_free(board->directory);
     g_free(board);
+}
+
+const TaskHooks *task_board_hooks(const TaskBoard *board)
+{
+    return board->hooks;
 }
 
 TaskEngine *task_board_engine(const TaskBoard *board)

@@ -1,6 +1,6 @@
 /* task/board - the task engine joined to the rest of the agent.
  *
- * It shows tasks in the inventory, marks guests that a task works on, turns ends
+ * It shows tasks in the inventory, marks the objects that a task works on, turns ends
  * into events, and answers those who wait for an end. It also owns the node's
  * local database, on which tasks, audit and events are recorded.
  */
@@ -13,12 +13,25 @@
 
 typedef struct TaskBoard TaskBoard;
 
-/* A plan that was only looked at ("plan": true): it changes nothing, so it is in no list of
- * tasks, and its end is no event. */
-gboolean task_is_plan(const TaskInfo *info);
+/* What the board is told of the nouns, which it does not know. */
+typedef struct {
+    TaskKindFind find;
+    /* Adds to the settings that the processes of all tasks get; and see TaskSettings.adapt. */
+    void (*add_settings)(const Agent *agent, json_t *settings);
+    void (*adapt_settings)(json_t *settings, const char *task);
+    /* Before the kind's check(): sets the subject and the object that the call names, if any.
+     */
+    gboolean (*find_subject)(struct TaskStart *start, GError **error);
+    /* A task works on the object, or none does any more (NULL). */
+    void (*set_task)(Agent *agent, const char *object, const TaskInfo *task);
+    /* Calls done() once the inventory shows the object as it is now, and then release(). FALSE:
+     * there is nothing to wait for, and neither is called. */
+    gboolean (*refresh)(Agent *agent, const char *object, void (*done)(gpointer user),
+                        gpointer user, GDestroyNotify release);
+} TaskHooks;
 
 /* Opens the local database: audit and events can be recorded from here on. */
-TaskBoard *task_board_new(Agent *agent);
+TaskBoard *task_board_new(Agent *agent, const TaskHooks *hooks);
 /* Picks up the tasks on record; the guests must be known. read() is called each time when
  * the record was read, or could not be: before the first time no task is known. */
 void task_board_start(TaskBoard *board, void (*read)(gpointer user), gpointer user);
@@ -27,6 +40,7 @@ void task_board_stop(TaskBoard *board);
 void task_board_free(TaskBoard *board);
 void task_board_reload(TaskBoard *board);
 
+const TaskHooks *task_board_hooks(const TaskBoard *board);
 /* NULL before task_board_start(). */
 TaskEngine *task_board_engine(const TaskBoard *board);
 

@@ -5,7 +5,7 @@
  *          .check = check, .run = run, .recover = recover},
  *         {.method = NULL}};
  *
- * A task's file ends with such a table, needs no header, and has a line in kinds.c. The
+ * A task's file ends with such a table, needs no header, and has a line in agent/tables.c. The
  * method's row (backend/wire/methods/) has its parameters and who may call it. With both, the
  * method is served: see start.h. What is special about a task stands in its row.
  *

@@ -1,5 +1,5 @@
 # The engine and the process of a task; what joins them to the agent is the agent's.
-task_deps = [local, job, guest, membership, dependency('gio-unix-2.0'), dependency('libsystemd')]
+task_deps = [local, job, storage, dependency('gio-unix-2.0'), dependency('libsystemd')]
 task_lib = static_library('task',
   '../core/launch.c',
   'ask.c',
@@ -10,7 +10,6 @@ task_lib = static_library('task',
   'follow.c',
   'launch.c',
   'locks.c',
-  'needs.c',
   'queue.c',
   'record.c',
   'secrets.c',
@@ -19,8 +18,6 @@ task_lib = static_library('task',
 task = declare_dependency(link_with: task_lib, dependencies: task_deps)
 agent_sources += files(
   'board.c',
-  'kinds.c',
   'methods.c',
-  'sequence.c',
   'start.c',
 )

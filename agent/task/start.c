@@ -1,8 +1,6 @@
 #include "agent/task/start.h"
 
 #include "agent/task/board.h"
-#include "agent/task/kinds.h"
-#include "backend/guest/driver.h"
 #include "backend/wire/error.h"
 
 static void task_start_clear(TaskStart *start)
@@ -14,28 +12,12 @@ static void task_start_clear(TaskStart *start)
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(TaskStart, task_start_clear)
 
-static gboolean asks_for_guest(const WireMethod *method)
-{
-    for (const WireParameter *p = method->parameters; p && p->name; p++)
-        if (p->type == WIRE_TYPE_GUEST && g_str_equal(p->name, "guest"))
-            return TRUE;
-    return FALSE;
-}
-
 static gboolean find_object(TaskStart *start, Request *request, GError **error)
 {
-    const char *guest = wire_get_string(request->params, "guest", NULL);
-    if (guest && asks_for_guest(request->method)) {
-        gboolean needed = !start->kind->elsewhere;
-        start->guest =
-            guest_table_resolve(request->agent->guests, guest, needed ? error : NULL);
-        if (!start->guest)
-            return !needed;
-    }
-    start->object = g_strdup(start->guest ? start->guest->id : request->agent->node);
-    start->name = g_strdup(start->guest ? start->guest->summary->name : request->agent->node);
-    start->native = g_strdup(start->guest ? start->guest->summary->native : "");
-    if (!request->object)
+    task_start_set_object(start, start->agent->node, start->agent->node, "");
+    if (!task_board_hooks(start->agent->tasks)->find_subject(start, error))
+        return FALSE;
+    if (!request->object && start->object)
         request->object = g_strdup(start->object);
     return TRUE;
 }
@@ -60,9 +42,11 @@ void task_start_answer(const char *id, const GError *error, gpointer user)
 void task_start_serve_as(Request *request, const char *method)
 {
     GError *error = NULL;
+    GuestKind kind;
+    int number;
     g_auto(TaskStart) start = {.agent = request->agent,
                                .request = request,
-                               .kind = task_kind_find(method),
+                               .kind = task_board_hooks(request->agent->tasks)->find(method),
                                .params = json_copy(request->params)};
     if (!find_object(&start, request, &error) ||
         (start.kind->check && !start.kind->check(&start, &error))) {
@@ -70,7 +54,7 @@ void task_start_serve_as(Request *request, const char *method)
         return;
     }
     /* The check may have found the guest that the task is about. */
-    if (!request->object || guest_driver_of_id(start.object)) {
+    if (!request->object || (start.object && guest_id_parse(start.object, &kind, &number))) {
         g_free(request->object);
         request->object = g_strdup(start.object);
     }

@@ -10,7 +10,6 @@
  */
 #pragma once
 
-#include "agent/guest/guests.h"
 #include "agent/rpc/request.h"
 #include "agent/task/kind.h"
 
@@ -19,11 +18,10 @@ typedef struct TaskStart {
     Agent *agent;
     const Request *request; /* who asks, and for what; its params stay as they were asked */
     const TaskKind *kind;
-    const Guest *guest;  /* of the parameter `guest`; NULL: the method has none, or (.elsewhere)
-                            it is none of this node's */
-    json_t *params;      /* the task's own copy */
-    char *object, *name; /* as TaskSubmission's; the guest's, or the node's */
-    char *native;        /* the guest's, or "" */
+    gconstpointer subject; /* what TaskHooks.find_subject found: see guest_of_task() */
+    json_t *params;        /* the task's own copy */
+    char *object, *name;   /* as TaskSubmission's; the guest's, or the node's */
+    char *native;          /* the guest's, or "" */
 } TaskStart;
 
 /* For check(): the task is about something else. The object "" locks nothing. */

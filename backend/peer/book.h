@@ -4,7 +4,7 @@
  * on the resolver, where addresses are names): for workers and child processes.
  *
  * After the handshake the client says in one line what the connection is for
- * (agent/move/purpose.h), and the server answers with one line, {"node":NAME} or
+ * (agent/peer/purpose.h), and the server answers with one line, {"node":NAME} or
  * {"error":{"code","message"}}.
  */
 #pragma once

@@ -1,6 +1,6 @@
 /* Guests' numbers and words on a real store of this node alone. */
-#include "agent/cluster/document.h"
 #include "agent/guest/documents.h"
+#include "agent/store/document.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "tests/unit/wait.h"

@@ -1,23 +1,17 @@
-#include "agent/rpc/handlers.h"
-
-static const HandlerRow *const tables[] = {
-    handlers_session,  handlers_storage,     handlers_guest,    handlers_node,
-    handlers_task,     handlers_stream,      handlers_record,   handlers_cluster,
-    handlers_move,     handlers_role,        handlers_settings, handlers_backup,
-    handlers_schedule, handlers_backup_jobs, handlers_notify,   handlers_node_setup};
+#include "agent/tables.h"
 
 static void test_every_method_is_served(void)
 {
     for (const WireMethod *method = wire_methods(); method->name; method++)
-        if (!handlers_find(method->name))
+        if (!agent_routes.find(method->name))
             g_error("nothing serves %s", method->name);
 }
 
 static void test_every_handler_has_its_method_once(void)
 {
     g_autoptr(GHashTable) seen = g_hash_table_new(g_str_hash, g_str_equal);
-    for (size_t i = 0; i < G_N_ELEMENTS(tables); i++)
-        for (const HandlerRow *row = tables[i]; row->method; row++) {
+    for (size_t i = 0; agent_handlers[i]; i++)
+        for (const HandlerRow *row = agent_handlers[i]; row->method; row++) {
             if (!wire_method_find(row->method))
                 g_error("%s is in no row of the method table", row->method);
             g_assert_true(g_hash_table_add(seen, (gpointer)(gintptr)row->method));

@@ -1,5 +1,5 @@
 /* Stores that are one: real files, and a network in this process that can be cut. */
-#include "agent/cluster/document.h"
+#include "agent/store/document.h"
 #include "backend/store/documents.h"
 #include "backend/store/store.h"
 #include "backend/wire/error.h"

@@ -1,7 +1,7 @@
 /* model/audit - the audit logs of several nodes as one list. Pure.
  *
  * A node answers with all of its own entries, and with the weightier ones of the others, from
- * the cluster's store (agent/cluster/audit.h). Those copies count only for a node that has not
+ * the cluster's store (agent/store/audit.h). Those copies count only for a node that has not
  * answered, and only once.
  */
 #pragma once

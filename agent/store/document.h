@@ -1,4 +1,4 @@
-/* cluster/document - small JSON objects in the store that people read, change and write back.
+/* store/document - small JSON objects in the store that people read, change and write back.
  *
  * Whoever changes one may say at which revision it was read (the parameter `revision` of a
  * method, 0 for one that was not there): when it has changed since, nothing is written and
@@ -10,21 +10,7 @@
  * its type or meaning; what an older agent must not pass over goes to a path that it does not
  * read.
  *
- * What the store holds, and where that is described:
- *
- *   guest/NUMBER, .../gantry, .../definition   guest/documents.h
- *   pool/NAME                                  guest/pools.h
- *   nodes/NAME                                 nodes.h
- *   cluster/settings                           settings.h
- *   console/settings                           console_settings.h
- *   role/user/NAME, role/group/NAME            rpc/roles.h
- *   token/USER/NAME                            api/tokens.h
- *   ha/guest/NUMBER                            ha/guest.h
- *   ha/away/NAME                               ha/away.h
- *   ha/node/NAME                               ha/maintenance.h
- *   notify/NAME                                notify/notifier.h
- *   schedule/NAME, .../NODE                    schedule/schedules.h
- *   audit/...                                  audit.h
+ * paths.h lists the documents.
  */
 #pragma once
 

@@ -1,23 +1,13 @@
-#include "agent/cluster/audit.h"
+#include "agent/store/audit.h"
+#include "backend/wire/message.h"
 
-#include "agent/agent.h"
-#include "agent/task/kinds.h"
 #include "backend/store/store.h"
-#include "backend/wire/method.h"
 
 #include <string.h>
 
 #define FOLDER "audit"
 
 enum { TRIM_MAX = 8 };
-
-gboolean cluster_audit_wants(const char *method)
-{
-    const WireMethod *row = wire_method_find(method);
-    const TaskKind *kind = task_kind_find(method);
-    gboolean power = kind && (kind->lane == TASK_LANE_POWER || kind->lane == TASK_LANE_PATIENT);
-    return row && row->audited && (row->role >= WIRE_ROLE_ADMIN || (kind && !power));
-}
 
 /* ---- adding ---- */
 

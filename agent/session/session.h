@@ -1,10 +1,10 @@
-/* rpc/session - one connection to the agent's socket, and the requests on it.
+/* session/session - one connection to the agent's socket, and the requests on it.
  *
  * A session begins with hello; until then nothing else is served, lines are short, and one
  * that has not succeeded with it SESSION_HELLO_DEADLINE after it was opened is closed, however
- * often it tried. After hello it has an identity and a role. Requests (request.h) are checked
- * against the method table and authorised here, then handed to the method's handler. A session
- * that ends leaves its requests unanswered: their answers are dropped.
+ * often it tried. After hello it has an identity and a role. Requests (rpc/request.h) are
+ * checked against the method table and authorised here, then handed to the method's handler. A
+ * session that ends leaves its requests unanswered: their answers are dropped.
  *
  * Limits: SESSION_REQUESTS_MAX requests under way in a session; sessions in all
  * and per user by the configuration. Over a limit the answer is a "limit" error.
@@ -15,7 +15,7 @@
 #pragma once
 
 #include "agent/core/inventory.h"
-#include "agent/rpc/identity.h"
+#include "agent/rpc/request.h"
 
 #include <jansson.h>
 
@@ -23,9 +23,7 @@
 #define SESSION_HELLO_MAX      4096 /* bytes of a line before it */
 #define SESSION_REQUESTS_MAX   256
 
-typedef struct Agent Agent;
 typedef struct Session Session;
-struct Request;
 
 typedef struct SessionTable SessionTable;
 
@@ -34,16 +32,12 @@ void session_table_free(SessionTable *table);
 /* Takes the connected descriptor. */
 void session_table_accept(SessionTable *table, int descriptor);
 
-/* The role of its identity, by gantryd.yaml and the store (roles.h), as it is now; and as it
- * would be without that document of the store. */
+/* The role of its identity, by gantryd.yaml and the store (rpc/roles.h), as it is now; and as
+ * it would be without that document of the store. */
 WireRole session_role_without(const Session *session, const char *path);
 
-/* A line for the peer; takes what wire_message_*() made. */
-void session_send(Session *session, char *line);
-/* Requests under way: the session forgets those that were answered, and takes
- * itself out of those that it leaves behind. */
-void session_add_request(Session *session, struct Request *request);
-void session_forget_request(Session *session, struct Request *request);
+/* The session that a request came from; NULL: it has ended, or the agent itself asks. */
+Session *session_of(const Request *request);
 
 /* For watch.open and watch.close. Reserving and beginning are apart so that the
  * answer with the watch's number goes out before the watch's first piece. */

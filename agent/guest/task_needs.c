@@ -1,4 +1,4 @@
-#include "agent/task/needs.h"
+#include "agent/guest/task_needs.h"
 
 #include "agent/task/ask.h"
 #include "backend/wire/message.h"

@@ -1,4 +1,4 @@
-/* cluster/audit - who changed what in the cluster, also when that node is lost.
+/* store/audit - who changed what in the cluster, also when that node is lost.
  *
  * What changes the cluster or ends a guest is kept in the store as well as in the node's own
  * database: the last CLUSTER_AUDIT_MAX entries, each in a document of its own,
@@ -11,14 +11,13 @@
  */
 #pragma once
 
-#include "agent/rpc/request.h"
+#include "agent/agent.h"
 #include "backend/store/store.h"
+
+#include <jansson.h>
 
 #define CLUSTER_AUDIT_MAX 2048
 
-/* Whether a method's entries are kept here: what only administrators may change, and long work
- * such as moves. Starts and stops are many, and are in the audit of their node. */
-gboolean cluster_audit_wants(const char *method);
 /* The entry, as audit.list answers it, with its node. */
 void cluster_audit_add(Agent *agent, const json_t *entry);
 /* The same, as a part of a transaction. */

@@ -1,10 +1,10 @@
-/* role.*: roles that hold in the whole cluster (roles.h). */
+/* role.*: roles that hold in the whole cluster (rpc/roles.h). */
 #include "agent/agent.h"
-#include "agent/cluster/document.h"
 #include "agent/rpc/audit.h"
 #include "agent/rpc/handlers.h"
 #include "agent/rpc/roles.h"
-#include "agent/rpc/session.h"
+#include "agent/session/session.h"
+#include "agent/store/document.h"
 #include "backend/wire/error.h"
 
 #include <string.h>
@@ -23,8 +23,8 @@ static void on_written(guint64 revision, const GError *error, gpointer user)
 static gboolean stays_admin(const Request *request, const char *path, WireRole role,
                             GError **error)
 {
-    if (role == WIRE_ROLE_ADMIN || !request->session ||
-        session_role_without(request->session, path) == WIRE_ROLE_ADMIN)
+    if (role == WIRE_ROLE_ADMIN || !request->client ||
+        session_role_without(session_of(request), path) == WIRE_ROLE_ADMIN)
         return TRUE;
     return wire_fail(error, WIRE_ERROR_STATE,
                      "%s would not be admin any more: let another admin do it", request->user);

@@ -1,7 +1,7 @@
 /* The beginning of a session: who it is, and for whom it speaks. */
 #include "agent/api/login.h"
 #include "agent/peer/peers.h"
-#include "agent/rpc/session_private.h"
+#include "agent/session/session_private.h"
 #include "agent/stream/stream.h"
 #include "agent/task/board.h"
 #include "backend/wire/error.h"
@@ -161,7 +161,7 @@ static uid_t uid_of(const Session *session, const json_t *params)
 /* There may be another try while there is time. */
 static void refuse_hello(Request *hello, GError *error)
 {
-    hello->session->greeted = FALSE;
+    session_of(hello)->greeted = FALSE;
     request_fail(hello, error);
 }
 
@@ -169,7 +169,7 @@ static void on_identity(gpointer result, const GError *failure, gpointer user)
 {
     g_autoptr(Identity) identity = result;
     Request *hello = user;
-    Session *session = hello->session;
+    Session *session = session_of(hello);
     GError *error = NULL;
     if (!session) {
         request_free(hello);

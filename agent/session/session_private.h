@@ -1,12 +1,12 @@
-/* rpc/session_private - what the parts of session.h share: the connection and the table of
- * sessions (session.c), hello (session_hello.c), and requests (session_serve.c).
+/* session/session_private - what the parts of session.h share: the connection and the table of
+ * sessions (session.c), hello (hello.c), and requests (serve.c).
  */
 #pragma once
 
 #include "agent/agent.h"
 #include "agent/core/rate.h"
 #include "agent/rpc/request.h"
-#include "agent/rpc/session.h"
+#include "agent/session/session.h"
 #include "backend/wire/channel.h"
 
 typedef struct {
@@ -15,6 +15,7 @@ typedef struct {
 } SessionWatch;
 
 struct Session {
+    RequestClient client; /* first: see session_of() */
     SessionTable *table;
     WireChannel *channel;
     Identity *identity; /* NULL until hello was answered */
@@ -22,8 +23,7 @@ struct Session {
     pid_t pid;
     gboolean greeted; /* hello came; its answer may still be under way */
     guint hello_deadline;
-    GPtrArray *requests; /* under way */
-    GArray *watches;     /* of SessionWatch */
+    GArray *watches; /* of SessionWatch */
     int watch_number;
 };
 
@@ -44,7 +44,7 @@ void session_refuse(Session *session, gint64 id, GError *error);
 Request *session_request(Session *session, const WireMessage *message,
                          const WireMethod *method);
 
-/* ---- session_hello.c ---- */
+/* ---- hello.c ---- */
 
 /* Ends the session unless hello succeeds in time. */
 void session_expect_hello(Session *session);
@@ -52,7 +52,7 @@ void session_expect_hello(Session *session);
  * not at once. */
 void session_greet(Session *session, const WireMessage *message);
 
-/* ---- session_serve.c ---- */
+/* ---- serve.c ---- */
 
 /* A role by what gantryd.yaml and the store say now; without: see session_role_without(). */
 WireRole session_role_now(const Session *session, const Identity *identity,

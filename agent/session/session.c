@@ -1,5 +1,5 @@
 /* Sessions and their table: the connection, and the watches on it. */
-#include "agent/rpc/session_private.h"
+#include "agent/session/session_private.h"
 #include "backend/wire/error.h"
 
 #include <errno.h>
@@ -15,11 +15,11 @@ static void session_free(gpointer data)
     for (guint i = 0; i < session->watches->len; i++)
         inventory_unwatch(session->table->agent->inventory,
                           g_array_index(session->watches, SessionWatch, i).watch);
-    for (guint i = 0; i < session->requests->len; i++)
-        ((Request *)session->requests->pdata[i])->session = NULL;
+    for (guint i = 0; i < session->client.requests->len; i++)
+        ((Request *)session->client.requests->pdata[i])->client = NULL;
     if (session->hello_deadline)
         g_source_remove(session->hello_deadline);
-    g_ptr_array_unref(session->requests);
+    g_ptr_array_unref(session->client.requests);
     g_array_unref(session->watches);
     wire_channel_free(session->channel);
     identity_free(session->identity);
@@ -33,19 +33,14 @@ void session_end(Session *session)
 
 /* ---- requests ---- */
 
-void session_send(Session *session, char *line)
+Session *session_of(const Request *request)
 {
-    wire_channel_send_steal(session->channel, line);
+    return (Session *)request->client;
 }
 
-void session_add_request(Session *session, Request *request)
+static void send_line(RequestClient *client, char *line)
 {
-    g_ptr_array_add(session->requests, request);
-}
-
-void session_forget_request(Session *session, Request *request)
-{
-    g_ptr_array_remove(session->requests, request);
+    wire_channel_send_steal(((Session *)client)->channel, line);
 }
 
 void session_refuse(Session *session, gint64 id, GError *error)
@@ -56,8 +51,8 @@ void session_refuse(Session *session, gint64 id, GError *error)
 
 Request *session_request(Session *session, const WireMessage *message, const WireMethod *method)
 {
-    return request_new(session->table->agent, session, session->identity, session->uid, message,
-                       method);
+    return request_new(session->table->agent, &session->client, session->identity, session->uid,
+                       message, method);
 }
 
 /* ---- the connection ---- */
@@ -196,7 +191,7 @@ void session_table_accept(SessionTable *table, int descriptor)
     session->table = table;
     session->uid = uid;
     session->pid = pid;
-    session->requests = g_ptr_array_new();
+    session->client = (RequestClient){send_line, g_ptr_array_new()};
     session->watches = g_array_new(FALSE, FALSE, sizeof(SessionWatch));
     session->channel = wire_channel_new(descriptor, &events, session);
     session_expect_hello(session);

@@ -1,4 +1,4 @@
-#include "agent/node/history.h"
+#include "agent/history/history.h"
 
 #include "agent/core/events.h"
 #include "agent/core/figure.h"

@@ -1,6 +1,7 @@
 /* session.*, watch.*: what a session asks about itself. */
 #include "agent/agent.h"
 #include "agent/rpc/handlers.h"
+#include "agent/session/session.h"
 #include "backend/wire/error.h"
 
 static void serve_hello(Request *request)
@@ -59,7 +60,7 @@ static void serve_watch_open(Request *request)
 {
     GError *error = NULL;
     unsigned kinds;
-    Session *session = request->session;
+    Session *session = session_of(request);
     int number = 0;
     if (read_kinds(json_object_get(request->params, "kinds"), &kinds, &error))
         number = session_reserve_watch(session, &error);
@@ -75,7 +76,7 @@ static void serve_watch_close(Request *request)
 {
     GError *error = NULL;
     int number = (int)wire_get_integer(request->params, "watch", 0);
-    if (!session_unwatch(request->session, number))
+    if (!session_unwatch(session_of(request), number))
         wire_error_set_field(&error, WIRE_ERROR_NOT_FOUND, "watch", "there is no watch %d",
                              number);
     request_finish(request, error ? NULL : json_object(), error);

@@ -1,4 +1,4 @@
-#include "agent/cluster/document.h"
+#include "agent/store/document.h"
 
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"

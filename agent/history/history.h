@@ -1,4 +1,4 @@
-/* node/history - the agent's history of figures: kept in memory, saved to a file.
+/* history/history - the agent's history of figures: kept in memory, saved to a file.
  *
  * The file (history in the state directory) is read when the agent starts and
  * written every HISTORY_SAVE_EVERY seconds and when the agent stops, both in a

@@ -1,4 +1,4 @@
-/* task/needs - how the process of a task asks who needs a path: its own agent knows the
+/* guest/task_needs - how the process of a task asks who needs a path: its own agent knows the
  * cluster (method cluster.needs). An agent that is just being started anew is waited for. */
 #pragma once
 

@@ -1,8 +1,7 @@
 /* The requests of a session that has said hello: whether it may, and to whom they go. */
 #include "agent/api/tokens.h"
-#include "agent/rpc/handlers.h"
 #include "agent/rpc/roles.h"
-#include "agent/rpc/session_private.h"
+#include "agent/session/session_private.h"
 #include "backend/wire/error.h"
 
 static gboolean may_call(const Session *session, const WireMethod *method, GError **error)
@@ -79,14 +78,14 @@ void session_serve(Session *session, const WireMessage *message)
 {
     GError *error = NULL;
     const WireMethod *method = wire_method_find(message->method);
-    RequestHandler handler = method ? handlers_find(method->name) : NULL;
+    RequestHandler handler = method ? session->table->agent->routes->find(method->name) : NULL;
     if (!handler) {
         wire_error_set_field(&error, WIRE_ERROR_METHOD, "method", "there is no method '%s'",
                              message->method);
         session_refuse(session, message->id, error);
         return;
     }
-    if (session->requests->len >= SESSION_REQUESTS_MAX) {
+    if (session->client.requests->len >= SESSION_REQUESTS_MAX) {
         wire_error_set(&error, WIRE_ERROR_LIMIT,
                        "%d requests of this session are under way, wait for one to end",
                        SESSION_REQUESTS_MAX);

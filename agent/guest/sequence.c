@@ -1,4 +1,4 @@
-/* task/sequence - several calls as one task, for clients that can follow only one.
+/* guest/sequence - several calls as one task, for clients that can follow only one.
  *
  * All steps are checked before the first begins: their parameters, and that the person may call
  * each. A step that starts a task, or waits for one, is over when that task is. The first step

@@ -1,0 +1,15 @@
+/* guest/subject - the guest that a task is about. */
+#pragma once
+
+#include "agent/guest/guests.h"
+#include "agent/task/start.h"
+
+/* For TaskHooks: finds the guest of a method that has the parameter `guest`. */
+gboolean guest_find_subject(TaskStart *start, GError **error);
+
+/* For a kind's check(). NULL: the method has no such parameter, or the kind is `elsewhere` and
+ * the guest is none of this node's. */
+static inline const Guest *guest_of_task(const TaskStart *start)
+{
+    return start->subject;
+}

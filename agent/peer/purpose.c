@@ -1,0 +1,107 @@
+#include "agent/peer/purpose.h"
+
+#include "backend/wire/error.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+#include <sys/random.h>
+
+enum { NAME_MAX_BYTES = 80 };
+
+char *peer_id_new(void)
+{
+    guint8 bytes[PEER_ID_BYTES];
+    if (getrandom(bytes, sizeof bytes, 0) != sizeof bytes)
+        abort(); /* the kernel always has that much */
+    GString *id = g_string_new(NULL);
+    for (size_t i = 0; i < sizeof bytes; i++)
+        g_string_append_printf(id, "%02x", bytes[i]);
+    return g_string_free(id, FALSE);
+}
+
+gboolean peer_id_is_valid(const char *id)
+{
+    return id && strlen(id) == (size_t)2 * PEER_ID_BYTES &&
+           strspn(id, "0123456789abcdef") == (size_t)2 * PEER_ID_BYTES;
+}
+
+gboolean peer_socket_name_is_valid(const char *name)
+{
+    size_t length = name ? strlen(name) : 0;
+    return length > 0 && length <= NAME_MAX_BYTES && *name != '.' &&
+           strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-") ==
+               length;
+}
+
+/* What each says beside what it wants. */
+static const struct {
+    const char *want;
+    gboolean person, id, fresh, name;
+} kinds[] = {
+    [PEER_PURPOSE_RPC] = {.want = "rpc", .person = TRUE},
+    [PEER_PURPOSE_RECEPTION] = {.want = "reception", .id = TRUE, .fresh = TRUE},
+    [PEER_PURPOSE_LIBVIRT] = {.want = "libvirt", .id = TRUE},
+    [PEER_PURPOSE_SOCKET] = {.want = "socket", .id = TRUE, .name = TRUE},
+    [PEER_PURPOSE_STANDING] = {.want = "standing"},
+};
+
+static gboolean find_kind(const char *want, PeerPurposeKind *kind, GError **error)
+{
+    for (guint i = 0; i < G_N_ELEMENTS(kinds); i++)
+        if (strcmp(kinds[i].want, want) == 0) {
+            *kind = (PeerPurposeKind)i;
+            return TRUE;
+        }
+    return wire_fail(error, WIRE_ERROR_METHOD,
+                     "this version of gantryd knows no connection for '%s'", want);
+}
+
+static gboolean person_is_valid(const char *person)
+{
+    return person && *person && strlen(person) <= PEER_PERSON_MAX;
+}
+
+gboolean peer_purpose_parse(const json_t *line, PeerPurpose *purpose, GError **error)
+{
+    PeerPurpose said = {.person = wire_get_string(line, "person", NULL),
+                        .id = wire_get_string(line, "id", NULL),
+                        .name = wire_get_string(line, "name", NULL)};
+    const char *missing = NULL;
+    if (!find_kind(wire_get_string(line, "want", ""), &said.kind, error))
+        return FALSE;
+    if (kinds[said.kind].person && !person_is_valid(said.person))
+        missing = "it is not said who asks";
+    else if (kinds[said.kind].id && !peer_id_is_valid(said.id))
+        missing = "no reception is named";
+    else if (kinds[said.kind].name && !peer_socket_name_is_valid(said.name))
+        missing = "no socket is named";
+    if (missing)
+        return wire_fail(error, WIRE_ERROR_PARAMS, "%s", missing);
+    *purpose = (PeerPurpose){
+        .kind = said.kind,
+        .person = kinds[said.kind].person ? said.person : NULL,
+        .stream = kinds[said.kind].person ? wire_get_string(line, "stream", NULL) : NULL,
+        .role = kinds[said.kind].person ? wire_get_string(line, "role", NULL) : NULL,
+        .id = kinds[said.kind].id ? said.id : NULL,
+        .name = kinds[said.kind].name ? said.name : NULL,
+        .fresh = kinds[said.kind].fresh && wire_get_boolean(line, "fresh", FALSE)};
+    return TRUE;
+}
+
+json_t *peer_purpose_line(const PeerPurpose *purpose)
+{
+    json_t *line = json_pack("{s:s}", "want", kinds[purpose->kind].want);
+    if (kinds[purpose->kind].person)
+        json_object_set_new(line, "person", wire_string(purpose->person));
+    if (kinds[purpose->kind].person && purpose->stream)
+        json_object_set_new(line, "stream", json_string(purpose->stream));
+    if (kinds[purpose->kind].person && purpose->role)
+        json_object_set_new(line, "role", json_string(purpose->role));
+    if (kinds[purpose->kind].id)
+        json_object_set_new(line, "id", json_string(purpose->id));
+    if (kinds[purpose->kind].fresh)
+        json_object_set_new(line, "fresh", json_boolean(purpose->fresh));
+    if (kinds[purpose->kind].name)
+        json_object_set_new(line, "name", wire_string(purpose->name));
+    return line;
+}

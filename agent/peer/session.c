@@ -1,0 +1,88 @@
+#include "agent/peer/session.h"
+
+#include "agent/peer/purpose.h"
+#include "backend/wire/error.h"
+#include "backend/wire/message.h"
+#include "backend/wire/version.h"
+
+enum { CALL_SECONDS = 60, HELLO = 1 /* its number */ };
+
+/* The response with that number; what else comes is not for a caller that waits. */
+static json_t *await_response(const PeerSession *session, gint64 id, gboolean *refused,
+                              GError **error)
+{
+    for (;;) {
+        g_autoptr(json_t) line =
+            peer_stream_receive(session->stream, CALL_SECONDS, NULL, error);
+        const json_t *failure = json_object_get(line, "error");
+        if (!line)
+            return NULL;
+        if (wire_get_integer(line, "id", 0) != id && !(failure && id == HELLO))
+            continue;
+        if (!failure)
+            return json_incref(json_object_get(line, "result"));
+        const json_t *data = json_object_get(failure, "data");
+        if (refused)
+            *refused = TRUE;
+        wire_error_set(error, wire_error_from_name(wire_get_string(data, "code", "failed")),
+                       "%s: %s", session->to.node,
+                       wire_get_string(failure, "message", "refused"));
+        wire_version_explain(error ? *error : NULL, session->to.node,
+                             wire_get_string(session->greeting, "agent", NULL));
+        return NULL;
+    }
+}
+
+/* The door says hello itself, for the person. */
+static gboolean open_session(PeerSession *session, gboolean *refused, GError **error)
+{
+    const PeerTarget *to = &session->to;
+    json_t *purpose =
+        peer_purpose_line(&(PeerPurpose){.kind = PEER_PURPOSE_RPC, .person = to->person});
+    session->calls = HELLO;
+    session->stream = peer_book_ask(to->book, to->own, to->node, to->port, purpose, error);
+    session->greeting = session->stream ? await_response(session, HELLO, refused, error) : NULL;
+    if (!session->greeting)
+        peer_session_clear(session);
+    return session->stream != NULL;
+}
+
+gboolean peer_session_is_preview(PeerSession *session, gboolean *preview, GError **error)
+{
+    if (!session->stream && !open_session(session, NULL, error))
+        return FALSE;
+    *preview = wire_get_integer(session->greeting, "minor", 0) == 0;
+    return TRUE;
+}
+
+void peer_session_clear(PeerSession *session)
+{
+    peer_stream_free(g_steal_pointer(&session->stream));
+    json_decref(g_steal_pointer(&session->greeting));
+}
+
+json_t *peer_session_call(PeerSession *session, const char *method, json_t *params,
+                          gboolean *refused, GError **error)
+{
+    g_autoptr(json_t) given = params;
+    if (!session->stream && !open_session(session, refused, error))
+        return NULL;
+    gint64 id = ++session->calls;
+    gboolean answered = FALSE;
+    g_autoptr(json_t) message = json_pack("{s:s,s:I,s:s,s:O}", "jsonrpc", "2.0", "id",
+                                          (json_int_t)id, "method", method, "params", given);
+    json_t *result = peer_stream_send(session->stream, message, CALL_SECONDS, error)
+                         ? await_response(session, id, &answered, error)
+                         : NULL;
+    if (!result && !answered)
+        peer_session_clear(session);
+    if (refused && answered)
+        *refused = TRUE;
+    return result;
+}
+
+json_t *peer_call(PeerTarget to, const char *method, json_t *params, GError **error)
+{
+    g_auto(PeerSession) session = {.to = to};
+    return peer_session_call(&session, method, params, NULL, error);
+}

@@ -1,0 +1,5 @@
+agent_sources += files(
+  'audit.c',
+  'document.c',
+  'paths.c',
+)

@@ -1,0 +1,32 @@
+#include "agent/store/paths.h"
+
+#include "backend/wire/vocabulary.h"
+
+#include <glib.h>
+#include <string.h>
+
+int guest_path_number(const char *path, const char **rest)
+{
+    if (!g_str_has_prefix(path, GUEST_DOCUMENTS_FOLDER "/"))
+        return 0;
+    const char *digits = path + strlen(GUEST_DOCUMENTS_FOLDER "/");
+    size_t length = strspn(digits, "0123456789");
+    g_autofree char *text = g_strndup(digits, length);
+    guint64 number;
+    if (!g_ascii_string_to_unsigned(text, 10, GUEST_NUMBER_MIN, GUEST_NUMBER_MAX, &number,
+                                    NULL))
+        return 0;
+    *rest = digits + length;
+    return (int)number;
+}
+
+int guest_documents_number_of(const char *path)
+{
+    const char *rest;
+    return guest_path_number(path, &rest);
+}
+
+char *ha_guest_path(int number)
+{
+    return g_strdup_printf(HA_GUEST_FOLDER "/%d", number);
+}

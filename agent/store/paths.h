@@ -1,0 +1,31 @@
+/* store/paths - where things are in the store. Each kind of document has one module that writes
+ * it. The paths here are those that other modules read, too.
+ *
+ * What the store holds, and where that is described:
+ *
+ *   guest/NUMBER, .../gantry, .../definition   guest/documents.h
+ *   pool/NAME                                  guest/pools.h
+ *   nodes/NAME                                 cluster/nodes.h
+ *   cluster/settings                           cluster/settings.h
+ *   console/settings                           cluster/console_settings.h
+ *   role/user/NAME, role/group/NAME            rpc/roles.h
+ *   token/USER/NAME                            api/tokens.h
+ *   ha/guest/NUMBER                            ha/guest.h
+ *   ha/away/NAME                               ha/away.h
+ *   ha/node/NAME                               ha/maintenance.h
+ *   notify/NAME                                notify/notifier.h
+ *   schedule/NAME, .../NODE                    schedule/schedules.h
+ *   audit/...                                  audit.h
+ */
+#pragma once
+
+#define GUEST_DOCUMENTS_FOLDER "guest"
+#define HA_GUEST_FOLDER        "ha/guest"
+#define SCHEDULE_FOLDER        "schedule"
+
+/* guest/101/gantry -> 101, and "/gantry" in *rest; 0: it is no guest's path. */
+int guest_path_number(const char *path, const char **rest);
+int guest_documents_number_of(const char *path);
+
+/* The document that puts a guest under high availability. The caller frees it. */
+char *ha_guest_path(int number);

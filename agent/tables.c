@@ -1,0 +1,145 @@
+#include "agent/tables.h"
+
+#include "agent/guest/subject.h"
+#include "agent/guest/tasks.h"
+#include "agent/ha/manager.h"
+#include "agent/storage/catalog.h"
+
+/* One line for each file that defines handlers_NAME[]. */
+#define HANDLERS(TABLE)                                                                        \
+    TABLE(backup)                                                                              \
+    TABLE(backup_jobs)                                                                         \
+    TABLE(cluster)                                                                             \
+    TABLE(cluster_change)                                                                      \
+    TABLE(cluster_key)                                                                         \
+    TABLE(guest)                                                                               \
+    TABLE(ha)                                                                                  \
+    TABLE(left)                                                                                \
+    TABLE(move)                                                                                \
+    TABLE(needs)                                                                               \
+    TABLE(net)                                                                                 \
+    TABLE(node)                                                                                \
+    TABLE(node_setup)                                                                          \
+    TABLE(notify)                                                                              \
+    TABLE(pool)                                                                                \
+    TABLE(quorum_device)                                                                       \
+    TABLE(record)                                                                              \
+    TABLE(role)                                                                                \
+    TABLE(schedule)                                                                            \
+    TABLE(session)                                                                             \
+    TABLE(settings)                                                                            \
+    TABLE(storage)                                                                             \
+    TABLE(stream)                                                                              \
+    TABLE(task)                                                                                \
+    TABLE(token)
+
+/* One line for each file that defines NAME_task_kinds[]. */
+#define TASK_KINDS(TABLE)                                                                      \
+    TABLE(backup_all)                                                                          \
+    TABLE(backup_clean)                                                                        \
+    TABLE(backup_restore)                                                                      \
+    TABLE(backup_run)                                                                          \
+    TABLE(backup_verify)                                                                       \
+    TABLE(cluster)                                                                             \
+    TABLE(guest)                                                                               \
+    TABLE(guest_disk)                                                                          \
+    TABLE(ha)                                                                                  \
+    TABLE(move)                                                                                \
+    TABLE(net)                                                                                 \
+    TABLE(notify)                                                                              \
+    TABLE(sequence)                                                                            \
+    TABLE(volume)
+
+#define DECLARE_HANDLERS(name) extern const HandlerRow handlers_##name[];
+#define LIST_HANDLERS(name)    handlers_##name,
+HANDLERS(DECLARE_HANDLERS)
+const HandlerRow *const agent_handlers[] = {HANDLERS(LIST_HANDLERS) NULL};
+
+#define DECLARE_KINDS(name) extern const TaskKind name##_task_kinds[];
+#define LIST_KINDS(name)    name##_task_kinds,
+TASK_KINDS(DECLARE_KINDS)
+static const TaskKind *const task_kinds[] = {TASK_KINDS(LIST_KINDS) NULL};
+
+static const TaskKind *find_task_kind(const char *method)
+{
+    for (const TaskKind *const *table = task_kinds; *table; table++)
+        for (const TaskKind *kind = *table; kind->method; kind++)
+            if (g_str_equal(kind->method, method))
+                return kind;
+    return NULL;
+}
+
+/* ---- requests ---- */
+
+static RequestHandler find_handler(const char *method)
+{
+    for (const HandlerRow *const *table = agent_handlers; *table; table++)
+        for (const HandlerRow *row = *table; row->method; row++)
+            if (g_str_equal(row->method, method))
+                return row->handle;
+    return find_task_kind(method) ? task_start_serve : NULL;
+}
+
+static gboolean is_long(const char *method)
+{
+    const TaskKind *kind = find_task_kind(method);
+    return kind && kind->lane != TASK_LANE_POWER && kind->lane != TASK_LANE_PATIENT;
+}
+
+const RequestRoutes agent_routes = {find_handler, is_long};
+
+/* ---- tasks ---- */
+
+static void add_settings(const Agent *agent, json_t *settings)
+{
+    const AgentConfig *config = agent->config;
+    json_object_update_new(settings,
+                           guest_task_settings(&(GuestSettings){
+                               config->libvirt_uri, (const char *const *)config->lxc_paths}));
+    json_object_set_new(settings, "storages", storage_catalog(agent));
+}
+
+static void adapt_settings(json_t *settings, const char *task)
+{
+    storage_catalog_restrict(json_object_get(settings, "storages"), task);
+}
+
+static void set_task(Agent *agent, const char *object, const TaskInfo *task)
+{
+    guest_table_set_task(agent->guests, object, task ? task->id : NULL,
+                         task ? task->owner : NULL);
+}
+
+static gboolean refresh(Agent *agent, const char *object, void (*done)(gpointer user),
+                        gpointer user, GDestroyNotify release)
+{
+    return guest_table_look_then(agent->guests, object, done, user, release);
+}
+
+const TaskHooks agent_task_hooks = {.find = find_task_kind,
+                                    .add_settings = add_settings,
+                                    .adapt_settings = adapt_settings,
+                                    .find_subject = guest_find_subject,
+                                    .set_task = set_task,
+                                    .refresh = refresh};
+
+/* ---- the cluster ---- */
+
+static void on_nodes_lost(Agent *agent, GHashTable *nodes)
+{
+    if (agent->guests)
+        guest_table_set_lost(agent->guests, nodes);
+}
+
+static void on_left(Agent *agent)
+{
+    if (agent->guests)
+        guest_table_prune(agent->guests);
+}
+
+static gboolean may_leave(const Agent *agent, GError **error)
+{
+    return ha_manager_lets_leave(agent->ha, error);
+}
+
+const ClusterHooks agent_cluster_hooks = {on_nodes_lost, on_left, may_leave};
