@@ -1,8 +1,8 @@
 #include "agent/api/tokens.h"
 
 #include "agent/agent.h"
-#include "agent/cluster/document.h"
 #include "agent/rpc/handlers.h"
+#include "agent/store/document.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 

@@ -4,6 +4,7 @@
 #include "agent/backup/tasks.h"
 #include "agent/guest/creation.h"
 #include "agent/guest/documents.h"
+#include "agent/guest/guests.h"
 #include "agent/guest/pools.h"
 #include "agent/task/start.h"
 #include "backend/backup/name.h"

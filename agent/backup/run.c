@@ -2,9 +2,9 @@
 #include "agent/backup/place.h"
 #include "agent/backup/settings.h"
 #include "agent/backup/tasks.h"
+#include "agent/guest/subject.h"
 #include "agent/guest/tasks.h"
 #include "agent/task/ask.h"
-#include "agent/task/start.h"
 #include "backend/backup/name.h"
 #include "backend/guest/backup.h"
 #include "backend/guest/driver.h"
@@ -201,9 +201,10 @@ static gboolean recover(const TaskRequest *request, const json_t *note, const Jo
 
 static gboolean check(TaskStart *start, GError **error)
 {
-    if (!guest_answers(start->guest, error))
+    if (!guest_answers(guest_of_task(start), error))
         return FALSE;
-    g_autoptr(json_t) document = guest_table_document(start->agent->guests, start->guest);
+    g_autoptr(json_t) document =
+        guest_table_document(start->agent->guests, guest_of_task(start));
     (void)json_object_update_new(start->params,
                                  run_extras_json(&(RunExtras){.document = document}));
     return TRUE;

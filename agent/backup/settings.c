@@ -2,9 +2,9 @@
 
 #include "agent/agent.h"
 #include "agent/backup/tasks.h"
-#include "agent/cluster/document.h"
 #include "agent/schedule/schedules.h"
 #include "agent/storage/catalog.h"
+#include "agent/store/document.h"
 #include "agent/task/ask.h"
 #include "backend/backup/name.h"
 #include "backend/wire/error.h"

@@ -1,10 +1,10 @@
 #include "agent/guest/boot.h"
+#include "agent/guest/supervisor.h"
+#include "backend/store/store.h"
 
 #include "agent/core/alarms.h"
 #include "agent/core/inventory.h"
 #include "agent/guest/guests.h"
-#include "agent/ha/away.h"
-#include "agent/ha/manager.h"
 #include "agent/storage/catalog.h"
 #include "agent/task/board.h"
 #include "backend/storage/driver.h"
@@ -95,7 +95,7 @@ static void due_clear(gpointer data)
 static gboolean is_due(const Agent *agent, const Guest *guest, Due *due)
 {
     if (!guest || guest_state_is_active(guest_state(guest)) ||
-        guest_state(guest) == GUEST_STATE_TEMPLATE || ha_manager_has(agent->ha, guest))
+        guest_state(guest) == GUEST_STATE_TEMPLATE || agent->supervisor->has(agent, guest))
         return FALSE;
     g_autoptr(json_t) document = guest_table_document(agent->guests, guest);
     const json_t *startup = json_object_get(document, "startup");
@@ -279,8 +279,7 @@ static gboolean on_tick(gpointer user)
         boot->due = find_due(boot);
         save_due(boot);
     }
-    gboolean node_goes_down = access(HA_AWAY_MARK, F_OK) == 0;
-    if (!node_goes_down && !pauses(boot))
+    if (!boot->agent->supervisor->node_is_leaving() && !pauses(boot))
         start_next(boot);
     if (boot->due->len > 0)
         return G_SOURCE_CONTINUE;

@@ -1,10 +1,10 @@
 #include "agent/guest/copies.h"
+#include "agent/store/paths.h"
 
 #include "agent/cluster/cluster.h"
-#include "agent/cluster/document.h"
 #include "agent/core/alarms.h"
 #include "agent/guest/guests_private.h"
-#include "agent/ha/guest.h"
+#include "agent/store/document.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 

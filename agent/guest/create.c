@@ -1,8 +1,8 @@
 #include "agent/guest/creation.h"
 
+#include "agent/guest/bridge.h"
 #include "agent/guest/login.h"
 #include "agent/guest/tasks.h"
-#include "agent/net/bridges.h"
 #include "agent/storage/images.h"
 #include "backend/guest/cloud_init.h"
 #include "backend/guest/driver.h"
@@ -224,7 +224,7 @@ gboolean guest_create_run(const TaskRequest *request, const Job *job, json_t **r
     if (!(tree ? make_tree(&creation, error) : make_images(&creation, error)) ||
         !job_continue(job, error))
         return FALSE;
-    net_bridge_warn_of_nat(request->params, job);
+    guest_bridge_warn_of_nat(request->params, job);
     job_progress(job, -1, "writing its definition");
     const GuestWish wish = guest_creation_wish(&creation);
     if (!creation.driver->create(&creation.settings, &wish, job, error) ||

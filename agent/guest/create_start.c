@@ -1,9 +1,9 @@
 /* What a guest gets before the task that makes it: see create.h. */
 #include "agent/guest/create.h"
 
+#include "agent/guest/bridge.h"
 #include "agent/guest/configure.h"
 #include "agent/guest/guests.h"
-#include "agent/net/bridges.h"
 #include "agent/task/board.h"
 #include "agent/task/start.h"
 #include "backend/guest/driver.h"
@@ -125,7 +125,7 @@ static gboolean decide_create(Beginning *beginning, GError **error)
     const Request *request = beginning->request;
     json_t *params = beginning->params;
     (void)guest_kind_from_name(wire_get_string(params, "type", ""), &beginning->kind);
-    if (!net_bridge_resolve(params, TRUE, error))
+    if (!guest_bridge_resolve(params, TRUE, error))
         return FALSE;
     wire_method_fill(request->method, params);
     choose_addresses(beginning->kind, params);

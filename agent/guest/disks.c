@@ -1,8 +1,8 @@
 #include "agent/guest/disks.h"
+#include "agent/guest/subject.h"
 
 #include "agent/guest/creation.h"
 #include "agent/guest/unused.h"
-#include "agent/task/start.h"
 #include "backend/guest/disks.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
@@ -339,7 +339,7 @@ typedef struct {
 
 static gboolean check(TaskStart *start, GError **error)
 {
-    return guest_permits(start->guest, GUEST_ACT_DISK, error);
+    return guest_permits(guest_of_task(start), GUEST_ACT_DISK, error);
 }
 
 static void locks(const TaskInfo *info, GPtrArray *objects)

@@ -1,6 +1,6 @@
 #include "agent/guest/documents_private.h"
 
-#include "agent/cluster/document.h"
+#include "agent/store/document.h"
 #include "backend/wire/message.h"
 
 static gint by_number(gconstpointer a, gconstpointer b)

@@ -12,7 +12,7 @@
  * The store is the cluster's, the guests here are this node's. Each of the documents of a
  * guest is written by the node that has it, but for the second, which any may change; a
  * change of any of them has the revision that was read as its condition, so none is lost
- * unseen: see cluster/document.h.
+ * unseen: see store/document.h.
  *
  * A number is claimed by writing its document where there is none, so no two nodes ever get
  * the same. A guest has its number at once, though: the lowest that seems free here. When
@@ -26,13 +26,13 @@
  */
 #pragma once
 
+#include "agent/store/paths.h"
 #include "backend/store/store.h"
 #include "backend/wire/vocabulary.h"
 
 #include <jansson.h>
 
-#define GUEST_DEFINITION_MAX   STORE_DOCUMENT_MAX
-#define GUEST_DOCUMENTS_FOLDER "guest"
+#define GUEST_DEFINITION_MAX STORE_DOCUMENT_MAX
 
 typedef struct GuestDocuments GuestDocuments;
 
@@ -97,7 +97,7 @@ void guest_documents_prune(GuestDocuments *documents);
 /* Tags, notes and description as they are on disk: a new object, empty if there are none. */
 json_t *guest_documents_gantry(const GuestDocuments *documents, int number);
 
-/* Whether they are at the revision that params name, if they do; see cluster/document.h. */
+/* Whether they are at the revision that params name, if they do; see store/document.h. */
 gboolean guest_documents_check(const GuestDocuments *documents, int number,
                                const json_t *params, GError **error);
 guint64 guest_documents_revision(const GuestDocuments *documents, int number);
@@ -126,8 +126,6 @@ void guest_documents_set_files(GuestDocuments *documents, int number, const char
 json_t *guest_documents_all(const GuestDocuments *documents, const char *node);
 /* The one that has the number, whichever node has it, in the same form; or NULL. */
 json_t *guest_documents_find(const GuestDocuments *documents, int number);
-/* guest/101/gantry -> 101; 0: it is no guest's path. */
-int guest_documents_number_of(const char *path);
 /* The number of "vm/101", "101" or a name that is of one guest of another node, with that
  * node's name; else 0. */
 int guest_documents_elsewhere(const GuestDocuments *documents, const char *text, char **node);

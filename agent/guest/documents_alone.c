@@ -1,8 +1,8 @@
 /* What was said of guests while this node was alone, for when it has joined a cluster. */
 #include "agent/guest/documents_private.h"
 
-#include "agent/cluster/audit.h"
-#include "agent/cluster/document.h"
+#include "agent/store/audit.h"
+#include "agent/store/document.h"
 #include "backend/guest/driver.h"
 #include "backend/store/documents.h"
 #include "backend/wire/message.h"

@@ -59,8 +59,6 @@ void guest_owner_write(GuestDocuments *documents, GuestOwner *owner);
 
 /* documents_store.c: rest is "", "/gantry" or "/definition". */
 char *guest_path(int number, const char *rest);
-/* guest/101 -> 101; 0 when the path is another. */
-int guest_path_number(const char *path, const char **rest);
 const StoreDocument *guest_document_find(const GuestDocuments *documents, int number,
                                          const char *rest);
 /* A document without a node is from before there were clusters. */

@@ -1,7 +1,7 @@
 /* Where the store holds what of guests: paths, reading of all nodes' guests, deleting. */
 #include "agent/guest/documents_private.h"
 
-#include "agent/cluster/document.h"
+#include "agent/store/document.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -12,21 +12,6 @@ enum { PRUNED_MAX = 1000 /* guests in one transaction */ };
 char *guest_path(int number, const char *rest)
 {
     return g_strdup_printf(GUEST_DOCUMENTS_FOLDER "/%d%s", number, rest);
-}
-
-int guest_path_number(const char *path, const char **rest)
-{
-    if (!g_str_has_prefix(path, GUEST_DOCUMENTS_FOLDER "/"))
-        return 0;
-    const char *digits = path + strlen(GUEST_DOCUMENTS_FOLDER "/");
-    size_t length = strspn(digits, "0123456789");
-    g_autofree char *text = g_strndup(digits, length);
-    guint64 number;
-    if (!g_ascii_string_to_unsigned(text, 10, GUEST_NUMBER_MIN, GUEST_NUMBER_MAX, &number,
-                                    NULL))
-        return 0;
-    *rest = digits + length;
-    return (int)number;
 }
 
 const StoreDocument *guest_document_find(const GuestDocuments *documents, int number,
@@ -43,12 +28,6 @@ gboolean guest_document_is_here(const GuestDocuments *documents, const json_t *o
 }
 
 /* ---- of all nodes ---- */
-
-int guest_documents_number_of(const char *path)
-{
-    const char *rest;
-    return guest_path_number(path, &rest);
-}
 
 json_t *guest_documents_find(const GuestDocuments *documents, int number)
 {

@@ -1,10 +1,11 @@
 #include "agent/guest/left.h"
+#include "agent/guest/subject.h"
+#include "agent/store/paths.h"
 
 #include "agent/cluster/cluster.h"
 #include "agent/cluster/nodes.h"
 #include "agent/guest/guests_private.h"
 #include "agent/guest/tasks.h"
-#include "agent/ha/guest.h"
 #include "backend/guest/driver.h"
 #include "backend/guest/needs.h"
 #include "backend/wire/error.h"
@@ -120,10 +121,11 @@ gboolean guest_take_check(TaskStart *start, GError **error)
 {
     const GuestTable *table = start->agent->guests;
     const char *text = wire_get_string(start->params, "guest", "");
-    g_autoptr(json_t) other = start->guest ? NULL : find_other(table, text);
-    if (start->guest)
+    g_autoptr(json_t) other = guest_of_task(start) ? NULL : find_other(table, text);
+    if (guest_of_task(start))
         return wire_fail(error, WIRE_ERROR_STATE, "%s %s is a guest of %s already",
-                         start->guest->id, start->guest->summary->name, table->agent->node);
+                         guest_of_task(start)->id, guest_of_task(start)->summary->name,
+                         table->agent->node);
     if (!other) {
         (void)guest_table_resolve(table, text, error);
         return FALSE;

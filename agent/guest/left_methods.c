@@ -2,8 +2,8 @@
  * guests of a node that was lost. */
 #include "agent/guest/guests_private.h"
 #include "agent/guest/left.h"
-#include "agent/ha/guest.h"
 #include "agent/rpc/handlers.h"
+#include "agent/store/paths.h"
 #include "backend/guest/driver.h"
 #include "backend/guest/needs.h"
 #include "backend/wire/error.h"

@@ -1,9 +1,9 @@
 #include "agent/guest/marks.h"
+#include "agent/guest/subject.h"
 
 #include "agent/guest/guests.h"
+#include "agent/guest/task_needs.h"
 #include "agent/guest/tasks.h"
-#include "agent/task/needs.h"
-#include "agent/task/start.h"
 #include "backend/guest/driver.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
@@ -44,7 +44,7 @@ static gboolean is_off(const json_t *params)
 
 gboolean guest_template_check(TaskStart *start, GError **error)
 {
-    const Guest *guest = start->guest;
+    const Guest *guest = guest_of_task(start);
     if (!guest_permits(guest, GUEST_ACT_TEMPLATE, error))
         return FALSE;
     if (guest->template == is_off(start->params))
@@ -131,14 +131,14 @@ gboolean guest_turn_check(TaskStart *start, GError **error)
 {
     json_t *order = json_object_get(start->params, "order");
     json_t *delay = json_object_get(start->params, "delay");
-    if (!guest_permits(start->guest, GUEST_ACT_AUTOSTART, error))
+    if (!guest_permits(guest_of_task(start), GUEST_ACT_AUTOSTART, error))
         return FALSE;
     if (!order && !delay)
         return TRUE;
     if (!wire_get_boolean(start->params, "enable", FALSE))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "order",
                                "%s %s has no turn when it does not start with the node",
-                               start->guest->id, start->guest->summary->name);
+                               guest_of_task(start)->id, guest_of_task(start)->summary->name);
     json_object_set_new(start->params, "startup",
                         json_pack("{s:I,s:I}", "order", (json_int_t)json_integer_value(order),
                                   "delay", (json_int_t)json_integer_value(delay)));

@@ -1,5 +1,6 @@
 agent_sources += files(
   'boot.c',
+  'bridge.c',
   'clone.c',
   'configure.c',
   'copies.c',
@@ -27,9 +28,11 @@ agent_sources += files(
   'pools.c',
   'removal.c',
   'reports.c',
+  'sequence.c',
   'show.c',
   'stop_all.c',
   'stored.c',
+  'subject.c',
   'tasks.c',
   'unused.c',
   'volumes.c',

@@ -1,6 +1,7 @@
 /* guest.*: asked of the driver in a worker, done by it in a task. */
 #include "agent/agent.h"
 #include "agent/core/figure.h"
+#include "agent/core/inventory.h"
 #include "agent/guest/configure.h"
 #include "agent/guest/create.h"
 #include "agent/guest/disks.h"

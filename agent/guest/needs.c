@@ -3,8 +3,8 @@
 #include "agent/cluster/cluster.h"
 #include "agent/cluster/nodes.h"
 #include "agent/guest/guests.h"
-#include "agent/move/place.h"
-#include "agent/move/route.h"
+#include "agent/peer/purpose.h"
+#include "agent/peer/session.h"
 #include "agent/storage/catalog.h"
 #include "backend/guest/driver.h"
 #include "backend/peer/book.h"
@@ -225,7 +225,7 @@ static gboolean ask_store(const ClusterNeeds *self, const GuestNeedsQuestion *qu
  * read-only, or dead) both words are empty, and the other node takes the path for its own. */
 static void probe_make(const char *path, json_t *directories, json_t *probes)
 {
-    g_autofree char *one = move_id_new(), *two = move_id_new();
+    g_autofree char *one = peer_id_new(), *two = peer_id_new();
     g_autofree char *probe = g_strconcat(PROBE, one, two, NULL);
     gboolean avoided = guest_needs_avoids(path);
     g_autofree char *directory = !avoided && g_file_test(path, G_FILE_TEST_IS_DIR)
@@ -258,18 +258,17 @@ static gboolean ask_node(const ClusterNeeds *self, const PeerBook *book, const c
                          const GuestNeedsQuestion *question, const json_t *asked,
                          GPtrArray *users, GError **error)
 {
-    const TaskRequest request = {.owner = self->person};
-    const MoveRoute route = {.request = &request,
-                             .own = self->node,
-                             .node = (char *)(gintptr)node,
-                             .port = self->port,
-                             .book = (PeerBook *)(gintptr)book};
+    const PeerTarget to = {.book = book,
+                           .own = self->node,
+                           .node = node,
+                           .port = self->port,
+                           .person = self->person};
     json_t *params = json_copy((json_t *)(gintptr)asked);
     if (question->native && g_strcmp0(question->beside, node) == 0) {
         json_object_set_new(params, "kind", json_string(guest_kind_name(question->kind)));
         json_object_set_new(params, "native", wire_string(question->native));
     }
-    g_autoptr(json_t) answer = move_route_call(&route, "migration.needs", params, error);
+    g_autoptr(json_t) answer = peer_call(to, "migration.needs", params, error);
     const json_t *theirs = json_object_get(answer, "users");
     if (!answer)
         return FALSE;

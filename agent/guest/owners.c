@@ -1,7 +1,7 @@
 /* Who of this node's guests has which number, and the claims of numbers in the store. */
 #include "agent/guest/documents_private.h"
 
-#include "agent/cluster/document.h"
+#include "agent/store/document.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 

@@ -1,9 +1,9 @@
 #include "agent/guest/pools.h"
 
-#include "agent/cluster/document.h"
 #include "agent/guest/guests.h"
 #include "agent/rpc/audit.h"
 #include "agent/rpc/handlers.h"
+#include "agent/store/document.h"
 #include "backend/wire/error.h"
 #include "conf/schema.h"
 

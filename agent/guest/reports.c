@@ -1,11 +1,11 @@
 /* What the drivers say: guests that come, change and go, figures, and their own health. */
 #include "agent/guest/guests_private.h"
+#include "agent/guest/supervisor.h"
 
 #include "agent/core/alarms.h"
 #include "agent/core/events.h"
 #include "agent/core/inventory.h"
-#include "agent/ha/manager.h"
-#include "agent/node/history.h"
+#include "agent/history/history.h"
 
 #include <string.h>
 
@@ -85,7 +85,7 @@ static void on_changed(const GuestSummary *summary, gpointer user)
     GuestTableDriver *driver = user;
     GuestTable *table = driver->table;
     Guest *guest = g_hash_table_lookup(table->by_native, summary->native);
-    if (!guest && ha_manager_takes_leftover(table->agent->ha, summary))
+    if (!guest && table->agent->supervisor->takes_leftover(table->agent, summary))
         return;
     if (!guest) {
         guest = add_guest(table, driver->driver, summary);

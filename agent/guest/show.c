@@ -1,9 +1,9 @@
 /* What the inventory shows of guests. */
 #include "agent/guest/guests_private.h"
+#include "agent/guest/supervisor.h"
 
 #include "agent/core/figure.h"
 #include "agent/core/inventory.h"
-#include "agent/ha/manager.h"
 #include "backend/wire/message.h"
 
 #include <math.h>
@@ -39,7 +39,7 @@ static json_t *summary_json(const GuestTable *table, Guest *guest)
     json_object_set_new(fields, "task", work ? wire_string(work->task) : json_null());
     const char *pool = wire_get_string(gantry, "pool", "");
     json_object_set_new(fields, "pool", *pool ? wire_string(pool) : json_null());
-    const char *ha = ha_manager_state(table->agent->ha, guest);
+    const char *ha = table->agent->supervisor->state(table->agent, guest);
     json_object_set_new(fields, "ha", ha ? json_string(ha) : json_null());
     json_t *tags = json_object_get(gantry, "tags");
     json_object_set_new(fields, "tags", tags ? json_incref(tags) : json_array());
@@ -48,7 +48,7 @@ static json_t *summary_json(const GuestTable *table, Guest *guest)
 
 void guest_publish(GuestTable *table, Guest *guest)
 {
-    if (ha_manager_hides(table->agent->ha, guest)) {
+    if (table->agent->supervisor->hides(table->agent, guest)) {
         inventory_remove(table->agent->inventory, OBJECT_GUEST, guest->id);
         return;
     }

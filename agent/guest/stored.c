@@ -2,7 +2,7 @@
 #include "agent/guest/guests_private.h"
 
 #include "agent/cluster/cluster.h"
-#include "agent/node/history.h"
+#include "agent/history/history.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 

@@ -1,17 +1,17 @@
 #include "agent/guest/tasks.h"
+#include "agent/guest/subject.h"
+#include "agent/guest/supervisor.h"
 
+#include "agent/guest/bridge.h"
 #include "agent/guest/configure.h"
 #include "agent/guest/create.h"
 #include "agent/guest/delete.h"
 #include "agent/guest/left.h"
 #include "agent/guest/marks.h"
-#include "agent/ha/keeper_client.h"
-#include "agent/ha/manager.h"
-#include "agent/net/bridges.h"
+#include "agent/guest/task_needs.h"
 #include "agent/storage/catalog.h"
-#include "agent/task/needs.h"
-#include "agent/task/start.h"
 #include "backend/guest/driver.h"
+#include "backend/ha/keeper_client.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -151,7 +151,8 @@ static gboolean name_is_free(const TaskStart *start, GError **error)
 {
     const char *name = wire_get_string(start->params, "name", "");
     const Guest *other = guest_table_resolve(start->agent->guests, name, NULL);
-    if (!other || other == start->guest || other->driver != start->guest->driver)
+    if (!other || other == guest_of_task(start) ||
+        other->driver != guest_of_task(start)->driver)
         return TRUE;
     return wire_fail_field(error, WIRE_ERROR_PARAMS, "name", "the name %s is taken by %s", name,
                            other->id);
@@ -161,14 +162,14 @@ static gboolean name_is_free(const TaskStart *start, GError **error)
  * driver looks again, with the state that the guest then has. */
 static gboolean check_act(TaskStart *start, GError **error)
 {
-    const Guest *guest = start->guest;
+    const Guest *guest = guest_of_task(start);
     const char *confirm = wire_get_string(start->params, "confirm", NULL);
     GuestAct act;
     if (!guest_act_from_name(strchr(start->kind->method, '.') + 1, &act))
         return wire_fail(error, WIRE_ERROR_INTERNAL, "%s is not an act", start->kind->method);
     /* High availability first: it would start again what is stopped to be deleted. */
     if (((act == GUEST_ACT_DELETE || act == GUEST_ACT_RENAME) &&
-         !ha_manager_lets_go(start->agent->ha, guest, error)) ||
+         !start->agent->supervisor->lets_go(start->agent, guest, error)) ||
         !guest_permits(guest, act, error) ||
         (act == GUEST_ACT_START &&
          !guest_runs_nowhere_else(start->agent->guests, guest, error)) ||
@@ -183,13 +184,14 @@ static gboolean check_act(TaskStart *start, GError **error)
 
 static gboolean check_delete(TaskStart *start, GError **error)
 {
-    return start->guest ? check_act(start, error) : guest_left_check_delete(start, error);
+    return guest_of_task(start) ? check_act(start, error)
+                                : guest_left_check_delete(start, error);
 }
 
 /* Of two who change it at once the second is told. */
 static gboolean is_unchanged(const TaskStart *start, GError **error)
 {
-    const Guest *guest = start->guest;
+    const Guest *guest = guest_of_task(start);
     const char *digest = wire_get_string(start->params, "digest", NULL);
     g_autofree char *now =
         g_strdup_printf("%016" G_GINT64_MODIFIER "x", guest->summary->definition);
@@ -208,19 +210,19 @@ static gboolean check_define(TaskStart *start, GError **error)
 
 static gboolean check_device(TaskStart *start, GError **error)
 {
-    return guest_permits(start->guest, GUEST_ACT_CONFIGURE, error) &&
-           net_bridge_resolve(start->params, FALSE, error) &&
+    return guest_permits(guest_of_task(start), GUEST_ACT_CONFIGURE, error) &&
+           guest_bridge_resolve(start->params, FALSE, error) &&
            guest_configure_prepare(start->params, error);
 }
 
 static gboolean check_new_nic(TaskStart *start, GError **error)
 {
-    return net_bridge_resolve(start->params, TRUE, error) && check_device(start, error);
+    return guest_bridge_resolve(start->params, TRUE, error) && check_device(start, error);
 }
 
 static gboolean check_configure(TaskStart *start, GError **error)
 {
-    const Guest *guest = start->guest;
+    const Guest *guest = guest_of_task(start);
     if (json_object_size(start->params) > (json_object_get(start->params, "digest") ? 2U : 1U))
         return is_unchanged(start, error) && check_device(start, error);
     return wire_fail(error, WIRE_ERROR_PARAMS, "%s %s: say what is to change, as --memory=4G",
@@ -247,10 +249,10 @@ static void end_rename(Agent *agent, const TaskInfo *info)
 /* One that high availability keeps restarting can be stopped between two starts, too. */
 static gboolean check_stop(TaskStart *start, GError **error)
 {
-    if (!ha_manager_wants(start->agent->ha, start->guest))
+    if (!start->agent->supervisor->wants(start->agent, guest_of_task(start)))
         return check_act(start, error);
     json_object_set_new(start->params, "managed", json_true());
-    return guest_answers(start->guest, error);
+    return guest_answers(guest_of_task(start), error);
 }
 
 static gboolean run_stop(const TaskRequest *request, const Job *job, json_t **result,
@@ -272,12 +274,12 @@ static gboolean run_stop(const TaskRequest *request, const Job *job, json_t **re
 
 static void note_start(Agent *agent, const TaskInfo *info)
 {
-    ha_manager_note_wish(agent->ha, info, TRUE);
+    agent->supervisor->power_task(agent, info, TRUE);
 }
 
 static void note_stop(Agent *agent, const TaskInfo *info)
 {
-    ha_manager_note_wish(agent->ha, info, FALSE);
+    agent->supervisor->power_task(agent, info, FALSE);
 }
 
 static const char *const patient[] = {"guest.shutdown", "guest.reboot", "ha.start", NULL};

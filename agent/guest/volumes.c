@@ -1,8 +1,8 @@
 #include "agent/guest/volumes.h"
 
+#include "agent/guest/task_needs.h"
 #include "agent/guest/tasks.h"
 #include "agent/storage/catalog.h"
-#include "agent/task/needs.h"
 #include "backend/storage/files.h"
 #include "backend/storage/image.h"
 #include "backend/wire/error.h"

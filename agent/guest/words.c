@@ -1,7 +1,7 @@
 /* What the store holds of one guest beside its number: Gantry's own words, the definition. */
 #include "agent/guest/documents_private.h"
 
-#include "agent/cluster/document.h"
+#include "agent/store/document.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 

@@ -1,9 +1,9 @@
 #include "agent/ha/away.h"
 
 #include "agent/agent.h"
-#include "agent/cluster/document.h"
 #include "agent/cluster/settings.h"
 #include "agent/ha/manager.h"
+#include "agent/store/document.h"
 
 #include <fcntl.h>
 #include <unistd.h>

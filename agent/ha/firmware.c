@@ -7,10 +7,10 @@
  * node saved them, stamp tells whether its files are still those, and data is compressed by
  * zlib, in base64. The node that gets the guest puts them in their places before it defines it.
  * They hold keys, so they go through no task's parameters and no method's answer. */
-#include "agent/cluster/document.h"
 #include "agent/core/events.h"
 #include "agent/guest/documents.h"
 #include "agent/ha/manager_private.h"
+#include "agent/store/document.h"
 #include "backend/guest/file.h"
 #include "backend/wire/error.h"
 

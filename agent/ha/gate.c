@@ -1,9 +1,9 @@
 #include "agent/ha/gate.h"
 
-#include "agent/ha/keeper.h"
-#include "agent/ha/keeper_client.h"
 #include "agent/ha/roll.h"
 #include "agent/task/ask.h"
+#include "backend/ha/keeper.h"
+#include "backend/ha/keeper_client.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "conf/agent.h"
@@ -63,19 +63,6 @@ int ha_gate_main(int argc, char **argv)
 
 /* ---- a person's word ---- */
 
-static char *mark_of(const char *native)
-{
-    g_autofree char *sum = g_compute_checksum_for_string(G_CHECKSUM_SHA256, native, -1);
-    return g_strdup_printf(KEEPER_DIRECTORY "/open-%s", sum);
-}
-
-gboolean ha_gate_is_open(const char *native)
-{
-    struct stat status;
-    g_autofree char *mark = mark_of(native);
-    return stat(mark, &status) == 0 && time(NULL) < status.st_mtime + HA_GATE_OPEN;
-}
-
 /* By its name, its identifier, or its native one. */
 static char *find_native(const char *text, GError **error)
 {
@@ -105,7 +92,7 @@ int ha_gate_open_main(int argc, char **argv)
         return 2;
     }
     g_autofree char *native = find_native(argv[1], &error);
-    g_autofree char *mark = native ? mark_of(native) : NULL;
+    g_autofree char *mark = native ? ha_gate_mark(native) : NULL;
     if (mark)
         (void)g_file_set_contents(mark, "", 0, &error);
     if (error) {

@@ -12,13 +12,9 @@
 
 #include <glib.h>
 
-#define HA_GATE_OPEN 600 /* s */
-
 /* As keeper_lets_start(). This node's keeper may just be hearing that it may run the guest,
  * which comes from another one: it is asked again for two seconds. */
 gboolean ha_gate_await(const char *native, GError **error);
-/* By a person's word. */
-gboolean ha_gate_is_open(const char *native);
 
 int ha_gate_main(int argc, char **argv);
 int ha_gate_open_main(int argc, char **argv);

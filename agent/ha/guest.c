@@ -1,6 +1,6 @@
 #include "agent/ha/guest.h"
 
-#include "agent/cluster/document.h"
+#include "agent/store/document.h"
 #include "backend/wire/message.h"
 
 #include <stdlib.h>
@@ -15,11 +15,6 @@ int ha_guest_number(const char *path)
                                     NULL))
         return 0;
     return (int)number;
-}
-
-char *ha_guest_path(int number)
-{
-    return g_strdup_printf(HA_GUEST_FOLDER "/%d", number);
 }
 
 static json_t *read_names(const json_t *object, const char *key)

@@ -16,12 +16,11 @@
  */
 #pragma once
 
+#include "agent/store/paths.h"
 #include "backend/store/store.h"
 #include "backend/wire/vocabulary.h"
 
 #include <jansson.h>
-
-#define HA_GUEST_FOLDER "ha/guest"
 
 typedef struct {
     int number;
@@ -46,7 +45,6 @@ typedef struct {
 
 /* ha/guest/101 -> 101; 0: it is another path. */
 int ha_guest_number(const char *path);
-char *ha_guest_path(int number);
 /* NULL when it is not understood. */
 HaGuestDocument *ha_guest_read(const StoreDocument *document);
 void ha_guest_free(gpointer guest);

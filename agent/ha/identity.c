@@ -6,11 +6,11 @@
  * remembers under which number it held each. Any other container at that path is a namesake:
  * it is left alone, and the guest is not placed beside it. */
 #include "agent/cluster/cluster.h"
-#include "agent/cluster/document.h"
 #include "agent/core/alarms.h"
 #include "agent/guest/documents.h"
 #include "agent/ha/leftover.h"
 #include "agent/ha/manager_private.h"
+#include "agent/store/document.h"
 #include "backend/wire/error.h"
 
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "agent/ha/keeper.h"
+#include "backend/ha/keeper.h"
 
 #include "agent/ha/keeper_private.h"
 #include "backend/wire/message.h"

@@ -1,7 +1,7 @@
 #include "agent/ha/maintenance.h"
 
 #include "agent/agent.h"
-#include "agent/cluster/document.h"
+#include "agent/store/document.h"
 #include "backend/wire/error.h"
 
 #include <string.h>

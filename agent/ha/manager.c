@@ -1,18 +1,18 @@
 #include "agent/ha/manager_private.h"
 
 #include "agent/cluster/cluster.h"
-#include "agent/cluster/document.h"
 #include "agent/cluster/nodes.h"
 #include "agent/cluster/store.h"
 #include "agent/core/events.h"
 #include "agent/guest/documents.h"
 #include "agent/ha/away.h"
 #include "agent/ha/guest.h"
-#include "agent/ha/keeper_client.h"
 #include "agent/ha/members.h"
 #include "agent/ha/reach.h"
 #include "agent/ha/warnings.h"
 #include "agent/storage/catalog.h"
+#include "agent/store/document.h"
+#include "backend/ha/keeper_client.h"
 #include "backend/wire/error.h"
 
 #include <stdlib.h>

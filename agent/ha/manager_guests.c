@@ -1,7 +1,7 @@
 /* What people and tasks ask of the manager, a guest at a time. */
-#include "agent/cluster/document.h"
 #include "agent/ha/manager_private.h"
 #include "agent/ha/reach.h"
+#include "agent/store/document.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 

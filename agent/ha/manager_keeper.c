@@ -2,7 +2,7 @@
 #include "agent/ha/manager_private.h"
 
 #include "agent/ha/away.h"
-#include "agent/ha/keeper_client.h"
+#include "backend/ha/keeper_client.h"
 #include "backend/wire/message.h"
 
 /* It would take a namesake for the guest, refuse its start and kill it. */

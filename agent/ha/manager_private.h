@@ -3,10 +3,10 @@
 #pragma once
 
 #include "agent/ha/guest.h"
-#include "agent/ha/keeper_client.h"
 #include "agent/ha/lease_time.h"
 #include "agent/ha/manager.h"
 #include "agent/ha/roll.h"
+#include "backend/ha/keeper_client.h"
 #include "backend/ha/plan.h"
 
 #define HA_PATIENCE        10 /* s, for a lease */

@@ -1,12 +1,12 @@
 /* The cluster as the planner sees it (backend/ha/plan.h), and what this node tells the others
  * for theirs. */
 #include "agent/cluster/cluster.h"
-#include "agent/cluster/document.h"
 #include "agent/cluster/nodes.h"
 #include "agent/cluster/store.h"
 #include "agent/ha/away.h"
 #include "agent/ha/maintenance.h"
 #include "agent/ha/manager_private.h"
+#include "agent/store/document.h"
 #include "backend/wire/error.h"
 
 #include <math.h>

@@ -1,7 +1,7 @@
 #include "agent/ha/members.h"
 
-#include "agent/ha/keeper.h"
 #include "backend/corosync/files.h"
+#include "backend/ha/keeper.h"
 #include "backend/peer/ring.h"
 #include "backend/wire/message.h"
 

@@ -9,7 +9,6 @@ agent_sources += files(
   'guest.c',
   'health.c',
   'identity.c',
-  'keeper_client.c',
   'lease_time.c',
   'leave.c',
   'leftover.c',
@@ -24,6 +23,7 @@ agent_sources += files(
   'reach.c',
   'roll.c',
   'methods.c',
+  'supervisor.c',
   'tasks.c',
   'warnings.c',
 )

@@ -1,7 +1,7 @@
 #include "agent/ha/reach.h"
 
 #include "agent/cluster/cluster.h"
-#include "agent/move/route.h"
+#include "agent/peer/session.h"
 #include "backend/wire/message.h"
 
 enum { DEADLINE = 60000, DEFINITION_PATIENCE = 15000, ASK_EVERY = 200 }; /* ms */
@@ -40,14 +40,14 @@ static void note_answer(json_t *lacks, const char *node, const json_t *answer)
 
 /* NULL when the node does not answer. A guest that was made a moment ago has no definition in
  * that node's store yet, and the node can't judge the guest before the definition has come. */
-static json_t *ask_node(const MoveRoute *route, const Question *question, gint64 until)
+static json_t *ask_node(PeerTarget to, const Question *question, gint64 until)
 {
     for (;;) {
         json_t *params =
             json_pack("{s:o,s:b}", "node", wire_string(question->own), "managed", TRUE);
         if (question->guest)
             json_object_set_new(params, "guest", wire_string(question->guest));
-        json_t *answer = move_route_call(route, "recovery.look", params, NULL);
+        json_t *answer = peer_call(to, "recovery.look", params, NULL);
         if (!answer || !question->guest || g_get_monotonic_time() > until)
             return answer;
         const json_t *guest =
@@ -62,18 +62,18 @@ static json_t *ask_node(const MoveRoute *route, const Question *question, gint64
 static gpointer run(gpointer data, GError **error)
 {
     const Question *question = data;
-    const TaskRequest request = {.owner = "ha"};
+
     g_autoptr(PeerBook) book = peer_book_read(error);
     gint64 until = g_get_monotonic_time() + DEFINITION_PATIENCE * G_TIME_SPAN_MILLISECOND;
     json_t *lacks = book ? json_object() : NULL;
     for (guint i = 0; book && i < question->nodes->len; i++) {
-        const MoveRoute route = {.request = &request,
-                                 .own = question->own,
-                                 .node = question->nodes->pdata[i],
-                                 .port = question->port,
-                                 .book = book};
-        g_autoptr(json_t) answer = ask_node(&route, question, until);
-        note_answer(lacks, route.node, answer);
+        const PeerTarget to = {.person = "ha",
+                               .own = question->own,
+                               .node = question->nodes->pdata[i],
+                               .port = question->port,
+                               .book = book};
+        g_autoptr(json_t) answer = ask_node(to, question, until);
+        note_answer(lacks, to.node, answer);
     }
     return lacks;
 }

@@ -10,15 +10,6 @@ struct HaRoll {
     char *wished;
 };
 
-static gboolean has_line(const char *text, const char *line)
-{
-    gsize length = strlen(line);
-    for (const char *at = text; (at = strstr(at, line)); at += length)
-        if ((at == text || at[-1] == '\n') && at[length] == '\n')
-            return TRUE;
-    return FALSE;
-}
-
 static gpointer run(gpointer text, GError **error)
 {
     (void)g_file_set_contents_full(HA_ROLL, text, -1,
@@ -77,18 +68,12 @@ void ha_roll_set(HaRoll *roll, const GPtrArray *natives)
 
 gboolean ha_roll_holds(const HaRoll *roll, const char *native)
 {
-    return roll->written && has_line(roll->written, native);
+    return roll->written && ha_roll_text_has(roll->written, native);
 }
 
 GStrv ha_roll_list(const HaRoll *roll)
 {
     return g_strsplit(roll->written, "\n", -1);
-}
-
-gboolean ha_roll_has(const char *native)
-{
-    g_autofree char *text = NULL;
-    return g_file_get_contents(HA_ROLL, &text, NULL, NULL) && has_line(text, native);
 }
 
 HaRoll *ha_roll_new(Agent *agent)

@@ -12,8 +12,7 @@
 #pragma once
 
 #include "agent/agent.h"
-
-#define HA_ROLL "/var/lib/gantry/ha-guests"
+#include "backend/ha/marks.h"
 
 typedef struct HaRoll HaRoll;
 
@@ -25,6 +24,3 @@ void ha_roll_set(HaRoll *roll, const GPtrArray *natives);
 GStrv ha_roll_list(const HaRoll *roll);
 /* It stands there, on the disk. */
 gboolean ha_roll_holds(const HaRoll *roll, const char *native);
-
-/* The same of the file as it is, for other processes. */
-gboolean ha_roll_has(const char *native);

@@ -18,7 +18,7 @@ enum {
 static void peer_free(gpointer data)
 {
     DrainPeer *peer = data;
-    move_session_clear(&peer->session);
+    peer_session_clear(&peer->session);
     move_route_clear(&peer->route);
     g_free(peer);
 }
@@ -94,10 +94,10 @@ json_t *drain_call(Drain *drain, const char *node, const char *method, json_t *p
             peer_free(peer);
             return NULL;
         }
-        peer->session.route = &peer->route;
+        peer->session.to = move_route_target(&peer->route);
         g_hash_table_insert(drain->peers, g_strdup(node), peer);
     }
-    return move_session_call(&peer->session, method, params, refused, error);
+    return peer_session_call(&peer->session, method, params, refused, error);
 }
 
 json_t *drain_wish(const Drain *drain, const DrainGuest *guest)

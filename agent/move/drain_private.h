@@ -29,7 +29,7 @@ typedef struct {
 
 typedef struct {
     MoveRoute route;
-    MoveSession session;
+    PeerSession session;
 } DrainPeer;
 
 typedef struct {
@@ -45,7 +45,7 @@ typedef struct {
 } Drain;
 
 /* drain.c */
-/* Calls the agent of a node, this one's too; steals params. See move_session_call(). */
+/* Calls the agent of a node, this one's too; steals params. See peer_session_call(). */
 json_t *drain_call(Drain *drain, const char *node, const char *method, json_t *params,
                    gboolean *refused, GError **error);
 /* migration.send's for a guest, but for plan. */

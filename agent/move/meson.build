@@ -1,6 +1,7 @@
 # Guests on their way from one node to another.
-move_deps = [peer, guest, job, membership, task]
+move_deps = [peer_client, guest, job, membership, task]
 move_lib = static_library('move',
+  '../guest/task_needs.c',
   'calls.c',
   'drain.c',
   'drain_list.c',
@@ -8,7 +9,6 @@ move_lib = static_library('move',
   'drain_plan.c',
   'file.c',
   'place.c',
-  'purpose.c',
   'reception.c',
   'route.c',
   'source.c',
@@ -18,6 +18,7 @@ move_lib = static_library('move',
   include_directories: root_inc, dependencies: move_deps)
 move = declare_dependency(link_with: move_lib, dependencies: move_deps)
 agent_sources += files(
+  'connection.c',
   'methods.c',
   'tasks.c',
 )

@@ -6,7 +6,6 @@
 #include "agent/rpc/handlers.h"
 #include "agent/storage/catalog.h"
 #include "agent/task/board.h"
-#include "agent/task/kinds.h"
 #include "agent/task/start.h"
 #include "backend/guest/driver.h"
 #include "backend/wire/error.h"
@@ -41,7 +40,8 @@ static void serve_cancel(Request *request)
     TaskEngine *engine = task_board_engine(request->agent->tasks);
     const char *id = wire_get_string(request->params, "task", "");
     const TaskInfo *task = task_engine_find(engine, id);
-    const TaskKind *kind = task ? task_kind_find(task->method) : NULL;
+    const TaskKind *kind =
+        task ? task_board_hooks(request->agent->tasks)->find(task->method) : NULL;
     if (task && !(kind && kind->peers_cancel))
         wire_error_set_field(&error, WIRE_ERROR_NOT_ALLOWED, "task", "%s moves no guest", id);
     else
@@ -193,7 +193,7 @@ static void serve_receive(Request *request)
 {
     GError *error = NULL;
     g_autoptr(MoveOffer) offer = read_offer(request, &error);
-    if (offer && !move_id_is_valid(offer->id))
+    if (offer && !peer_id_is_valid(offer->id))
         wire_error_set_field(&error, WIRE_ERROR_PARAMS, "offer", "the move has no identifier");
     if (!offer || error) {
         request_fail(request, error);

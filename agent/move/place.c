@@ -7,41 +7,13 @@
 #include <fcntl.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/random.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
 
-enum { ID_BYTES = 6, NAME_MAX_BYTES = 80 };
-
 #define QEMU   "qemu"
 #define MEMORY "memory"
 #define DISKS  "disks"
-
-char *move_id_new(void)
-{
-    guint8 bytes[ID_BYTES];
-    if (getrandom(bytes, sizeof bytes, 0) != sizeof bytes)
-        abort(); /* the kernel always has that much */
-    GString *id = g_string_new(NULL);
-    for (size_t i = 0; i < sizeof bytes; i++)
-        g_string_append_printf(id, "%02x", bytes[i]);
-    return g_string_free(id, FALSE);
-}
-
-gboolean move_id_is_valid(const char *id)
-{
-    return id && strlen(id) == (size_t)2 * ID_BYTES &&
-           strspn(id, "0123456789abcdef") == (size_t)2 * ID_BYTES;
-}
-
-gboolean move_socket_is_valid(const char *name)
-{
-    size_t length = name ? strlen(name) : 0;
-    return length > 0 && length <= NAME_MAX_BYTES && *name != '.' &&
-           strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-") ==
-               length;
-}
 
 /* By what move_place_socket() makes of a kind. */
 static gboolean is_of_qemu(const char *name)
@@ -59,9 +31,9 @@ char *move_place_socket(const char *kind, const char *guest)
 {
     g_autofree char *name = g_strdup_printf("%s.tunnelmigrate.dest.%s", kind, guest);
     size_t room = sizeof(((struct sockaddr_un *)0)->sun_path) - strlen(MOVE_DIRECTORY) -
-                  (size_t)2 * ID_BYTES - strlen(QEMU) - 4;
-    return move_socket_is_valid(name) && strlen(name) <= room ? g_steal_pointer(&name)
-                                                              : g_strdup(kind);
+                  (size_t)2 * PEER_ID_BYTES - strlen(QEMU) - 4;
+    return peer_socket_name_is_valid(name) && strlen(name) <= room ? g_steal_pointer(&name)
+                                                                   : g_strdup(kind);
 }
 
 gboolean move_place_make(const char *id, uid_t uid, gid_t gid, GError **error)

@@ -14,17 +14,13 @@
  */
 #pragma once
 
+#include "agent/peer/purpose.h"
+
 #include <glib.h>
 #include <sys/types.h>
 
 #define MOVE_DIRECTORY "/run/libvirt/gantry"
 #define MOVE_DOOR      "control"
-
-/* A new one, random. Caller frees. */
-char *move_id_new(void);
-gboolean move_id_is_valid(const char *id);
-/* A name of a socket: letters, digits, dot, dash, underscore; 1 to 80. */
-gboolean move_socket_is_valid(const char *name);
 
 /* Paths; caller frees. id and name (NULL: the directory) must be valid. */
 char *move_place_path(const char *id, const char *name);

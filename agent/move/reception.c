@@ -407,9 +407,9 @@ static gboolean is_agreed(const Reception *reception, GError **error)
 /* The source tells QEMU where to listen, and the preview names the place itself. */
 static gboolean admit_preview(const Reception *reception, GError **error)
 {
-    g_auto(MoveSession) session = {.route = &reception->route};
+    g_auto(PeerSession) session = {.to = move_route_target(&reception->route)};
     gboolean preview;
-    return move_session_is_preview(&session, &preview, error) &&
+    return peer_session_is_preview(&session, &preview, error) &&
            (!preview || move_place_share(reception->offer->id, reception->gid, error));
 }
 
@@ -432,7 +432,7 @@ static json_t *do_file(Reception *reception, const json_t *command, GError **err
 {
     const char *target = wire_get_string(command, "target", NULL);
     const MovePlace *place = move_verdict_find(reception->verdict, target);
-    if (!place || !place->copy || !move_socket_is_valid(target))
+    if (!place || !place->copy || !peer_socket_name_is_valid(target))
         return wire_fail_null(error, WIRE_ERROR_PARAMS,
                               "there is no disk to copy of that name");
     if (move_target_goes_along(target) && !reception_put_aside(reception, place->path, error))
@@ -580,7 +580,7 @@ static gboolean reception_open(Reception *reception, const TaskRequest *request,
                              .control = -1,
                              .input = g_string_new(NULL)};
     reception->offer = move_offer_parse(text, strlen(text), error);
-    if (reception->offer && !move_id_is_valid(reception->offer->id)) {
+    if (reception->offer && !peer_id_is_valid(reception->offer->id)) {
         g_clear_pointer(&reception->offer, move_offer_free);
         wire_error_set(error, WIRE_ERROR_PARAMS, "the move has no identifier");
     }

@@ -1,12 +1,9 @@
 #include "agent/move/route.h"
 
-#include "agent/move/purpose.h"
-#include "agent/task/needs.h"
+#include "agent/guest/task_needs.h"
+#include "agent/peer/purpose.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
-#include "backend/wire/version.h"
-
-enum { CALL_SECONDS = 60, HELLO = 1 /* its number */ };
 
 gboolean move_route_open(MoveRoute *route, const TaskRequest *request, const Job *job,
                          const char *node, GError **error)
@@ -54,86 +51,19 @@ const char *move_settings_storage(const json_t *settings, const char *name)
 
 /* ---- calls ---- */
 
-/* The response with that number; what else comes is not for a caller that waits. */
-static json_t *await_response(const MoveSession *session, gint64 id, gboolean *refused,
-                              GError **error)
+PeerTarget move_route_target(const MoveRoute *route)
 {
-    for (;;) {
-        g_autoptr(json_t) line =
-            peer_stream_receive(session->stream, CALL_SECONDS, NULL, error);
-        const json_t *failure = json_object_get(line, "error");
-        if (!line)
-            return NULL;
-        if (wire_get_integer(line, "id", 0) != id && !(failure && id == HELLO))
-            continue;
-        if (!failure)
-            return json_incref(json_object_get(line, "result"));
-        const json_t *data = json_object_get(failure, "data");
-        if (refused)
-            *refused = TRUE;
-        wire_error_set(error, wire_error_from_name(wire_get_string(data, "code", "failed")),
-                       "%s: %s", session->route->node,
-                       wire_get_string(failure, "message", "refused"));
-        wire_version_explain(error ? *error : NULL, session->route->node,
-                             wire_get_string(session->greeting, "agent", NULL));
-        return NULL;
-    }
-}
-
-/* The door says hello itself, for the person. */
-static gboolean open_session(MoveSession *session, gboolean *refused, GError **error)
-{
-    const MoveRoute *route = session->route;
-    json_t *purpose = move_purpose_line(
-        &(MovePurpose){.kind = MOVE_PURPOSE_RPC, .person = route->request->owner});
-    session->calls = HELLO;
-    session->stream =
-        peer_book_ask(route->book, route->own, route->node, route->port, purpose, error);
-    session->greeting = session->stream ? await_response(session, HELLO, refused, error) : NULL;
-    if (!session->greeting)
-        move_session_clear(session);
-    return session->stream != NULL;
-}
-
-gboolean move_session_is_preview(MoveSession *session, gboolean *preview, GError **error)
-{
-    if (!session->stream && !open_session(session, NULL, error))
-        return FALSE;
-    *preview = wire_get_integer(session->greeting, "minor", 0) == 0;
-    return TRUE;
-}
-
-void move_session_clear(MoveSession *session)
-{
-    peer_stream_free(g_steal_pointer(&session->stream));
-    json_decref(g_steal_pointer(&session->greeting));
-}
-
-json_t *move_session_call(MoveSession *session, const char *method, json_t *params,
-                          gboolean *refused, GError **error)
-{
-    g_autoptr(json_t) given = params;
-    if (!session->stream && !open_session(session, refused, error))
-        return NULL;
-    gint64 id = ++session->calls;
-    gboolean answered = FALSE;
-    g_autoptr(json_t) message = json_pack("{s:s,s:I,s:s,s:O}", "jsonrpc", "2.0", "id",
-                                          (json_int_t)id, "method", method, "params", given);
-    json_t *result = peer_stream_send(session->stream, message, CALL_SECONDS, error)
-                         ? await_response(session, id, &answered, error)
-                         : NULL;
-    if (!result && !answered)
-        move_session_clear(session);
-    if (refused && answered)
-        *refused = TRUE;
-    return result;
+    return (PeerTarget){.book = route->book,
+                        .own = route->own,
+                        .node = route->node,
+                        .port = route->port,
+                        .person = route->request->owner};
 }
 
 json_t *move_route_call(const MoveRoute *route, const char *method, json_t *params,
                         GError **error)
 {
-    g_auto(MoveSession) session = {.route = route};
-    return move_session_call(&session, method, params, NULL, error);
+    return peer_call(move_route_target(route), method, params, error);
 }
 
 /* The same of this node's agent. */
@@ -171,16 +101,16 @@ gboolean move_route_is_given(const MoveRoute *route, const char *native)
 PeerStream *move_route_reception(const MoveRoute *route, const char *id, gboolean fresh,
                                  GError **error)
 {
-    json_t *purpose = move_purpose_line(
-        &(MovePurpose){.kind = MOVE_PURPOSE_RECEPTION, .id = id, .fresh = fresh});
+    json_t *purpose = peer_purpose_line(
+        &(PeerPurpose){.kind = PEER_PURPOSE_RECEPTION, .id = id, .fresh = fresh});
     return peer_book_ask(route->book, route->own, route->node, route->port, purpose, error);
 }
 
 PeerRelay *move_route_relay(const MoveRoute *route, const char *id, const char *name,
                             const char *path, uid_t uid, gid_t gid, GError **error)
 {
-    g_autoptr(json_t) purpose = move_purpose_line(&(MovePurpose){
-        .kind = name ? MOVE_PURPOSE_SOCKET : MOVE_PURPOSE_LIBVIRT, .id = id, .name = name});
+    g_autoptr(json_t) purpose = peer_purpose_line(&(PeerPurpose){
+        .kind = name ? PEER_PURPOSE_SOCKET : PEER_PURPOSE_LIBVIRT, .id = id, .name = name});
     return peer_relay_new(route->book,
                           &(PeerRelayAsk){route->own, route->node, route->port, purpose}, path,
                           uid, gid, error);

@@ -3,6 +3,7 @@
  * node answers, with its name before it. */
 #pragma once
 
+#include "agent/peer/session.h"
 #include "agent/task/child.h"
 #include "backend/guest/driver.h"
 #include "backend/peer/relay.h"
@@ -28,6 +29,8 @@ G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(MoveRoute, move_route_clear)
 /* The settings' directory of a storage by name; NULL when it has none. */
 const char *move_settings_storage(const json_t *settings, const char *name);
 
+/* For a session with the other agent; borrows from the route. */
+PeerTarget move_route_target(const MoveRoute *route);
 /* Calls a method of the other agent, for the person whose task this is. Steals params. */
 json_t *move_route_call(const MoveRoute *route, const char *method, json_t *params,
                         GError **error);
@@ -41,25 +44,6 @@ gboolean move_route_let_move(const MoveRoute *route, const char *guest, GError *
 /* Whether the other node was lost, so that the guest is this one's, wherever the move stood. */
 gboolean move_route_is_given(const MoveRoute *route, const char *native);
 
-/* A session with the other agent, for many calls: it is opened by the first one, and again by
- * the next after it broke. */
-typedef struct {
-    const MoveRoute *route;
-    PeerStream *stream; /* NULL: none */
-    gint64 calls;
-    json_t *greeting; /* what the agent answered to hello; NULL without a stream */
-} MoveSession;
-
-/* Whether the other agent is of the preview, before 0.1.0, whose migrations differ. It opens
- * the session. */
-gboolean move_session_is_preview(MoveSession *session, gboolean *preview, GError **error);
-
-void move_session_clear(MoveSession *session);
-G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(MoveSession, move_session_clear)
-/* Steals params. *refused (may be NULL): the agent answered, and that it will not; else
- * nobody knows what it did. */
-json_t *move_session_call(MoveSession *session, const char *method, json_t *params,
-                          gboolean *refused, GError **error);
 /* A connection to a reception; fresh: it was just asked for, and may not be there yet. */
 PeerStream *move_route_reception(const MoveRoute *route, const char *id, gboolean fresh,
                                  GError **error);

@@ -72,9 +72,9 @@ static gboolean preview_can_receive(const MoveOffer *offer)
 
 static gboolean ask_verdict(MoveSource *source, GError **error)
 {
-    g_auto(MoveSession) session = {.route = &source->route};
+    g_auto(PeerSession) session = {.to = move_route_target(&source->route)};
     gboolean preview;
-    if (!move_session_is_preview(&session, &preview, error))
+    if (!peer_session_is_preview(&session, &preview, error))
         return FALSE;
     if (preview && !preview_can_receive(source->offer)) {
         move_verdict_add(
@@ -88,7 +88,7 @@ static gboolean ask_verdict(MoveSource *source, GError **error)
     }
     g_autofree char *text = move_offer_text(source->offer);
     g_autoptr(json_t) answer =
-        move_session_call(&session, "migration.check",
+        peer_session_call(&session, "migration.check",
                           json_pack("{s:o}", "offer", wire_string(text)), NULL, error);
     g_autoptr(MoveVerdict) theirs = answer ? move_verdict_parse(answer, error) : NULL;
     if (!theirs)
@@ -105,7 +105,7 @@ static gboolean ask_verdict(MoveSource *source, GError **error)
 /* The verdict of both; the probes are still there. */
 static gboolean check(MoveSource *source, GError **error)
 {
-    source->id = move_id_new();
+    source->id = peer_id_new();
     source->verdict = move_verdict_new();
     source->note = json_pack("{s:s,s:[]}", "step", "check", "probes");
     job_progress(source->job, 2, "checking");
@@ -395,7 +395,7 @@ gboolean move_recover(const TaskRequest *request, const json_t *note, const Job 
     const char *id = wire_get_string(note, "id", NULL);
     if (!source_open(&source, request, job, wire_get_string(note, "node", ""), error))
         return FALSE;
-    if (move_id_is_valid(id))
+    if (peer_id_is_valid(id))
         source.id = g_strdup(id); /* its sockets go at the end */
     source.note = json_deep_copy(note);
     GuestPresence here;

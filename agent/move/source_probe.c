@@ -35,7 +35,7 @@ void move_probe_write(MoveSource *source)
         if (move_disk_is_within(source->offer, disk) || disk->readonly)
             continue;
         if (!g_hash_table_contains(tokens, path)) {
-            g_autofree char *one = move_id_new(), *two = move_id_new();
+            g_autofree char *one = peer_id_new(), *two = peer_id_new();
             char *token = g_strconcat(one, two, NULL);
             json_array_append_new(probes, wire_string(path));
             if (!move_note(source, NULL) || !write_one(path, token))

@@ -3,6 +3,7 @@
 #include "agent/agent.h"
 #include "agent/cluster/settings.h"
 #include "agent/guest/left.h"
+#include "agent/guest/subject.h"
 #include "agent/ha/manager.h"
 #include "agent/move/drain.h"
 #include "agent/move/reception.h"
@@ -10,8 +11,6 @@
 #include "agent/move/source.h"
 #include "agent/task/board.h"
 #include "agent/task/kind.h"
-#include "agent/task/kinds.h"
-#include "agent/task/start.h"
 #include "backend/wire/error.h"
 
 enum { PACE_TASKS = 200, PACE_BYTES = 1 << 20 /* less says nothing of the network */ };
@@ -26,7 +25,7 @@ static double measured_pace(const TaskStart *start)
         const TaskInfo *info = tasks->pdata[i];
         double bytes = wire_get_number(info->result, "bytes", 0);
         double ms = wire_get_number(info->result, "ms", (info->ended - info->started) * 1000);
-        const TaskKind *kind = task_kind_find(info->method);
+        const TaskKind *kind = task_board_hooks(start->agent->tasks)->find(info->method);
         if (info->state == TASK_DONE && kind && kind->run == move_run && bytes >= PACE_BYTES &&
             ms > 0 && !json_object_get(info->params, "bandwidth") &&
             json_equal(json_object_get(info->params, "node"),
@@ -40,7 +39,7 @@ static double measured_pace(const TaskStart *start)
 
 static gboolean check_move(TaskStart *start, GError **error)
 {
-    const Guest *guest = start->guest;
+    const Guest *guest = guest_of_task(start);
     const char *node = wire_get_string(start->params, "node", "");
     if (g_str_equal(node, start->agent->node))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "node", "%s %s is on %s already",

@@ -1,7 +1,7 @@
 #include "agent/storage/catalog.h"
 
-#include "agent/cluster/document.h"
 #include "agent/storage/storages.h"
+#include "agent/store/document.h"
 #include "backend/guest/needs.h"
 #include "backend/storage/files.h"
 #include "backend/wire/message.h"

@@ -1,8 +1,8 @@
 #include "agent/storage/change.h"
+#include "agent/store/paths.h"
 
-#include "agent/cluster/document.h"
-#include "agent/guest/documents.h"
 #include "agent/storage/catalog.h"
+#include "agent/store/document.h"
 #include "backend/storage/driver.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"

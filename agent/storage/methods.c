@@ -1,7 +1,6 @@
 /* storage.*: the storages of this node, and the cluster's documents of them. */
 #include "agent/agent.h"
 #include "agent/cluster/cluster.h"
-#include "agent/cluster/document.h"
 #include "agent/core/inventory.h"
 #include "agent/rpc/handlers.h"
 #include "agent/storage/ask.h"
@@ -12,6 +11,7 @@
 #include "agent/storage/storages.h"
 #include "agent/storage/upload.h"
 #include "agent/storage/volumes.h"
+#include "agent/store/document.h"
 #include "backend/storage/driver.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"

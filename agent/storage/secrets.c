@@ -2,9 +2,9 @@
 
 #include "agent/agent.h"
 #include "agent/cluster/cluster.h"
-#include "agent/cluster/document.h"
 #include "agent/core/alarms.h"
 #include "agent/storage/catalog.h"
+#include "agent/store/document.h"
 #include "backend/storage/credentials.h"
 #include "backend/storage/secret.h"
 #include "backend/wire/error.h"

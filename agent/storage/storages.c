@@ -1,6 +1,5 @@
 #include "agent/storage/storages.h"
 
-#include "agent/cluster/document.h"
 #include "agent/core/alarms.h"
 #include "agent/core/figure.h"
 #include "agent/core/inventory.h"
@@ -9,6 +8,7 @@
 #include "agent/storage/fill.h"
 #include "agent/storage/secrets.h"
 #include "agent/storage/volumes.h"
+#include "agent/store/document.h"
 #include "agent/task/board.h"
 #include "backend/storage/driver.h"
 #include "backend/store/store.h"

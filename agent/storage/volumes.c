@@ -1,10 +1,10 @@
 #include "agent/storage/volumes.h"
+#include "agent/store/paths.h"
 
-#include "agent/cluster/document.h"
-#include "agent/guest/documents.h"
 #include "agent/guest/needs.h"
 #include "agent/storage/ask.h"
 #include "agent/storage/catalog.h"
+#include "agent/store/document.h"
 #include "backend/storage/driver.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"

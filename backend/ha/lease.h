@@ -6,7 +6,7 @@
  * none. SAFETY.md beside this file has the times and the argument why no guest runs twice.
  *
  * Events go in, each with the time; acts come out. Nothing here waits, allocates or looks at a
- * clock: the keeper (agent/ha/keeper.h) and the simulator (tests/sim/ha) drive the same code.
+ * clock: the keeper (backend/ha/keeper.h) and the simulator (tests/sim/ha) drive the same code.
  * A machine is plain memory without pointers.
  *
  * Times are microseconds of a clock that also counts while the machine sleeps

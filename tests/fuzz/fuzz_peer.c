@@ -1,6 +1,6 @@
 /* What comes in at the port between agents: datagrams, before and after they are opened, the
  * identity in a handshake, and the first lines that follow one. */
-#include "agent/move/purpose.h"
+#include "agent/peer/purpose.h"
 #include "backend/peer/book.h"
 #include "backend/peer/datagram.h"
 #include "backend/wire/message.h"
@@ -61,11 +61,11 @@ static void try_seal(const uint8_t *data, size_t size)
 
 static void try_purpose(const json_t *line)
 {
-    MovePurpose purpose, same;
-    if (!move_purpose_parse(line, &purpose, NULL))
+    PeerPurpose purpose, same;
+    if (!peer_purpose_parse(line, &purpose, NULL))
         return;
-    g_autoptr(json_t) written = move_purpose_line(&purpose);
-    if (!move_purpose_parse(written, &same, NULL) || same.kind != purpose.kind ||
+    g_autoptr(json_t) written = peer_purpose_line(&purpose);
+    if (!peer_purpose_parse(written, &same, NULL) || same.kind != purpose.kind ||
         same.fresh != purpose.fresh || g_strcmp0(same.person, purpose.person) != 0 ||
         g_strcmp0(same.id, purpose.id) != 0 || g_strcmp0(same.name, purpose.name) != 0)
         __builtin_trap();

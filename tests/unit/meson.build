@@ -2,6 +2,7 @@
 unit_tests = [
   ['conf', [conf]],
   ['conf_console', [conf]],
+  ['io', [wire]],
   ['wire', [wire]],
 ]
 if build_agent

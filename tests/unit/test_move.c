@@ -2,8 +2,8 @@
 #include "agent/move/drain_list.h"
 #include "agent/move/file.h"
 #include "agent/move/place.h"
-#include "agent/move/purpose.h"
 #include "agent/move/tree.h"
+#include "agent/peer/purpose.h"
 #include "backend/guest/kvm/move.h"
 #include "backend/guest/lxc/container.h"
 #include "backend/guest/lxc/move_check.h"
@@ -274,10 +274,10 @@ static void test_words(void)
     g_assert_true(move_tree_options_valid("-logDtprSHAXe.iLsfxCIvu"));
     g_assert_false(move_tree_options_valid("--rsync-path=sh"));
     g_assert_false(move_tree_options_valid("-"));
-    g_autofree char *id = move_id_new();
-    g_assert_true(move_id_is_valid(id));
-    g_assert_false(move_id_is_valid("../../etc/x"));
-    g_assert_false(move_socket_is_valid("../x"));
+    g_autofree char *id = peer_id_new();
+    g_assert_true(peer_id_is_valid(id));
+    g_assert_false(peer_id_is_valid("../../etc/x"));
+    g_assert_false(peer_socket_name_is_valid("../x"));
     g_autofree char *name =
         move_place_socket("memory", "a-name-that-is-far-too-long-for-a-"
                                     "socket-in-a-directory-of-a-move-and-so-"
@@ -382,11 +382,11 @@ static int purpose_code(const char *text)
 {
     g_autoptr(json_t) line = json_loads(text, 0, NULL);
     g_autoptr(GError) error = NULL;
-    MovePurpose purpose;
+    PeerPurpose purpose;
     g_assert_nonnull(line);
-    if (!move_purpose_parse(line, &purpose, &error))
+    if (!peer_purpose_parse(line, &purpose, &error))
         return error->code;
-    g_autoptr(json_t) again = move_purpose_line(&purpose);
+    g_autoptr(json_t) again = peer_purpose_line(&purpose);
     g_assert_true(json_equal(line, again));
     return 0;
 }

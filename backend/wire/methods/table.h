@@ -70,7 +70,7 @@ enum { SECONDS_MAX = 86400 };
             .help = "report a run that makes no progress for this long; default: 3600"         \
     }
 
-/* See agent/cluster/document.h. */
+/* See agent/store/document.h. */
 #define REVISION                                                                               \
     {                                                                                          \
         "revision", WIRE_TYPE_INTEGER, false, 0, G_MAXINT64,                                   \

@@ -1,8 +1,7 @@
-#include "agent/ha/keeper_client.h"
+#include "backend/ha/keeper_client.h"
+#include "backend/ha/marks.h"
 
-#include "agent/ha/gate.h"
-#include "agent/ha/keeper.h"
-#include "agent/ha/roll.h"
+#include "backend/ha/keeper.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 

@@ -1,0 +1,57 @@
+#include "agent/ha/supervisor.h"
+
+#include "agent/ha/away.h"
+#include "agent/ha/manager.h"
+
+#include <unistd.h>
+
+static gboolean has(const Agent *agent, const Guest *guest)
+{
+    return ha_manager_has(agent->ha, guest);
+}
+
+static const char *state(const Agent *agent, const Guest *guest)
+{
+    return ha_manager_state(agent->ha, guest);
+}
+
+static gboolean wants(const Agent *agent, const Guest *guest)
+{
+    return ha_manager_wants(agent->ha, guest);
+}
+
+static gboolean hides(const Agent *agent, const Guest *guest)
+{
+    return ha_manager_hides(agent->ha, guest);
+}
+
+static gboolean takes_leftover(Agent *agent, const GuestSummary *summary)
+{
+    return ha_manager_takes_leftover(agent->ha, summary);
+}
+
+static gboolean lets_go(const Agent *agent, const Guest *guest, GError **error)
+{
+    return ha_manager_lets_go(agent->ha, guest, error);
+}
+
+static void power_task(Agent *agent, const TaskInfo *info, gboolean run)
+{
+    ha_manager_note_wish(agent->ha, info, run);
+}
+
+static gboolean node_is_leaving(void)
+{
+    return access(HA_AWAY_MARK, F_OK) == 0;
+}
+
+const GuestSupervisor ha_supervisor = {
+    .has = has,
+    .state = state,
+    .wants = wants,
+    .hides = hides,
+    .takes_leftover = takes_leftover,
+    .lets_go = lets_go,
+    .power_task = power_task,
+    .node_is_leaving = node_is_leaving,
+};
