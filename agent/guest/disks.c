@@ -4,6 +4,7 @@
 #include "agent/guest/creation.h"
 #include "agent/guest/unused.h"
 #include "backend/guest/disks.h"
+#include "backend/storage/handle.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -185,29 +186,23 @@ static gboolean run_detach(Work *work, json_t **result, GError **error)
 
 /* ---- larger ---- */
 
-/* The storage that has the disk; NULL: none. */
-static const StorageDriver *storage_of(const Work *work, const GuestDisk *disk,
-                                       StoragePlace *place)
-{
-    const char *home = guest_volumes_home(work->volumes.catalog, &disk->address);
-    return home ? storage_place_find(work->volumes.catalog, home, place, NULL) : NULL;
-}
-
-/* QEMU holds the disk of a VM that runs, so it must do that itself. */
+/* QEMU grows a file or a Ceph image that it has open by itself. A block device grows first, and
+ * then QEMU is told. */
 static gboolean resize(const Work *work, const GuestDisk *disk, guint64 size, GError **error)
 {
-    StoragePlace place;
-    const StorageDriver *driver = storage_of(work, disk, &place);
-    if (driver && !storage_driver_permits(driver, disk->address.format, STORAGE_CAN_RESIZE,
-                                          disk->runs, error))
+    g_auto(StorageHandle) volume = {0};
+    gboolean tree = disk->address.format == STORAGE_TREE, open = disk->runs && !tree;
+    if (!storage_handle_at(work->volumes.catalog, &disk->address, &volume, error))
         return FALSE;
-    /* QEMU grows a file that it has open. A block device grows first, and then QEMU is told. */
-    gboolean open = disk->runs && disk->address.format != STORAGE_TREE;
-    if (!driver || !disk->address.path || (open && disk->address.kind != STORAGE_AT_BLOCK))
-        return work->driver->disks->resize(&work->settings, work->request->native, disk, size,
-                                           error);
-    g_autofree char *volume = driver->volume_at(&place, disk->address.path);
-    return driver->resize(&place, volume, size, error) &&
+    if (volume.adhoc && tree)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s has all the room of its file system: it is of no storage that "
+                         "could limit it",
+                         disk->address.path);
+    gboolean by_qemu = open && (volume.adhoc || disk->address.kind != STORAGE_AT_BLOCK);
+    return storage_driver_permits(volume.driver, disk->address.format, STORAGE_CAN_RESIZE,
+                                  disk->runs, error) &&
+           (by_qemu || volume.driver->resize(&volume, size, error)) &&
            (!open || work->driver->disks->resize(&work->settings, work->request->native, disk,
                                                  size, error));
 }

@@ -4,6 +4,7 @@
 #include "agent/guest/tasks.h"
 #include "agent/storage/catalog.h"
 #include "backend/storage/files.h"
+#include "backend/storage/handle.h"
 #include "backend/storage/image.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
@@ -74,72 +75,29 @@ const StorageDriver *guest_volumes_place(const json_t *catalog, const char *name
         storage_content_name(content));
 }
 
-/* size, which may be NULL, is set when it has. */
-static gboolean has_volume(const StorageDriver *driver, const StoragePlace *place,
-                           const StorageAddress *address, guint64 *size)
-{
-    StorageListing listing = {0};
-    gboolean has = FALSE;
-    if (!driver->activate(place, NULL) || !driver->list(place, &listing, NULL))
-        return FALSE;
-    for (guint i = 0; i < listing.volumes->len && !has; i++) {
-        g_auto(StorageAddress) at = {0};
-        const StorageVolume *volume = listing.volumes->pdata[i];
-        has = driver->locate(place, volume->name, &at, NULL) && at.kind == address->kind &&
-              (at.path ? g_strcmp0(at.path, address->path) == 0
-                       : json_equal(at.network, address->network));
-        if (has && size)
-            *size = volume->size;
-    }
-    storage_listing_clear(&listing);
-    return has;
-}
-
-static const char *find_home(const json_t *catalog, const StorageAddress *address,
-                             guint64 *size)
-{
-    g_autoptr(GPtrArray) names = guest_volumes_storages(catalog);
-    for (guint i = 0; i < names->len; i++) {
-        StoragePlace place;
-        const StorageDriver *driver =
-            storage_place_find(catalog, names->pdata[i], &place, NULL);
-        g_autofree char *volume = driver && address->format == STORAGE_TREE
-                                      ? driver->volume_at(&place, address->path)
-                                      : NULL;
-        if (driver && (volume || address->format != STORAGE_TREE) &&
-            has_volume(driver, &place, address, size))
-            return names->pdata[i];
-    }
-    return NULL;
-}
-
 const char *guest_volumes_home(const json_t *catalog, const StorageAddress *address)
 {
-    return find_home(catalog, address, NULL);
+    g_auto(StorageHandle) volume = {0};
+    return storage_handle_at(catalog, address, &volume, NULL) && !volume.adhoc
+               ? volume.place.name
+               : NULL;
 }
 
 guint64 guest_volumes_limit(const json_t *catalog, const char *path)
 {
-    const StorageAddress address = {STORAGE_AT_FILE, (char *)(gintptr)path, NULL, STORAGE_TREE};
-    guint64 size = 0;
-    (void)find_home(catalog, &address, &size);
-    return size;
+    g_auto(StorageHandle) volume = {0};
+    return storage_handle_at_tree(catalog, path, &volume, NULL) ? volume.size : 0;
 }
 
 char *guest_volumes_name(const json_t *catalog, const StorageAddress *address, json_t *note)
 {
-    StoragePlace place;
-    const char *path = address->path
-                           ? address->path
-                           : wire_get_string(address->network, "name", "an empty drive");
-    const char *home = guest_volumes_home(catalog, address);
-    const StorageDriver *driver = home ? storage_place_find(catalog, home, &place, NULL) : NULL;
-    g_autofree char *volume = driver ? driver->volume_at(&place, path) : NULL;
-    if (!volume)
-        return g_strdup(path);
-    if (note)
-        json_array_append_new(note, json_pack("{s:s,s:s}", "storage", home, "volume", volume));
-    return g_strdup_printf("%s:%s", home, volume);
+    g_auto(StorageHandle) volume = {0};
+    if (!storage_handle_at(catalog, address, &volume, NULL))
+        storage_handle_adhoc(address, &volume);
+    if (note && !volume.adhoc)
+        json_array_append_new(note, json_pack("{s:s,s:s}", "storage", volume.place.name,
+                                              "volume", volume.volume));
+    return storage_handle_name(&volume);
 }
 
 /* ---- making and releasing ---- */
@@ -147,20 +105,19 @@ char *guest_volumes_name(const json_t *catalog, const StorageAddress *address, j
 /* The first number of that use whose name is free. A guest that was deleted and left its disks
  * may have had the same. */
 static char *free_name(const StorageDriver *driver, const StoragePlace *place,
-                       const char *guest, const char *use, StorageWish *wish, GError **error)
+                       const char *guest, const char *use, VolumeSpec *spec, GError **error)
 {
     g_autofree char *owner = g_strdelimit(g_strdup(guest), "/", '-');
     for (int number = 0; number < VOLUMES_MAX; number++) {
         g_autoptr(GError) failure = NULL;
-        g_auto(StorageAddress) taken = {0};
         g_autofree char *name = g_strdup_printf("%s-%s-%d", owner, use, number);
-        wish->name = name;
-        g_autofree char *volume = driver->name(wish);
-        wish->name = NULL;
-        if (driver->locate(place, volume, &taken, &failure))
-            continue;
-        if (g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND))
+        spec->name = name;
+        g_autofree char *volume = driver->name(spec);
+        spec->name = NULL;
+        if (storage_name_is_free(driver, place, volume, &failure))
             return g_steal_pointer(&name);
+        if (g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_STATE))
+            continue;
         g_propagate_error(error, g_steal_pointer(&failure));
         return NULL;
     }
@@ -189,32 +146,32 @@ void guest_volumes_warn_unlimited(const Job *job, const StorageDriver *driver,
 }
 
 gboolean guest_volumes_make(GuestVolumes *volumes, const char *storage, const char *use,
-                            StorageWish wish, const StorageAddress *from,
+                            VolumeSpec spec, const StorageAddress *from,
                             StorageAddress *address, GError **error)
 {
     StoragePlace place;
-    StorageContent content = wish.format == STORAGE_TREE ? STORAGE_ROOTDIR : STORAGE_IMAGES;
+    StorageContent content = spec.format == STORAGE_TREE ? STORAGE_ROOTDIR : STORAGE_IMAGES;
     const StorageDriver *driver =
         guest_volumes_place(volumes->catalog, storage, content, &place, error);
     if (!driver || !driver->activate(&place, error))
         return FALSE;
-    if (!storage_driver_ability(driver, wish.format))
-        wish.format = driver->abilities[0].format;
-    if (from && wish.format == STORAGE_TREE && !wish.size)
-        wish.size = guest_volumes_limit(volumes->catalog, from->path);
-    g_autofree char *name = free_name(driver, &place, volumes->guest, use, &wish, error);
+    if (!storage_driver_ability(driver, spec.format))
+        spec.format = driver->abilities[0].format;
+    if (from && spec.format == STORAGE_TREE && !spec.size)
+        spec.size = guest_volumes_limit(volumes->catalog, from->path);
+    g_autofree char *name = free_name(driver, &place, volumes->guest, use, &spec, error);
     if (!name)
         return FALSE;
-    wish.name = name;
-    g_autofree char *planned = driver->name(&wish), *volume = NULL;
+    spec.name = name;
+    g_autofree char *planned = driver->name(&spec), *volume = NULL;
     if (!note_volume(volumes, &place, planned, error))
         return FALSE;
     job_log(volumes->job, "making %s:%s", place.name, planned);
     g_autoptr(GError) failure = NULL;
-    if (from ? driver->clone(&place, from, NULL, &wish, volumes->job, &volume, &failure)
-             : driver->allocate(&place, &wish, &volume, &failure)) {
-        if (wish.format == STORAGE_TREE)
-            guest_volumes_warn_unlimited(volumes->job, driver, &place, volume, wish.size);
+    if (from ? driver->clone(&place, from, NULL, &spec, volumes->job, &volume, &failure)
+             : driver->allocate(&place, &spec, &volume, &failure)) {
+        if (spec.format == STORAGE_TREE)
+            guest_volumes_warn_unlimited(volumes->job, driver, &place, volume, spec.size);
         return driver->locate(&place, volume, address, error);
     }
     /* Somebody was faster with that name: it is not this guest's to remove. */
@@ -224,6 +181,24 @@ gboolean guest_volumes_make(GuestVolumes *volumes, const char *storage, const ch
         (void)job_note(volumes->job, volumes->note, NULL);
     g_propagate_error(error, g_steal_pointer(&failure));
     return FALSE;
+}
+
+static gboolean resize(const json_t *catalog, const char *storage, const char *name,
+                       guint64 size, GError **error)
+{
+    g_auto(StorageHandle) volume = {0};
+    return storage_handle_open(catalog, storage, name, &volume, error) &&
+           storage_driver_permits(volume.driver, volume.address.format, STORAGE_CAN_RESIZE,
+                                  FALSE, error) &&
+           volume.driver->resize(&volume, size, error);
+}
+
+gboolean guest_volumes_resize_last(const GuestVolumes *volumes, guint64 size, GError **error)
+{
+    const json_t *made = json_object_get(volumes->note, "volumes");
+    const json_t *last = json_array_get(made, json_array_size(made) - 1);
+    return resize(volumes->catalog, wire_get_string(last, "storage", ""),
+                  wire_get_string(last, "volume", ""), size, error);
 }
 
 /* Whether somebody has begun to use it since. An error when that is not known. */
@@ -329,30 +304,10 @@ gboolean guest_volumes_allow_own(const TaskRequest *request, const StorageAddres
 
 /* ---- by their paths ---- */
 
-/* The storage that has the path, and *volume, its name there. Of storages within each other,
- * the inner one. */
-static const char *name_at(const json_t *catalog, const char *path, char **volume)
-{
-    g_autoptr(GPtrArray) names = guest_volumes_storages(catalog);
-    const char *found = NULL;
-    for (guint i = 0; i < names->len; i++) {
-        StoragePlace place;
-        const StorageDriver *driver =
-            storage_place_name(catalog, names->pdata[i], &place, NULL);
-        g_autofree char *there = driver ? driver->volume_at(&place, path) : NULL;
-        if (!there || (*volume && strlen(there) >= strlen(*volume)))
-            continue;
-        g_free(*volume);
-        *volume = g_steal_pointer(&there);
-        found = names->pdata[i];
-    }
-    return found;
-}
-
 char *guest_volumes_at(const json_t *catalog, const char *where)
 {
     g_autofree char *volume = NULL;
-    const char *storage = name_at(catalog, where, &volume);
+    const char *storage = storage_name_at(catalog, where, &volume);
     return storage ? g_strdup_printf("%s:%s", storage, volume) : NULL;
 }
 
@@ -360,7 +315,7 @@ static const StorageDriver *storage_at(const TaskRequest *request, const char *p
                                        StoragePlace *place, char **volume, GError **error)
 {
     const json_t *catalog = json_object_get(request->settings, "storages");
-    const char *found = name_at(catalog, path, volume);
+    const char *found = storage_name_at(catalog, path, volume);
     if (!found)
         wire_error_set(error, WIRE_ERROR_NOT_FOUND, "%s is in no storage of this node", path);
     const StorageDriver *driver =
@@ -374,7 +329,7 @@ gboolean guest_volumes_prepare_at(const TaskRequest *request, const char *path, 
     g_autofree char *volume = NULL;
     g_autoptr(GError) failure = NULL;
     if (storage_at(request, path, &place, &volume, &failure))
-        return storage_files_make_parent(path, &(StorageWish){.format = STORAGE_RAW}, error);
+        return storage_files_make_parent(path, &(VolumeSpec){.format = STORAGE_RAW}, error);
     if (volume)
         g_propagate_error(error, g_steal_pointer(&failure));
     return !volume;
@@ -386,10 +341,10 @@ gboolean guest_volumes_make_at(const TaskRequest *request, const char *path, uns
     StoragePlace place;
     g_autofree char *volume = NULL, *made = NULL, *name = g_path_get_basename(path);
     const StorageDriver *driver = storage_at(request, path, &place, &volume, error);
-    const StorageWish wish = {.name = name, .format = STORAGE_TREE, .uid = owner, .gid = owner};
-    g_autofree char *planned = driver ? driver->name(&wish) : NULL;
+    const VolumeSpec spec = {.name = name, .format = STORAGE_TREE, .uid = owner, .gid = owner};
+    g_autofree char *planned = driver ? driver->name(&spec) : NULL;
     if (!driver || strcmp(planned, volume) == 0)
-        return driver && driver->allocate(&place, &wish, &made, error);
+        return driver && driver->allocate(&place, &spec, &made, error);
     return wire_fail(error, WIRE_ERROR_STATE, "storage %s keeps no container's files at %s",
                      place.name, path);
 }
@@ -401,9 +356,8 @@ void guest_volumes_limit_at(const TaskRequest *request, const char *path, guint6
     g_autofree char *volume = NULL;
     g_autoptr(GError) failure = NULL;
     const StorageDriver *driver = storage_at(request, path, &place, &volume, &failure);
-    if (!driver ||
-        !storage_driver_permits(driver, STORAGE_TREE, STORAGE_CAN_RESIZE, FALSE, &failure) ||
-        !driver->resize(&place, volume, size, &failure))
+    if (!driver || !resize(json_object_get(request->settings, "storages"), place.name, volume,
+                           size, &failure))
         job_warn(job, "%s has lost its size limit: %s", path, failure->message);
 }
 
@@ -596,7 +550,7 @@ gboolean guest_volumes_find(const json_t *catalog, const char *text, StorageCont
 static gboolean is_volume(const json_t *catalog, const char *path)
 {
     g_autofree char *volume = NULL;
-    return name_at(catalog, path, &volume) != NULL;
+    return storage_name_at(catalog, path, &volume) != NULL;
 }
 
 /* Whoever makes an image may write any file of the node into its header. */

@@ -39,8 +39,10 @@ char *guest_volumes_name(const json_t *catalog, const StorageAddress *address, j
 /* Makes one of that use ("disk"): empty, or a copy of what is at from. The copy of a
  * container's volume has its size limit; the job is warned when the storage has no limits. */
 gboolean guest_volumes_make(GuestVolumes *volumes, const char *storage, const char *use,
-                            StorageWish wish, const StorageAddress *from,
+                            VolumeSpec spec, const StorageAddress *from,
                             StorageAddress *address, GError **error);
+/* Grows the one that was made last, or sets its size limit. */
+gboolean guest_volumes_resize_last(const GuestVolumes *volumes, guint64 size, GError **error);
 /* Warns the job if a container's new volume was to have a size that its storage cannot enforce.
  */
 void guest_volumes_warn_unlimited(const Job *job, const StorageDriver *driver,

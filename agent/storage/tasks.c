@@ -3,121 +3,96 @@
 #include "agent/guest/volumes.h"
 #include "agent/task/start.h"
 #include "backend/storage/download.h"
+#include "backend/storage/handle.h"
+#include "backend/storage/snapshot.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/volume.h"
 
 #include <string.h>
 
-/* The volume that a task is about. */
-typedef struct {
-    const StorageDriver *driver;
-    StoragePlace place;
-    char *storage;
-    const char *volume; /* its name in the storage */
-    StorageAddress address;
-} Subject;
+/* What the methods of volumes have in common, and the journal of one that is being made. */
+#define VOLUME_NAMES(X) X(STRING, volume) X(STRING, storage) X(STRING, name)
+WIRE_STRUCT(VolumeNames, volume_names, VOLUME_NAMES)
 
-static void subject_clear(Subject *subject)
+static const json_t *catalog_of(const TaskRequest *request)
 {
-    g_free(subject->storage);
-    storage_address_clear(&subject->address);
-}
-G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Subject, subject_clear)
-
-static const char *field(const TaskRequest *request, const char *name)
-{
-    return wire_get_string(request->params, name, NULL);
+    return json_object_get(request->settings, "storages");
 }
 
-static gboolean find_subject(const TaskRequest *request, Subject *subject, GError **error)
+static gboolean open_volume(const TaskRequest *request, StorageHandle *volume, GError **error)
 {
-    const char *text = wire_get_string(request->params, "volume", ""),
-               *colon = strchr(text, ':');
+    const char *text = volume_names(request->params).volume, *colon = strchr(text, ':');
     if (!colon)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "volume",
                                "'%s' names no storage: say STORAGE:VOLUME, as 'gantry storage "
                                "show' lists them",
                                text);
-    subject->storage = g_strndup(text, (gsize)(colon - text));
-    subject->volume = colon + 1;
-    subject->driver = storage_place_find(json_object_get(request->settings, "storages"),
-                                         subject->storage, &subject->place, error);
-    return subject->driver && subject->driver->activate(&subject->place, error) &&
-           subject->driver->locate(&subject->place, subject->volume, &subject->address, error);
+    g_autofree char *storage = g_strndup(text, (gsize)(colon - text));
+    return storage_handle_open(catalog_of(request), storage, colon + 1, volume, error);
 }
 
 /* ---- new ones ---- */
 
-static gboolean is_there(const StorageDriver *driver, const StoragePlace *place,
-                         const char *volume, GError **error)
-{
-    g_auto(StorageAddress) address = {0};
-    g_autoptr(GError) failure = NULL;
-    if (driver->locate(place, volume, &address, &failure))
-        wire_error_set_field(error, WIRE_ERROR_STATE, "name", "%s:%s is there already",
-                             place->name, volume);
-    else if (!g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND))
-        g_propagate_error(error, g_steal_pointer(&failure));
-    else
-        return FALSE;
-    return TRUE;
-}
-
-/* On the note before it is made, so that no half of it stays when the task is killed. */
-static gboolean make(const TaskRequest *request, const Job *job, const StorageAddress *from,
-                     json_t **result, GError **error)
+/* In the journal before it is made, so that no half of it stays when the task is killed. */
+static gboolean make(const TaskRequest *request, const VolumeCreateParams *params,
+                     const StorageAddress *from, const Job *job, json_t **result,
+                     GError **error)
 {
     StoragePlace place;
-    const char *format = field(request, "format");
     const StorageDriver *driver =
-        storage_place_find(json_object_get(request->settings, "storages"),
-                           field(request, "storage"), &place, error);
+        storage_place_find(catalog_of(request), params->storage, &place, error);
     if (!driver)
         return FALSE;
-    StorageWish wish = {.name = field(request, "name"),
-                        .format = from && from->format == STORAGE_TREE
-                                      ? STORAGE_TREE
-                                      : driver->abilities[0].format,
-                        .size = (guint64)wire_get_integer(request->params, "size", 0)};
-    if (format)
-        (void)storage_format_from_name(format, &wish.format);
-    if (from && from->format == STORAGE_TREE && !wish.size)
-        wish.size =
-            guest_volumes_limit(json_object_get(request->settings, "storages"), from->path);
-    if (!storage_driver_permits(driver, wish.format, STORAGE_CAN_CREATE, FALSE, error) ||
+    gboolean tree = from && from->format == STORAGE_TREE;
+    VolumeSpec spec = {.name = params->name,
+                       .format = tree ? STORAGE_TREE : driver->abilities[0].format,
+                       .size = tree ? guest_volumes_limit(catalog_of(request), from->path)
+                                    : (guint64)params->size};
+    if (params->format)
+        (void)storage_format_from_name(params->format, &spec.format);
+    if (from && tree != (spec.format == STORAGE_TREE))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "format",
+                               "a disk cannot become a tree of files, nor a tree a disk");
+    if (!storage_driver_permits(driver, spec.format, STORAGE_CAN_CREATE, FALSE, error) ||
         !driver->activate(&place, error))
         return FALSE;
-    g_autofree char *name = driver->name(&wish), *volume = NULL;
-    g_autoptr(json_t) note = json_pack("{s:s}", "volume", name);
-    if (is_there(driver, &place, name, error) || !job_note(job, note, error))
+    g_autofree char *name = driver->name(&spec), *volume = NULL;
+    g_autoptr(json_t) journal = volume_names_json(&(VolumeNames){.volume = name});
+    if (!storage_name_is_free(driver, &place, name, error) || !job_note(job, journal, error))
         return FALSE;
-    if (from ? !driver->clone(&place, from, NULL, &wish, job, &volume, error)
-             : !driver->allocate(&place, &wish, &volume, error)) {
+    if (from ? !driver->clone(&place, from, NULL, &spec, job, &volume, error)
+             : !driver->allocate(&place, &spec, &volume, error)) {
         /* Both leave nothing; and one of that name may be another's by now. */
         (void)job_note(job, NULL, NULL);
         return FALSE;
     }
-    if (wish.format == STORAGE_TREE)
-        guest_volumes_warn_unlimited(job, driver, &place, volume, wish.size);
+    if (spec.format == STORAGE_TREE)
+        guest_volumes_warn_unlimited(job, driver, &place, volume, spec.size);
     *result = json_pack("{s:o}", "volume", json_sprintf("%s:%s", place.name, volume));
-    return TRUE; /* the note stays until the result is written, so that a kill finds either */
+    return TRUE; /* the journal stays until the result is written, so that a kill finds either
+                  */
 }
 
 static gboolean run_create(const TaskRequest *request, const Job *job, json_t **result,
                            GError **error)
 {
-    return make(request, job, NULL, result, error);
+    const VolumeCreateParams params = volume_create_params(request->params);
+    return make(request, &params, NULL, job, result, error);
 }
 
 static gboolean run_copy(const TaskRequest *request, const Job *job, json_t **result,
                          GError **error)
 {
-    g_auto(Subject) subject = {0};
-    return find_subject(request, &subject, error) &&
-           storage_driver_permits(subject.driver, subject.address.format, STORAGE_CAN_CLONE,
+    const VolumeCopyParams params = volume_copy_params(request->params);
+    const VolumeCreateParams copy = {
+        .storage = params.storage, .name = params.name, .format = params.format};
+    g_auto(StorageHandle) volume = {0};
+    return open_volume(request, &volume, error) &&
+           storage_driver_permits(volume.driver, volume.address.format, STORAGE_CAN_CLONE,
                                   FALSE, error) &&
-           guest_volumes_allow(request, &subject.address, error) &&
-           make(request, job, &subject.address, result, error);
+           guest_volumes_allow(request, &volume.address, error) &&
+           make(request, &copy, &volume.address, job, result, error);
 }
 
 /* After a task that was killed. A volume is there as a whole or not at all, so only what it had
@@ -128,23 +103,24 @@ static gboolean sweep(const TaskRequest *request, const char *storage, const cha
 {
     StoragePlace place;
     g_autoptr(GError) failure = NULL;
-    const StorageDriver *driver = storage_place_find(
-        json_object_get(request->settings, "storages"), storage, &place, error);
+    const StorageDriver *driver =
+        storage_place_find(catalog_of(request), storage, &place, error);
     if (!driver || !driver->activate(&place, error) || !driver->sweep(&place, volume, error))
         return FALSE;
-    *there = is_there(driver, &place, volume, &failure);
+    *there = !storage_name_is_free(driver, &place, volume, &failure);
     if (!*there || g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_STATE))
         return TRUE;
     g_propagate_error(error, g_steal_pointer(&failure));
     return FALSE;
 }
 
-static gboolean recover_new(const TaskRequest *request, const json_t *note, const Job *job,
+static gboolean recover_new(const TaskRequest *request, const json_t *journal, const Job *job,
                             char **outcome, GError **error)
 {
     gboolean there = FALSE;
-    if (!sweep(request, field(request, "storage"), wire_get_string(note, "volume", ""), &there,
-               error))
+    const VolumeNames made = volume_names(journal);
+    if (!sweep(request, volume_names(request->params).storage, WIRE_OR(made, volume, ""),
+               &there, error))
         return FALSE;
     *outcome = g_strdup(there ? "finished: the volume is there"
                               : "the volume was not made, and nothing is left of it");
@@ -153,72 +129,82 @@ static gboolean recover_new(const TaskRequest *request, const json_t *note, cons
 
 /* ---- those that are there ---- */
 
-static gboolean resize(const TaskRequest *request, const Subject *subject, GError **error)
+static gboolean resize(const TaskRequest *request, const StorageHandle *volume, const Job *job,
+                       GError **error)
 {
-    return subject->driver->resize(&subject->place, subject->volume,
-                                   (guint64)wire_get_integer(request->params, "size", 0),
-                                   error);
+    return volume->driver->resize(volume, (guint64)volume_resize_params(request->params).size,
+                                  error);
 }
 
-static gboolean take_snapshot(const TaskRequest *request, const Subject *subject,
-                              GError **error)
+static gboolean take_snapshot(const TaskRequest *request, const StorageHandle *volume,
+                              const Job *job, GError **error)
 {
-    return subject->driver->snapshot(&subject->place, subject->volume,
-                                     field(request, "snapshot"), error);
+    const char *name = volume_snapshot_params(request->params).snapshot;
+    if (storage_snapshot_find(volume, name, NULL))
+        return wire_fail_field(error, WIRE_ERROR_STATE, "snapshot",
+                               "%s:%s has a snapshot '%s' already", volume->place.name,
+                               volume->volume, name);
+    return volume->driver->snapshot(volume, name, job, error);
 }
 
-static gboolean roll_back(const TaskRequest *request, const Subject *subject, GError **error)
+static gboolean roll_back(const TaskRequest *request, const StorageHandle *volume,
+                          const Job *job, GError **error)
 {
-    return subject->driver->roll_back(&subject->place, subject->volume,
-                                      field(request, "snapshot"), error);
+    const VolumeRollbackParams params = volume_rollback_params(request->params);
+    g_autoptr(GPtrArray) newer = g_ptr_array_new_with_free_func(g_free);
+    if (!storage_rollback_discards(volume, params.snapshot, newer, error) ||
+        !storage_rollback_confirm(newer, params.discard_newer, error))
+        return FALSE;
+    for (guint i = 0; i < newer->len; i++) {
+        if (!volume->driver->snapshot_release(volume, newer->pdata[i], error))
+            return FALSE;
+        job_warn(job, "the newer snapshot '%s' is deleted", (const char *)newer->pdata[i]);
+    }
+    return storage_roll_back(volume, params.snapshot, job, error);
 }
 
-static gboolean delete_snapshot(const TaskRequest *request, const Subject *subject,
-                                GError **error)
+static gboolean delete_snapshot(const TaskRequest *request, const StorageHandle *volume,
+                                const Job *job, GError **error)
 {
-    return subject->driver->snapshot_release(&subject->place, subject->volume,
-                                             field(request, "snapshot"), error);
+    return volume->driver->snapshot_release(
+        volume, volume_snapshot_delete_params(request->params).snapshot, error);
 }
 
-static gboolean delete_volume(const TaskRequest *request, const Subject *subject,
-                              GError **error)
+static gboolean delete_volume(const TaskRequest *request, const StorageHandle *volume,
+                              const Job *job, GError **error)
 {
-    return subject->driver->release(&subject->place, subject->volume, error);
+    return volume->driver->release(&volume->place, volume->volume, error);
 }
 
 /* The variant of a task that changes a volume. */
 typedef struct {
     StorageAct act;
-    gboolean (*run)(const TaskRequest *request, const Subject *subject, GError **error);
+    gboolean (*run)(const TaskRequest *request, const StorageHandle *volume, const Job *job,
+                    GError **error);
 } Change;
 
-static gboolean change(const TaskRequest *request, const Job *job, GError **error)
+static gboolean run_change(const TaskRequest *request, const Job *job, json_t **result,
+                           GError **error)
 {
     const Change *variant = request->variant;
-    g_auto(Subject) subject = {0};
-    g_autoptr(json_t) note = json_object();
-    if (!find_subject(request, &subject, error) ||
-        !storage_driver_permits(subject.driver, subject.address.format, variant->act, FALSE,
+    g_auto(StorageHandle) volume = {0};
+    g_autoptr(json_t) journal = json_object();
+    if (!open_volume(request, &volume, error) ||
+        !storage_driver_permits(volume.driver, volume.address.format, variant->act, FALSE,
                                 error) ||
-        !guest_volumes_allow(request, &subject.address, error) || !job_note(job, note, error))
+        !guest_volumes_allow(request, &volume.address, error) || !job_note(job, journal, error))
         return FALSE;
-    if (variant->run(request, &subject, error))
+    if (variant->run(request, &volume, job, error))
         return TRUE;
     (void)job_note(job, NULL, NULL);
     return FALSE;
 }
 
-static gboolean run_change(const TaskRequest *request, const Job *job, json_t **result,
-                           GError **error)
-{
-    return change(request, job, error);
-}
-
-static gboolean recover_delete(const TaskRequest *request, const json_t *note, const Job *job,
-                               char **outcome, GError **error)
+static gboolean recover_delete(const TaskRequest *request, const json_t *journal,
+                               const Job *job, char **outcome, GError **error)
 {
     gboolean there = FALSE;
-    g_auto(GStrv) names = g_strsplit(wire_get_string(request->params, "volume", ""), ":", 2);
+    g_auto(GStrv) names = g_strsplit(volume_delete_params(request->params).volume, ":", 2);
     if (!sweep(request, names[0], names[1], &there, error))
         return FALSE;
     *outcome = g_strdup(there ? "the volume is there still: delete it again"
@@ -228,11 +214,12 @@ static gboolean recover_delete(const TaskRequest *request, const json_t *note, c
 
 /* It was killed in the middle: a volume that is half rolled back is nobody's, so it is done
  * once more. What is done already says so. */
-static gboolean finish_change(const TaskRequest *request, const json_t *note, const Job *job,
+static gboolean finish_change(const TaskRequest *request, const json_t *journal, const Job *job,
                               char **outcome, GError **error)
 {
     g_autoptr(GError) failure = NULL;
-    if (!change(request, job, &failure) && wire_error_code(failure) != WIRE_ERROR_NOT_FOUND &&
+    if (!run_change(request, job, NULL, &failure) &&
+        wire_error_code(failure) != WIRE_ERROR_NOT_FOUND &&
         wire_error_code(failure) != WIRE_ERROR_STATE) {
         g_propagate_error(error, g_steal_pointer(&failure));
         return FALSE;
@@ -246,8 +233,8 @@ static gboolean finish_change(const TaskRequest *request, const json_t *note, co
 /* Its object is the volume: two tasks on one wait for nobody, the second is refused. */
 static gboolean check(TaskStart *start, GError **error)
 {
-    const char *volume = wire_get_string(start->params, "volume", NULL);
-    const char *confirm = wire_get_string(start->params, "confirm", NULL);
+    const VolumeNames names = volume_names(start->params);
+    const char *volume = names.volume, *confirm = volume_delete_params(start->params).confirm;
     if (confirm && g_strcmp0(confirm, volume) != 0)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "confirm",
                                "the volume is %s, not %s: nothing was deleted", volume,
@@ -255,22 +242,18 @@ static gboolean check(TaskStart *start, GError **error)
     g_free(start->object);
     start->object = g_strdup("");
     g_free(start->name);
-    start->name = volume
-                      ? g_strdup(volume)
-                      : g_strdup_printf("%s:%s", wire_get_string(start->params, "storage", ""),
-                                        wire_get_string(start->params, "name", ""));
+    start->name =
+        volume ? g_strdup(volume) : g_strdup_printf("%s:%s", names.storage, names.name);
     return TRUE;
 }
 
 static void lock_volume(const TaskInfo *info, GPtrArray *objects)
 {
-    const char *volume = wire_get_string(info->params, "volume", NULL);
-    if (volume)
-        g_ptr_array_add(objects, g_strdup(volume));
-    if (wire_get_string(info->params, "storage", NULL))
-        g_ptr_array_add(objects,
-                        g_strdup_printf("%s:%s", wire_get_string(info->params, "storage", ""),
-                                        wire_get_string(info->params, "name", "")));
+    const VolumeNames names = volume_names(info->params);
+    if (names.volume)
+        g_ptr_array_add(objects, g_strdup(names.volume));
+    if (names.storage)
+        g_ptr_array_add(objects, g_strdup_printf("%s:%s", names.storage, names.name));
 }
 
 /* Two that write to one file would spoil it. */

@@ -125,12 +125,13 @@ gboolean upload_receive(const json_t *upload, int data, GError **error)
     if (file < 0)
         return FALSE;
     g_autofree char *line = g_strdup_printf("%" G_GINT64_FORMAT "\n", offset);
-    gboolean good = storage_files_has_room(&place, (guint64)(size - offset), error) &&
-                    write_all(data, line, (ssize_t)strlen(line)) &&
-                    receive(data, file, part, size - offset, error) &&
-                    (!sum || check_sum(part, sum, error)) &&
-                    (fchmod(file, 0644) == 0 || fail(error, part)) &&
-                    storage_files_put(part, path, error);
+    gboolean good =
+        storage_files_has_room(&place, &(VolumeSpec){.size = (guint64)(size - offset)},
+                               error) &&
+        write_all(data, line, (ssize_t)strlen(line)) &&
+        receive(data, file, part, size - offset, error) &&
+        (!sum || check_sum(part, sum, error)) &&
+        (fchmod(file, 0644) == 0 || fail(error, part)) && storage_files_put(part, path, error);
     (void)close(file);
     return good;
 }

@@ -40,6 +40,8 @@ typedef struct GuestDisks {
     /* The volume stays as it is. */
     gboolean (*detach)(const GuestSettings *settings, const char *native, const char *name,
                        const Job *job, GError **error);
+    /* Tells a VM that runs its disk's new size. NULL: a guest of this kind sees it by itself.
+     */
     gboolean (*resize)(const GuestSettings *settings, const char *native, const GuestDisk *disk,
                        guint64 size, GError **error);
 

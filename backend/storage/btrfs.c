@@ -10,11 +10,15 @@
  */
 #include "backend/storage/copy.h"
 #include "backend/storage/files.h"
+#include "backend/storage/handle.h"
+#include "backend/storage/snapshot.h"
+#include "backend/storage/stream.h"
 #include "backend/storage/subvolume.h"
+#include "backend/storage/tool.h"
 #include "backend/storage/tree.h"
+#include "backend/storage/tree_snapshot.h"
 #include "backend/wire/error.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -23,6 +27,8 @@
 #include <unistd.h>
 
 #define DISK "disk.raw"
+
+extern const StorageDriver storage_driver_btrfs;
 
 /* QEMU opens a disk with O_DIRECT, which on btrfs needs whole blocks. */
 static guint64 in_blocks(guint64 size)
@@ -55,24 +61,7 @@ static void btrfs_offer(const StoragePlace *place, json_t *offers)
     storage_files_offer("btrfs", offers);
 }
 
-/* ---- a volume and the folder that it stands in ---- */
-
-typedef struct {
-    int folder; /* -1: not open */
-    char *path; /* of the folder */
-    char *name; /* in the folder */
-    char *hidden;
-} Spot;
-
-static void spot_clear(Spot *spot)
-{
-    if (spot->folder >= 0)
-        (void)close(spot->folder);
-    g_free(spot->path);
-    g_free(spot->name);
-    g_free(spot->hidden);
-}
-G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Spot, spot_clear)
+/* ---- names ---- */
 
 static gboolean fail(const StoragePlace *place, const char *act, const char *name, int problem,
                      GError **error)
@@ -85,37 +74,36 @@ static gboolean fail(const StoragePlace *place, const char *act, const char *nam
                      place->name, act, name, g_strerror(problem));
 }
 
-/* wish: of a volume that is to be made; its folder is made for it. Else NULL. */
-static gboolean open_spot(const StoragePlace *place, const char *volume,
-                          const StorageWish *wish, Spot *spot, GError **error)
+static gboolean is_subvolume(const StorageHandle *volume)
 {
-    if (!storage_files_check(place, volume, error) || !btrfs_activate(place, error))
-        return FALSE;
-    g_autofree char *top = storage_files_path(place);
-    g_autofree char *path = g_build_filename(top, volume, NULL);
-    g_autofree char *folder = g_path_get_dirname(path);
-    if (wish && !storage_files_make_parent(path, wish, error))
-        return FALSE;
-    spot->folder = open(folder, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (spot->folder < 0)
-        return fail(place, "open", folder, errno, error);
-    spot->path = g_steal_pointer(&folder);
-    spot->name = g_path_get_basename(path);
-    g_autofree char *hidden = storage_files_temporary(path);
-    spot->hidden = g_path_get_basename(hidden);
-    return TRUE;
+    return volume->address.format == STORAGE_TREE ||
+           g_str_has_suffix(volume->address.path, "/" DISK);
 }
 
-/* One that is not there is no error. */
-static gboolean destroy(const Spot *spot, const char *name, GError **error)
+/* The caller frees these paths. */
+static char *subvolume_of(const StorageHandle *volume)
 {
-    g_autofree char *path = g_build_filename(spot->path, name, NULL);
-    return tree_remove(path, error);
+    return g_str_has_suffix(volume->address.path, "/" DISK)
+               ? g_path_get_dirname(volume->address.path)
+               : g_strdup(volume->address.path);
 }
 
-static char *btrfs_name(const StorageWish *wish)
+static char *snapshot_of(const StorageHandle *volume, const char *snapshot)
 {
-    return g_strconcat(wish->format == STORAGE_TREE ? "rootdir/" : "images/", wish->name, NULL);
+    g_autofree char *path = subvolume_of(volume);
+    return g_strconcat(path, "@", snapshot, NULL);
+}
+
+static StorageAddress address_of(const char *subvolume, StorageFormat format)
+{
+    return (StorageAddress){
+        STORAGE_AT_FILE,
+        g_build_filename(subvolume, format == STORAGE_TREE ? NULL : DISK, NULL), NULL, format};
+}
+
+static char *btrfs_name(const VolumeSpec *spec)
+{
+    return g_strconcat(spec->format == STORAGE_TREE ? "rootdir/" : "images/", spec->name, NULL);
 }
 
 static gboolean btrfs_locate(const StoragePlace *place, const char *volume,
@@ -175,238 +163,274 @@ static gboolean btrfs_list(const StoragePlace *place, StorageListing *listing, G
     return TRUE;
 }
 
+/* ---- single subvolumes: each returns 0 or an errno ---- */
+
+static int open_directory(const char *path)
+{
+    return open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+}
+
+static int close_with(int file, int problem)
+{
+    if (file >= 0)
+        (void)close(file);
+    return problem;
+}
+
+static int set_limit(const char *path, guint64 bytes)
+{
+    int subvolume = open_directory(path);
+    return close_with(subvolume, subvolume < 0 ? errno : subvolume_limit(subvolume, bytes));
+}
+
+/* An empty one, or a read-only snapshot of from. */
+static int make_subvolume(const char *path, const char *from)
+{
+    g_autofree char *above = g_path_get_dirname(path), *name = g_path_get_basename(path);
+    int folder = open_directory(above), source = from ? open_directory(from) : -1;
+    int problem =
+        from ? subvolume_copy(folder, name, source, TRUE) : subvolume_make(folder, name);
+    return close_with(folder, close_with(source, problem));
+}
+
+static int give_name(const char *from, const char *to)
+{
+    return renameat2(AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE) < 0
+               ? errno
+               : storage_files_sync_name(to);
+}
+
 /* ---- making ---- */
 
-static int give_to(int subvolume, const StorageWish *wish)
+/* With those that were begun, and the stage of a rollback. */
+static gboolean remove_snapshots(const char *path, GError **error)
 {
-    return fchmod(subvolume, 0755) < 0 || fchown(subvolume, wish->uid, wish->gid) < 0 ? errno
-                                                                                      : 0;
-}
-
-static int make_disk(int subvolume, guint64 size)
-{
-    int disk = openat(subvolume, DISK, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    int problem = disk < 0 || ftruncate(disk, (off_t)in_blocks(size)) < 0 ? errno : 0;
-    if (disk >= 0)
-        (void)close(disk);
-    return problem;
-}
-
-static int open_hidden(const Spot *spot)
-{
-    return openat(spot->folder, spot->hidden, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-}
-
-static int limit_hidden(const Spot *spot, guint64 bytes)
-{
-    int subvolume = open_hidden(spot);
-    int problem = subvolume < 0 ? errno : subvolume_limit(subvolume, bytes);
-    if (subvolume >= 0)
-        (void)close(subvolume);
-    return problem;
-}
-
-/* What is whole under its hidden name gets its own. The limit comes last: copying takes more
- * space for a moment than a full volume has left. */
-static gboolean finish(const StoragePlace *place, const Spot *spot, const StorageWish *wish,
-                       int problem, GError **error)
-{
-    if (!problem && wish->format == STORAGE_TREE && wish->size)
-        problem = limit_hidden(spot, wish->size);
-    if (!problem &&
-        renameat2(spot->folder, spot->hidden, spot->folder, spot->name, RENAME_NOREPLACE) < 0)
-        problem = errno;
-    if (!problem) {
-        (void)fsync(spot->folder); /* before anybody deletes what it was made from */
-        return TRUE;
+    g_autofree char *above = g_path_get_dirname(path), *name = g_path_get_basename(path);
+    g_autofree char *hidden = g_strconcat(above, "/.", name, NULL);
+    const char *const paths[] = {path, hidden};
+    for (size_t i = 0; i < G_N_ELEMENTS(paths); i++) {
+        g_autoptr(GPtrArray) names = tree_snapshots(paths[i], '@');
+        for (guint k = 0; k < names->len; k++) {
+            g_autofree char *snapshot = g_strconcat(paths[i], "@", names->pdata[k], NULL);
+            if (!tree_remove(snapshot, error))
+                return FALSE;
+        }
     }
-    (void)destroy(spot, spot->hidden, NULL);
-    return fail(place, "make", spot->name, problem, error);
+    return tree_unstage(path, 0, error);
 }
 
-static int make_hidden(const Spot *spot, const StorageWish *wish)
+/* Snapshots without their volume are of a commit or a release that was not finished. */
+static gboolean btrfs_sweep(const StoragePlace *place, const char *volume, GError **error)
 {
-    int problem = subvolume_make(spot->folder, spot->hidden);
-    int subvolume = problem ? -1 : open_hidden(spot);
-    if (!problem)
-        problem = subvolume < 0 ? errno : give_to(subvolume, wish);
-    if (!problem && wish->format == STORAGE_RAW)
-        problem = make_disk(subvolume, wish->size);
-    if (subvolume >= 0)
-        (void)close(subvolume);
-    return problem;
-}
-
-static gboolean btrfs_allocate(const StoragePlace *place, const StorageWish *wish,
-                               char **volume, GError **error)
-{
-    g_autofree char *name = btrfs_name(wish);
-    g_auto(Spot) spot = {.folder = -1};
-    if (!storage_files_check_name(wish, error) || !open_spot(place, name, wish, &spot, error) ||
-        !storage_files_has_room(place, wish->size, error) ||
-        !destroy(&spot, spot.hidden, error) ||
-        !finish(place, &spot, wish, make_hidden(&spot, wish), error))
+    if (!storage_files_check(place, volume, error) || !btrfs_activate(place, error))
         return FALSE;
-    *volume = g_steal_pointer(&name);
+    g_autofree char *path = storage_files_where(place, volume, STORAGE_TREE);
+    g_autofree char *hidden = storage_files_temporary(path);
+    return remove_snapshots(hidden, error) && tree_remove(hidden, error) &&
+           (access(path, F_OK) == 0 || errno != ENOENT || remove_snapshots(path, error));
+}
+
+static int make_empty(const char *path, const VolumeSpec *spec)
+{
+    int problem = make_subvolume(path, NULL);
+    if (problem || chmod(path, 0755) < 0 || lchown(path, spec->uid, spec->gid) < 0)
+        return problem ? problem : errno;
+    if (spec->format == STORAGE_TREE)
+        return 0;
+    g_autofree char *file = g_build_filename(path, DISK, NULL);
+    int disk = open(file, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    return close_with(
+        disk, disk < 0 || ftruncate(disk, (off_t)in_blocks(spec->size)) < 0 ? errno : 0);
+}
+
+static gboolean btrfs_begin(const StoragePlace *place, const VolumeSpec *spec,
+                            StorageHandle *part, GError **error)
+{
+    g_autofree char *name = btrfs_name(spec);
+    g_autofree char *path = storage_files_where(place, name, spec->format);
+    g_autofree char *hidden = storage_files_temporary(path);
+    if (!storage_files_check_name(place, spec, error) || !btrfs_sweep(place, name, error) ||
+        !storage_files_has_room(place, spec, error) ||
+        !storage_files_make_parent(path, spec, error))
+        return FALSE;
+    int problem = make_empty(hidden, spec);
+    if (problem)
+        return fail(place, "make", spec->name, problem, error);
+    *part = (StorageHandle){&storage_driver_btrfs, *place, g_steal_pointer(&name),
+                            address_of(hidden, spec->format)};
     return TRUE;
 }
 
-/* Fills the hidden one with what is at from. */
-static gboolean fill(const StoragePlace *place, const Spot *spot, const StorageAddress *from,
-                     const char *snapshot, const StorageWish *wish, const Job *job,
-                     GError **error)
+/* The limit comes last: copying takes more space for a moment than a full volume has left. */
+static gboolean btrfs_commit(const StorageHandle *part, const VolumeSpec *spec, GError **error)
 {
-    g_autofree char *top = storage_files_path(place);
-    g_autofree char *path = g_build_filename(
-        top, wish->format == STORAGE_TREE ? "rootdir" : "images", spot->hidden, NULL);
-    g_autofree char *disk = g_build_filename(path, DISK, NULL);
-    const StorageAddress to = {STORAGE_AT_FILE, disk, NULL, STORAGE_RAW};
-    if (wish->format == STORAGE_TREE)
-        return storage_copy_tree(from->path, path, job, error);
-    guint64 size = wish->size;
-    return storage_copy_image(place, from, snapshot, &to, STORAGE_COPY_CREATE, job, error) &&
-           (size || storage_image_size(&to, &size, error)) &&
-           storage_image_resize(&to, in_blocks(size), error);
+    g_autofree char *hidden = subvolume_of(part);
+    g_autofree char *path = storage_files_where(&part->place, part->volume, spec->format);
+    g_autoptr(GPtrArray) snapshots = tree_snapshots(hidden, '@');
+    int problem = access(path, F_OK) == 0                      ? EEXIST
+                  : spec->format == STORAGE_TREE && spec->size ? set_limit(hidden, spec->size)
+                                                               : 0;
+    for (guint i = 0; i < snapshots->len && !problem; i++) {
+        g_autofree char *from = snapshot_of(part, snapshots->pdata[i]);
+        g_autofree char *to = g_strconcat(path, "@", snapshots->pdata[i], NULL);
+        problem = give_name(from, to);
+    }
+    if (!problem)
+        problem = give_name(hidden, path);
+    return !problem || fail(&part->place, "make", spec->name, problem, error);
 }
 
+static gboolean btrfs_allocate(const StoragePlace *place, const VolumeSpec *spec, char **volume,
+                               GError **error)
+{
+    return storage_tool_make(&storage_driver_btrfs, place, NULL, NULL, spec, NULL, volume,
+                             error);
+}
+
+/* A copy may share all blocks with its original. */
 static gboolean btrfs_clone(const StoragePlace *place, const StorageAddress *from,
-                            const char *snapshot, const StorageWish *wish, const Job *job,
+                            const char *snapshot, const VolumeSpec *spec, const Job *job,
                             char **clone, GError **error)
 {
-    g_autofree char *name = btrfs_name(wish);
-    g_auto(Spot) spot = {.folder = -1};
-    if (!storage_files_check_name(wish, error) || !open_spot(place, name, wish, &spot, error) ||
-        !destroy(&spot, spot.hidden, error))
-        return FALSE;
-    int problem = make_hidden(&spot, wish);
-    if (!problem && !fill(place, &spot, from, snapshot, wish, job, error)) {
-        (void)destroy(&spot, spot.hidden, NULL);
-        return FALSE;
-    }
-    if (!finish(place, &spot, wish, problem, error))
-        return FALSE;
-    *clone = g_steal_pointer(&name);
-    return TRUE;
+    VolumeSpec thin = *spec;
+    thin.reserve = MAX(spec->reserve, 1);
+    return storage_tool_make(&storage_driver_btrfs, place, from, snapshot, &thin, job, clone,
+                             error);
 }
 
 /* ---- snapshots ---- */
 
-/* Copies one of the folder to the hidden name, which then becomes `to` in one step. */
-static gboolean copy_over(const StoragePlace *place, const Spot *spot, const char *from,
-                          const char *to, unsigned how, GError **error)
+static gboolean btrfs_snapshot_check(const StorageHandle *volume, gboolean running,
+                                     GError **error)
 {
-    g_autofree char *source = g_build_filename(spot->path, from, NULL);
-    g_autofree char *hidden = g_build_filename(spot->path, spot->hidden, NULL);
-    g_autofree char *model = g_build_filename(spot->path, spot->name, NULL);
-    gboolean good = destroy(spot, spot->hidden, error) &&
-                    storage_copy_tree_like(source, hidden, model, NULL, error) &&
-                    (renameat2(spot->folder, spot->hidden, spot->folder, to, how) == 0 ||
-                     fail(place, "make", to, errno, error));
-    return destroy(spot, spot->hidden, good ? error : NULL) && good;
+    return is_subvolume(volume) ||
+           wire_fail(
+               error, WIRE_ERROR_STATE,
+               "%s:%s can have no snapshots: it is a plain file. 'gantry guest disk-move' "
+               "to %s makes it a subvolume",
+               volume->place.name, volume->volume, volume->place.name);
 }
 
-static gboolean btrfs_snapshot(const StoragePlace *place, const char *volume,
-                               const char *snapshot, GError **error)
+static GPtrArray *btrfs_snapshots(const StorageHandle *volume, GError **error)
 {
-    g_auto(Spot) spot = {.folder = -1};
-    if (!open_spot(place, volume, NULL, &spot, error))
+    g_autofree char *path = subvolume_of(volume);
+    return tree_snapshots(path, '@');
+}
+
+/* Any name will do that stays in the folder. */
+static gboolean check_name(const char *snapshot, GError **error)
+{
+    return !strchr(snapshot, '/') || storage_tool_check_snapshot(snapshot, error);
+}
+
+static gboolean btrfs_snapshot(const StorageHandle *volume, const char *snapshot,
+                               const Job *job, GError **error)
+{
+    g_autofree char *path = subvolume_of(volume), *copy = snapshot_of(volume, snapshot);
+    g_autofree char *hidden = storage_files_temporary(copy);
+    if (!check_name(snapshot, error) || !btrfs_snapshot_check(volume, FALSE, error))
         return FALSE;
-    g_autofree char *copy = g_strdup_printf("%s@%s", spot.name, snapshot);
-    if (!copy_over(place, &spot, spot.name, copy, RENAME_NOREPLACE, error))
-        return FALSE;
-    int taken = openat(spot.folder, copy, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (taken >= 0) {
-        (void)subvolume_set_read_only(taken, TRUE);
-        (void)close(taken);
-    }
+    gboolean good =
+        tree_remove(hidden, error) && storage_copy_tree_like(path, hidden, path, job, error);
+    int taken = good ? open_directory(hidden) : -1;
+    (void)close_with(taken, subvolume_set_read_only(taken, TRUE)); /* if it is a subvolume */
+    int problem = good ? give_name(hidden, copy) : 0;
+    (void)tree_remove(hidden, NULL);
+    return good && (!problem || fail(&volume->place, "make", copy, problem, error));
+}
+
+static gboolean btrfs_snapshot_release(const StorageHandle *volume, const char *snapshot,
+                                       GError **error)
+{
+    g_autofree char *copy = snapshot_of(volume, snapshot);
+    g_autofree char *hidden = storage_files_temporary(copy);
+    return check_name(snapshot, error) && tree_remove(hidden, error) &&
+           tree_remove(copy, error);
+}
+
+static gboolean btrfs_stage(const StorageHandle *volume, const char *snapshot, const Job *job,
+                            gint64 *staged, GError **error)
+{
+    g_autofree char *path = subvolume_of(volume), *copy = snapshot_of(volume, snapshot);
+    return check_name(snapshot, error) && tree_stage(path, copy, job, staged, error);
+}
+
+static gboolean btrfs_roll_back(const StorageHandle *volume, const char *snapshot,
+                                gint64 staged, GError **error)
+{
+    g_autofree char *path = subvolume_of(volume);
+    return tree_exchange(path, staged, error);
+}
+
+static gboolean btrfs_unstage(const StorageHandle *volume, gint64 undo, GError **error)
+{
+    g_autofree char *path = subvolume_of(volume);
+    return tree_unstage(path, undo, error);
+}
+
+static gboolean btrfs_snapshot_locate(const StorageHandle *volume, const char *snapshot,
+                                      StorageAddress *address, GError **error)
+{
+    g_autofree char *copy = snapshot_of(volume, snapshot);
+    *address = address_of(copy, volume->address.format);
     return TRUE;
 }
 
-static gboolean btrfs_roll_back(const StoragePlace *place, const char *volume,
-                                const char *snapshot, GError **error)
+/* ---- streams ---- */
+
+static gboolean btrfs_send(const StorageHandle *volume, const char *snapshot, const char *base,
+                           StorageStream *stream, GError **error)
 {
-    g_auto(Spot) spot = {.folder = -1};
-    if (!open_spot(place, volume, NULL, &spot, error))
-        return FALSE;
-    g_autofree char *copy = g_strdup_printf("%s@%s", spot.name, snapshot);
-    return copy_over(place, &spot, copy, spot.name, RENAME_EXCHANGE, error);
+    g_autofree char *copy = snapshot_of(volume, snapshot);
+    g_autofree char *parent = base ? snapshot_of(volume, base) : NULL;
+    const char *argv[] = {"btrfs", "send", "-q", base ? "-p" : copy, parent, copy, NULL};
+    return storage_stream_from_program(stream, argv, FALSE, error);
 }
 
-static gboolean btrfs_snapshot_release(const StoragePlace *place, const char *volume,
-                                       const char *snapshot, GError **error)
+/* It arrives under the sender's name, so in a directory of its own. A read-only subvolume can't
+ * move out of that, but a read-only snapshot of it is as good a base for the next increment. */
+static gboolean btrfs_receive(const StorageHandle *volume, const char *snapshot,
+                              const char *base, StorageStream *stream, GError **error)
 {
-    g_auto(Spot) spot = {.folder = -1};
-    if (!open_spot(place, volume, NULL, &spot, error))
-        return FALSE;
-    g_autofree char *copy = g_strdup_printf("%s@%s", spot.name, snapshot);
-    return destroy(&spot, copy, error);
+    g_autofree char *copy = snapshot_of(volume, snapshot);
+    g_autofree char *inbox = storage_files_temporary(copy);
+    const char *argv[] = {"btrfs", "-q", "receive", inbox, NULL};
+    gboolean good =
+        tree_remove(inbox, error) &&
+        (mkdir(inbox, 0700) == 0 || fail(&volume->place, "make", inbox, errno, error)) &&
+        storage_stream_to_program(stream, argv, FALSE, error);
+    g_autoptr(GDir) listing = good ? g_dir_open(inbox, 0, NULL) : NULL;
+    const char *name = listing ? g_dir_read_name(listing) : NULL;
+    g_autofree char *received = g_build_filename(inbox, name, NULL);
+    int problem = name ? make_subvolume(copy, received) : ENOENT;
+    good = good && (!problem || fail(&volume->place, "receive", copy, problem, error));
+    return (!name || tree_remove(received, good ? error : NULL)) &&
+           tree_remove(inbox, good ? error : NULL) && good &&
+           storage_roll_back(volume, snapshot, stream->channel->job, error);
 }
 
 /* ---- the rest of a volume's life ---- */
 
-/* The snapshots of a volume, by their names in its folder. */
-static GPtrArray *snapshots_of(const Spot *spot)
-{
-    GPtrArray *names = g_ptr_array_new_with_free_func(g_free);
-    g_autofree char *prefix = g_strconcat(spot->name, "@", NULL);
-    int again = openat(spot->folder, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    DIR *directory = again < 0 ? NULL : fdopendir(again);
-    const struct dirent *entry;
-    while (directory && (entry = readdir(directory)))
-        if (g_str_has_prefix(entry->d_name, prefix))
-            g_ptr_array_add(names, g_strdup(entry->d_name));
-    if (directory)
-        (void)closedir(directory);
-    else if (again >= 0)
-        (void)close(again);
-    return names;
-}
-
-static gboolean btrfs_sweep(const StoragePlace *place, const char *volume, GError **error)
-{
-    g_auto(Spot) spot = {.folder = -1};
-    return open_spot(place, volume, NULL, &spot, error) && destroy(&spot, spot.hidden, error);
-}
-
+/* First it gets its hidden name: a half-removed tree is nobody's root file system. */
 static gboolean btrfs_release(const StoragePlace *place, const char *volume, GError **error)
 {
-    g_auto(Spot) spot = {.folder = -1};
-    struct stat status;
-    if (!open_spot(place, volume, NULL, &spot, error))
-        return FALSE;
-    if (fstatat(spot.folder, spot.name, &status, AT_SYMLINK_NOFOLLOW) == 0 &&
-        !S_ISDIR(status.st_mode))
-        return storage_driver_dir.release(place, volume, error);
-    g_autoptr(GPtrArray) snapshots = snapshots_of(&spot);
-    for (guint i = 0; i < snapshots->len; i++)
-        if (!destroy(&spot, snapshots->pdata[i], error))
-            return FALSE;
-    /* First it gets its hidden name: a half-removed tree is nobody's root file system. */
-    return destroy(&spot, spot.hidden, error) &&
-           (renameat(spot.folder, spot.name, spot.folder, spot.hidden) == 0 ||
-            errno == ENOENT || fail(place, "remove", volume, errno, error)) &&
-           destroy(&spot, spot.hidden, error);
+    return btrfs_sweep(place, volume, error) && storage_dir_release(place, volume, error) &&
+           btrfs_sweep(place, volume, error);
 }
 
-static gboolean btrfs_resize(const StoragePlace *place, const char *volume, guint64 size,
-                             GError **error)
+static gboolean btrfs_resize(const StorageHandle *volume, guint64 size, GError **error)
 {
-    g_auto(StorageAddress) address = {0};
-    if (!btrfs_locate(place, volume, &address, error))
-        return FALSE;
-    if (address.format != STORAGE_TREE)
-        return storage_image_resize(&address, in_blocks(size), error);
-    int subvolume = open(address.path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    int problem = subvolume < 0 ? errno : subvolume_limit(subvolume, size);
-    if (subvolume >= 0)
-        (void)close(subvolume);
+    const StoragePlace *place = &volume->place;
+    if (volume->address.format != STORAGE_TREE)
+        return storage_image_resize(&volume->address, in_blocks(size), error);
+    int problem = set_limit(volume->address.path, size);
     if (problem == ENOTDIR)
         return wire_fail(
             error, WIRE_ERROR_STATE,
             "%s:%s cannot have a size limit: it is a plain directory. 'gantry guest "
             "disk-move' to %s makes it a subvolume",
-            place->name, volume, place->name);
-    return !problem || fail(place, "limit", volume, problem, error);
+            place->name, volume->volume, place->name);
+    return !problem || fail(place, "limit", volume->volume, problem, error);
 }
 
 /* ---- the table ---- */
@@ -443,8 +467,18 @@ const StorageDriver storage_driver_btrfs = {
     .sweep = btrfs_sweep,
     .release = btrfs_release,
     .resize = btrfs_resize,
+    .snapshot_check = btrfs_snapshot_check,
+    .snapshots = btrfs_snapshots,
     .snapshot = btrfs_snapshot,
+    .stage = btrfs_stage,
+    .unstage = btrfs_unstage,
+    .snapshot_locate = btrfs_snapshot_locate,
     .roll_back = btrfs_roll_back,
     .snapshot_release = btrfs_snapshot_release,
     .clone = btrfs_clone,
+    .begin = btrfs_begin,
+    .commit = btrfs_commit,
+    .stream = "btrfs",
+    .send = btrfs_send,
+    .receive = btrfs_receive,
 };

@@ -88,51 +88,51 @@ gboolean storage_copy_image(const StoragePlace *place, const StorageAddress *fro
     g_autofree char *at = snapshot ? g_strdup_printf("snapshot.name=%s", snapshot) : NULL;
     g_autofree char *source = storage_address_name(from), *target = storage_address_name(to);
     g_autofree char *limit = g_strdup_printf("%" G_GUINT64_FORMAT, storage_place_limit(place));
-    const char *words[24] = {"qemu-img",
-                             "convert",
-                             "-p",
-                             "-t",
-                             cache_mode(to),
-                             "-f",
-                             storage_format_name(from->format),
-                             "-O",
-                             storage_format_name(to->format)};
+    const char *argv[24] = {"qemu-img",
+                            "convert",
+                            "-p",
+                            "-t",
+                            cache_mode(to),
+                            "-f",
+                            storage_format_name(from->format),
+                            "-O",
+                            storage_format_name(to->format)};
     size_t count = 9;
     if (to->kind == STORAGE_AT_NETWORK) { /* as many at a time as keep all its disks busy */
-        words[count++] = "-W";
-        words[count++] = "-m";
-        words[count++] = "16";
+        argv[count++] = "-W";
+        argv[count++] = "-m";
+        argv[count++] = "16";
     }
     if (storage_place_limit(place)) {
-        words[count++] = "-r";
-        words[count++] = limit;
+        argv[count++] = "-r";
+        argv[count++] = limit;
     }
     if (kind == STORAGE_COPY_SPARSE)
-        words[count++] = "--target-is-zero";
+        argv[count++] = "--target-is-zero";
     if (kind != STORAGE_COPY_CREATE)
-        words[count++] = "-n";
+        argv[count++] = "-n";
     else if (to->format == STORAGE_QCOW2) {
-        words[count++] = "-o";
-        words[count++] = "cluster_size=1M";
+        argv[count++] = "-o";
+        argv[count++] = "cluster_size=1M";
     }
     if (at) {
-        words[count++] = "-l";
-        words[count++] = at;
+        argv[count++] = "-l";
+        argv[count++] = at;
     }
-    words[count++] = source;
-    words[count++] = target;
-    return program_work(words, job, "copying the disk", error);
+    argv[count++] = source;
+    argv[count++] = target;
+    return program_work(argv, job, "copying the disk", error);
 }
 
 gboolean storage_image_size(const StorageAddress *image, guint64 *size, GError **error)
 {
-    g_autofree char *name = storage_address_name(image), *said = NULL;
-    const char *words[] = {"qemu-img", "info", "-f", storage_format_name(image->format),
-                           "--output", "json", "-U", name,
-                           NULL};
-    if (!program_run(words, QUICK, &said, error))
+    g_autofree char *name = storage_address_name(image), *output = NULL;
+    const char *argv[] = {"qemu-img", "info", "-f", storage_format_name(image->format),
+                          "--output", "json", "-U", name,
+                          NULL};
+    if (!program_run(argv, QUICK, &output, error))
         return FALSE;
-    g_autoptr(json_t) information = json_loads(said, 0, NULL);
+    g_autoptr(json_t) information = json_loads(output, 0, NULL);
     gint64 found = wire_get_integer(information, "virtual-size", -1);
     if (found >= 0)
         *size = (guint64)found;
@@ -145,9 +145,9 @@ gboolean storage_image_resize(const StorageAddress *image, guint64 size, GError 
 {
     g_autofree char *name = storage_address_name(image);
     g_autofree char *text = g_strdup_printf("%" G_GUINT64_FORMAT, size);
-    const char *words[] = {"qemu-img", "resize", "-q", "-f", storage_format_name(image->format),
-                           name,       text,     NULL};
-    return program_run(words, QUICK, NULL, error);
+    const char *argv[] = {"qemu-img", "resize", "-q", "-f", storage_format_name(image->format),
+                          name,       text,     NULL};
+    return program_run(argv, QUICK, NULL, error);
 }
 
 /* ---- trees ---- */
@@ -164,9 +164,9 @@ static gboolean copy_files(const char *from, const char *to, const json_t *extra
                            const Job *job, GError **error)
 {
     g_autofree char *content = g_build_filename(from, ".", NULL);
-    const char *words[] = {"cp", "--archive", "--reflink=auto", content, to, NULL};
+    const char *argv[] = {"cp", "--archive", "--reflink=auto", content, to, NULL};
     return tree_extras_prepare(to, extras, error) &&
-           program_work(words, job, "copying files", error) &&
+           program_work(argv, job, "copying files", error) &&
            tree_extras_compare_attributes(from, to, error) &&
            tree_extras_apply(to, extras, job, error);
 }
@@ -224,13 +224,17 @@ gboolean storage_copy_tree_like(const char *from, const char *to, const char *mo
     gboolean subvolume = is_subvolume(model) && subvolume_path_is_on_btrfs(above);
     /* A snapshot has empty directories in the place of nested subvolumes. Of a plain directory,
      * older kernels snapshot the subvolume around it. */
-    if (!subvolume || !is_subvolume(from) || tree_extras_have(extras, "subvolume") ||
-        make_subvolume(to, from)) {
+    gboolean at_once = subvolume && is_subvolume(from) &&
+                       !tree_extras_have(extras, "subvolume") && !make_subvolume(to, from);
+    if (!at_once) {
         int problem = subvolume ? make_subvolume(to, NULL) : mkdir(to, 0700) < 0 ? errno : 0;
         if (!written(to, problem, error) || !copy_files(from, to, extras, job, error))
             return FALSE;
     }
     guint64 limit = subvolume ? storage_tree_limit(model) : 0;
+    /* btrfs has written a snapshot out. A paused guest need not wait for all other files. */
+    if (at_once && !limit)
+        return TRUE;
     int copy = limit ? open_directory(to) : -1;
     return written(to, close_with(copy, limit ? subvolume_limit(copy, limit) : 0), error) &&
            written(to, storage_copy_settle(to), error);

@@ -2,15 +2,21 @@
  *
  *   images/vm-101-disk-0.qcow2   disks of VMs; .raw likewise
  *   rootdir/ct-102-disk-0/       root file systems of containers
+ *   rootdir/ct-102-disk-0.one/   its snapshot `one`: a copy, and a volume of its own
  *   template/iso/ template/cache/ import/ backup/
  *
  * The names of folders are those of Proxmox VE where it has one, so a directory of its can be
- * taken over. How volumes are named and made: files.h.
+ * taken over. A qcow2 file has its snapshots inside. The snapshot of a tree may also be named
+ * by the absolute path of any copy of it. How volumes are named and made: files.h.
  */
 #include "backend/proc/program.h"
 #include "backend/storage/copy.h"
 #include "backend/storage/files.h"
+#include "backend/storage/handle.h"
+#include "backend/storage/qcow2.h"
+#include "backend/storage/tool.h"
 #include "backend/storage/tree.h"
+#include "backend/storage/tree_snapshot.h"
 #include "backend/wire/error.h"
 
 #include <errno.h>
@@ -93,79 +99,99 @@ gboolean storage_dir_locate(const StoragePlace *place, const char *volume,
 
 /* ---- making volumes ---- */
 
-char *storage_dir_name(const StorageWish *wish)
+char *storage_dir_name(const VolumeSpec *spec)
 {
     static const char *const endings[STORAGE_FORMATS] = {".raw", ".qcow2", ""};
-    return g_strconcat(wish->format == STORAGE_TREE ? "rootdir/" : "images/", wish->name,
-                       endings[wish->format], NULL);
+    if (spec->volume)
+        return g_strdup(spec->volume);
+    return g_strconcat(spec->format == STORAGE_TREE ? "rootdir/" : "images/", spec->name,
+                       endings[spec->format], NULL);
 }
 
 /* qcow2 with clusters of 1 MiB: a snapshot of a large disk takes a tenth of a second with them,
  * and seconds, for which the guest stands still, with the usual 64 KiB. */
-static gboolean make_image(const StoragePlace *place, const StorageWish *wish, const char *path,
+static gboolean make_image(const StoragePlace *place, const VolumeSpec *spec, const char *path,
                            GError **error)
 {
     char size[32];
-    (void)g_snprintf(size, sizeof size, "%" G_GUINT64_FORMAT, wish->size);
+    (void)g_snprintf(size, sizeof size, "%" G_GUINT64_FORMAT, spec->size);
     g_autofree char *backing = NULL;
-    if (wish->backing) {
+    if (spec->backing) {
         g_auto(StorageAddress) base = {0};
-        if (!storage_dir_locate(place, wish->backing, &base, error))
+        if (!storage_dir_locate(place, spec->backing, &base, error))
             return FALSE;
         backing = g_steal_pointer(&base.path);
     }
-    const char *words[16] = {"qemu-img", "create", "-q", "-f",
-                             wish->format == STORAGE_QCOW2 ? "qcow2" : "raw"};
+    const char *argv[16] = {"qemu-img", "create", "-q", "-f",
+                            spec->format == STORAGE_QCOW2 ? "qcow2" : "raw"};
     size_t count = 5;
-    if (wish->format == STORAGE_QCOW2) {
-        words[count++] = "-o";
-        words[count++] = "cluster_size=1M,lazy_refcounts=off";
+    if (spec->format == STORAGE_QCOW2) {
+        argv[count++] = "-o";
+        argv[count++] = "cluster_size=1M,lazy_refcounts=off";
     }
     if (backing) {
-        words[count++] = "-b";
-        words[count++] = backing;
-        words[count++] = "-F";
-        words[count++] = storage_format_name(format_of(wish->backing));
+        argv[count++] = "-b";
+        argv[count++] = backing;
+        argv[count++] = "-F";
+        argv[count++] = storage_format_name(format_of(spec->backing));
     }
-    words[count++] = path;
-    if (wish->size)
-        words[count++] = size;
-    return program_run(words, QUICK, NULL, error);
+    argv[count++] = path;
+    if (spec->size)
+        argv[count++] = size;
+    return program_run(argv, QUICK, NULL, error);
 }
 
-static gboolean make_tree(const StorageWish *wish, const char *path, GError **error)
+static gboolean make_tree(const VolumeSpec *spec, const char *path, GError **error)
 {
     if (mkdir(path, 0755) == 0 && chmod(path, 0755) == 0 &&
-        chown(path, wish->uid, wish->gid) == 0)
+        chown(path, spec->uid, spec->gid) == 0)
         return TRUE;
     return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be made: %s", path,
                      g_strerror(errno));
 }
 
-static gboolean make_volume(const StoragePlace *place, const StorageWish *wish,
-                            const char *path, GError **error)
+static gboolean make_volume(const StoragePlace *place, const VolumeSpec *spec, const char *path,
+                            GError **error)
 {
-    return wish->format == STORAGE_TREE ? make_tree(wish, path, error)
-                                        : make_image(place, wish, path, error);
+    return spec->format == STORAGE_TREE ? make_tree(spec, path, error)
+                                        : make_image(place, spec, path, error);
 }
 
-gboolean storage_dir_allocate(const StoragePlace *place, const StorageWish *wish, char **volume,
-                              GError **error)
+gboolean storage_dir_begin(const StoragePlace *place, const VolumeSpec *spec,
+                           StorageHandle *part, GError **error)
 {
-    g_autofree char *name = storage_dir_name(wish);
+    g_autofree char *name = storage_dir_name(spec);
     g_autofree char *path = full_path(place, name);
     g_autofree char *temporary = storage_files_temporary(path);
-    if (!storage_files_check_name(wish, error) || !dir_activate(place, error) ||
-        !storage_files_has_room(place, wish->size, error) ||
-        !storage_files_make_parent(path, wish, error) || !tree_remove(temporary, error))
+    if (!storage_files_check_name(place, spec, error) ||
+        !storage_dir_sweep(place, name, error) || !storage_files_has_room(place, spec, error) ||
+        !storage_files_make_parent(path, spec, error) ||
+        !make_volume(place, spec, temporary, error))
         return FALSE;
-    if (!make_volume(place, wish, temporary, error) ||
-        !storage_files_put(temporary, path, error)) {
-        (void)tree_remove(temporary, NULL);
-        return FALSE;
-    }
-    *volume = g_steal_pointer(&name);
+    *part = (StorageHandle){&storage_driver_dir,
+                            *place,
+                            g_steal_pointer(&name),
+                            {STORAGE_AT_FILE, g_steal_pointer(&temporary), NULL, spec->format}};
     return TRUE;
+}
+
+gboolean storage_dir_commit(const StorageHandle *part, const VolumeSpec *spec, GError **error)
+{
+    g_autofree char *path = full_path(&part->place, part->volume);
+    g_autoptr(GPtrArray) snapshots = tree_snapshots(part->address.path, '.');
+    for (guint i = 0; i < snapshots->len && access(path, F_OK) != 0; i++) {
+        g_autofree char *from = g_strconcat(part->address.path, ".", snapshots->pdata[i], NULL);
+        g_autofree char *to = g_strconcat(path, ".", snapshots->pdata[i], NULL);
+        if (!storage_files_put(from, to, error))
+            return FALSE;
+    }
+    return storage_files_put(part->address.path, path, error);
+}
+
+gboolean storage_dir_allocate(const StoragePlace *place, const VolumeSpec *spec, char **volume,
+                              GError **error)
+{
+    return storage_tool_make(&storage_driver_dir, place, NULL, NULL, spec, NULL, volume, error);
 }
 
 /* ---- the rest of a volume's life ---- */
@@ -176,13 +202,19 @@ gboolean storage_dir_sweep(const StoragePlace *place, const char *volume, GError
         return FALSE;
     g_autofree char *path = full_path(place, volume);
     g_autofree char *hidden = storage_files_temporary(path);
+    g_autoptr(GPtrArray) snapshots = tree_snapshots(hidden, '.');
+    for (guint i = 0; i < snapshots->len; i++) {
+        g_autofree char *copy = g_strconcat(hidden, ".", snapshots->pdata[i], NULL);
+        if (!tree_remove(copy, error))
+            return FALSE;
+    }
     return tree_remove(hidden, error);
 }
 
 /* First it gets a hidden name: a half-removed tree is nobody's root file system. */
 gboolean storage_dir_release(const StoragePlace *place, const char *volume, GError **error)
 {
-    if (!storage_files_check(place, volume, error) || !dir_activate(place, error))
+    if (!storage_dir_sweep(place, volume, error))
         return FALSE;
     g_autofree char *path = full_path(place, volume);
     g_autofree char *hidden = storage_files_temporary(path);
@@ -192,72 +224,137 @@ gboolean storage_dir_release(const StoragePlace *place, const char *volume, GErr
                      g_strerror(errno));
 }
 
-gboolean storage_dir_resize(const StoragePlace *place, const char *volume, guint64 size,
-                            GError **error)
+gboolean storage_dir_resize(const StorageHandle *volume, guint64 size, GError **error)
 {
-    g_auto(StorageAddress) address = {0};
-    return storage_dir_locate(place, volume, &address, error) &&
-           storage_image_resize(&address, size, error);
+    return storage_image_resize(&volume->address, size, error);
 }
 
-/* -c, -a, -d: take, apply, delete a snapshot inside of a qcow2 image. */
-static gboolean change_snapshot(const StoragePlace *place, const char *volume,
-                                const char *option, const char *snapshot, GError **error)
+/* ---- snapshots ---- */
+
+static gboolean is_tree(const StorageHandle *volume)
 {
-    g_auto(StorageAddress) address = {0};
-    if (!storage_dir_locate(place, volume, &address, error))
-        return FALSE;
-    if (address.format != STORAGE_QCOW2)
+    return volume->address.format == STORAGE_TREE;
+}
+
+static gboolean is_qcow2(const StorageHandle *volume)
+{
+    return volume->address.format == STORAGE_QCOW2 && volume->address.kind == STORAGE_AT_FILE &&
+           volume->address.path;
+}
+
+static char *copy_of(const StorageHandle *tree, const char *snapshot)
+{
+    return *snapshot == '/' ? g_strdup(snapshot)
+                            : g_strconcat(tree->address.path, ".", snapshot, NULL);
+}
+
+gboolean storage_dir_snapshot_check(const StorageHandle *volume, gboolean running,
+                                    GError **error)
+{
+    g_autofree char *name = storage_handle_name(volume);
+    if (!is_tree(volume))
+        return is_qcow2(volume) ||
+               wire_fail(error, WIRE_ERROR_STATE,
+                         "%s is %s, and outside of btrfs, lvmthin, zfs and rbd storages only "
+                         "qcow2 files have snapshots; move it to one of those, or convert it, "
+                         "with 'gantry guest disk-move --format qcow2'",
+                         name,
+                         volume->address.kind == STORAGE_AT_FILE ? "a raw file" : "no file");
+    if (!tree_is_exchangeable(volume->address.path))
         return wire_fail(error, WIRE_ERROR_STATE,
-                         "%s:%s has no snapshots: only qcow2 images have them here",
-                         place->name, volume);
-    const char *words[] = {"qemu-img", "snapshot", "-q", option, snapshot, address.path, NULL};
-    return program_run(words, QUICK, NULL, error);
+                         "%s could not be rolled back, as it is a mount point or a directory "
+                         "on NFS or ZFS; back it up instead, or move it to a dir, btrfs or zfs "
+                         "storage",
+                         name);
+    return !running || tree_shares_blocks(volume->address.path) ||
+           wire_fail(error, WIRE_ERROR_STATE,
+                     "it runs, and the file system of %s can't copy files at once (btrfs and "
+                     "XFS can), so it would stand still for long; stop it first",
+                     name);
 }
 
-gboolean storage_dir_snapshot(const StoragePlace *place, const char *volume,
-                              const char *snapshot, GError **error)
+GPtrArray *storage_dir_snapshots(const StorageHandle *volume, GError **error)
 {
-    return change_snapshot(place, volume, "-c", snapshot, error);
+    return is_tree(volume)    ? tree_snapshots(volume->address.path, '.')
+           : is_qcow2(volume) ? qcow2_snapshots(volume->address.path, error)
+                              : g_ptr_array_new_with_free_func(g_free);
 }
 
-gboolean storage_dir_roll_back(const StoragePlace *place, const char *volume,
-                               const char *snapshot, GError **error)
+gboolean storage_dir_snapshot(const StorageHandle *volume, const char *snapshot, const Job *job,
+                              GError **error)
 {
-    return change_snapshot(place, volume, "-a", snapshot, error);
+    const char *path = volume->address.path;
+    if (!is_tree(volume))
+        return storage_dir_snapshot_check(volume, FALSE, error) &&
+               qcow2_snapshot(path, snapshot, error);
+    g_autofree char *copy = copy_of(volume, snapshot);
+    return storage_copy_tree_like(path, copy, path, job, error);
 }
 
-gboolean storage_dir_snapshot_release(const StoragePlace *place, const char *volume,
-                                      const char *snapshot, GError **error)
+gboolean storage_dir_snapshot_release(const StorageHandle *volume, const char *snapshot,
+                                      GError **error)
 {
-    return change_snapshot(place, volume, "-d", snapshot, error);
+    g_autofree char *copy = is_tree(volume) ? copy_of(volume, snapshot) : NULL;
+    return copy ? tree_remove(copy, error)
+                : !is_qcow2(volume) ||
+                      qcow2_snapshot_delete(volume->address.path, snapshot, error);
+}
+
+gboolean storage_dir_stage(const StorageHandle *volume, const char *snapshot, const Job *job,
+                           gint64 *staged, GError **error)
+{
+    g_autofree char *copy = is_tree(volume) ? copy_of(volume, snapshot) : NULL;
+    return !copy || tree_stage(volume->address.path, copy, job, staged, error);
+}
+
+gboolean storage_dir_roll_back(const StorageHandle *volume, const char *snapshot, gint64 staged,
+                               GError **error)
+{
+    return is_tree(volume) ? tree_exchange(volume->address.path, staged, error)
+                           : storage_dir_snapshot_check(volume, FALSE, error) &&
+                                 qcow2_roll_back(volume->address.path, snapshot, error);
+}
+
+gboolean storage_dir_unstage(const StorageHandle *volume, gint64 undo, GError **error)
+{
+    return !is_tree(volume) || tree_unstage(volume->address.path, undo, error);
+}
+
+gboolean storage_dir_snapshot_locate(const StorageHandle *volume, const char *snapshot,
+                                     StorageAddress *address, GError **error)
+{
+    *address = (StorageAddress){STORAGE_AT_FILE,
+                                is_tree(volume) ? copy_of(volume, snapshot)
+                                                : g_strdup(volume->address.path),
+                                NULL, volume->address.format};
+    return TRUE;
 }
 
 /* ---- copies ---- */
 
 /* A smaller size than the original's would cut it, so that one is kept. */
 static gboolean make_copy(const StoragePlace *place, const StorageAddress *from,
-                          const char *snapshot, const StorageWish *wish, char *path,
+                          const char *snapshot, const VolumeSpec *spec, char *path,
                           const Job *job, GError **error)
 {
-    const StorageAddress to = {STORAGE_AT_FILE, path, NULL, wish->format};
-    if (wish->format == STORAGE_TREE)
-        return make_tree(wish, path, error) && storage_copy_tree(from->path, path, job, error);
+    const StorageAddress to = {STORAGE_AT_FILE, path, NULL, spec->format};
+    if (spec->format == STORAGE_TREE)
+        return make_tree(spec, path, error) && storage_copy_tree(from->path, path, job, error);
     return storage_copy_image(place, from, snapshot, &to, STORAGE_COPY_CREATE, job, error) &&
-           (!wish->size || storage_image_resize(&to, wish->size, error));
+           (!spec->size || storage_image_resize(&to, spec->size, error));
 }
 
 gboolean storage_dir_clone(const StoragePlace *place, const StorageAddress *from,
-                           const char *snapshot, const StorageWish *wish, const Job *job,
+                           const char *snapshot, const VolumeSpec *spec, const Job *job,
                            char **clone, GError **error)
 {
-    g_autofree char *name = storage_dir_name(wish);
+    g_autofree char *name = storage_dir_name(spec);
     g_autofree char *path = full_path(place, name);
     g_autofree char *temporary = storage_files_temporary(path);
-    if (!storage_files_check_name(wish, error) || !dir_activate(place, error) ||
-        !storage_files_make_parent(path, wish, error) || !tree_remove(temporary, error))
+    if (!storage_files_check_name(place, spec, error) || !dir_activate(place, error) ||
+        !storage_files_make_parent(path, spec, error) || !tree_remove(temporary, error))
         return FALSE;
-    if (!make_copy(place, from, snapshot, wish, temporary, job, error) ||
+    if (!make_copy(place, from, snapshot, spec, temporary, job, error) ||
         !storage_files_put(temporary, path, error)) {
         (void)tree_remove(temporary, NULL);
         return FALSE;
@@ -303,7 +400,14 @@ const StorageDriver storage_driver_dir = {
     .sweep = storage_dir_sweep,
     .release = storage_dir_release,
     .resize = storage_dir_resize,
+    .snapshot_check = storage_dir_snapshot_check,
+    .snapshots = storage_dir_snapshots,
     .snapshot = storage_dir_snapshot,
+    .stage = storage_dir_stage,
+    .unstage = storage_dir_unstage,
+    .snapshot_locate = storage_dir_snapshot_locate,
+    .begin = storage_dir_begin,
+    .commit = storage_dir_commit,
     .roll_back = storage_dir_roll_back,
     .snapshot_release = storage_dir_snapshot_release,
     .clone = storage_dir_clone,

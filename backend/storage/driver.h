@@ -10,9 +10,9 @@
  * at any moment: a volume is there as a whole or not at all, and a second call after a crash
  * finishes what the first began.
  *
- * The table has no functions that export or import a stream. locate() gives an address that
- * qemu-img, qemu-nbd and tar can read and write, so migration and backup stream the volumes of
- * every kind through the same code, and clone() takes an address of any other kind.
+ * Volumes are made by their storage and name; one that exists is reached through a
+ * StorageHandle (handle.h), also when it lies outside of every storage. snapshot.h and
+ * transfer.h put the driver's steps together, and are what most callers want.
  *
  * What a kind can do with a format depends on whether the guest runs: StorageAbility says it,
  * one row a format. Menus, checks and the manual page read that table, so a driver never
@@ -87,11 +87,13 @@ typedef struct {
 typedef struct {
     const char *name; /* vm-101-disk-0, without an ending; the driver adds one if it needs it */
     StorageFormat format;
-    guint64 size; /* bytes; 0 for a tree: no limit */
-    const char
-        *backing;      /* a volume of the same storage that a linked clone stands on, or NULL */
-    unsigned uid, gid; /* of a tree's top: the container's root */
-} StorageWish;
+    guint64 size;        /* bytes; 0 for a tree: no limit */
+    const char *backing; /* the volume of the same storage below a linked clone, or NULL */
+    unsigned uid, gid;   /* of a tree's top: the container's root */
+    guint64 reserve;     /* bytes that must be free for a thin volume; 0: all of its size */
+    const char *volume;  /* of the kind dir: its exact name, in place of name; or NULL */
+} VolumeSpec;
+typedef VolumeSpec StorageWish;
 
 /* How a guest reaches a volume. */
 typedef struct {
@@ -99,10 +101,25 @@ typedef struct {
     char *path;      /* of a file, a directory or a block device */
     json_t *network; /* {"protocol":"rbd","name":"pool/image","hosts":[...],"user":..} */
     StorageFormat format;
+    /* Of a thin pool that does not zero what it hands out: the bytes that a first write
+     * allocates. The rest of such a block then shows what another volume had there. Else 0. */
+    guint64 stale_block;
 } StorageAddress;
 
 void storage_address_clear(StorageAddress *address);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(StorageAddress, storage_address_clear)
+
+/* A volume that exists. It borrows from the catalog, and owns the rest: see handle.h. */
+typedef struct {
+    const struct StorageDriver *driver;
+    StoragePlace place;
+    char *volume; /* its name in the storage */
+    StorageAddress address;
+    guint64 size;  /* as its storage lists it; a tree's limit. 0: none, or not known */
+    json_t *adhoc; /* outside of every storage: the parameters of place. Else NULL */
+} StorageHandle;
+
+typedef struct StorageStream StorageStream; /* stream.h */
 
 typedef struct StorageDriver {
     const char *kind;  /* "dir" */
@@ -113,8 +130,9 @@ typedef struct StorageDriver {
     unsigned needed;
     unsigned contents; /* bits of StorageContent that it can hold */
     gboolean shared;   /* all nodes reach the same one, by its nature */
-    gboolean thin; /* volumes may be larger than it all together: a full one stops guests, so
-                      there is an alarm before */
+    gboolean thin;   /* volumes may be larger than it all together: a full one stops guests, so
+                        there is an alarm before */
+    gboolean linear; /* it rolls a volume back to its newest snapshot only */
     const StorageAbility *abilities; /* one a format; the one to take comes first */
     size_t ability_count;
 
@@ -143,13 +161,13 @@ typedef struct StorageDriver {
      * nobody either. Caller frees. */
     char *(*where)(const StoragePlace *place, const char *volume, StorageFormat format);
 
-    /* What allocate() and clone() will call a volume with that wish, to be g_freed: for whoever
+    /* What allocate() and clone() will call a volume with that spec, to be g_freed: for whoever
      * notes it before it is made. */
-    char *(*name)(const StorageWish *wish);
+    char *(*name)(const VolumeSpec *spec);
     /* Makes a volume that did not exist; *volume is its name in the storage (to be g_freed).
      * WIRE_ERROR_STORAGE when there is no room for all of it, WIRE_ERROR_STATE when there is
      * one of that name. */
-    gboolean (*allocate)(const StoragePlace *place, const StorageWish *wish, char **volume,
+    gboolean (*allocate)(const StoragePlace *place, const VolumeSpec *spec, char **volume,
                          GError **error);
     /* Removes what a process of this node that was killed has left of a volume that it was
      * making or releasing. A whole volume of that name is not touched: on a shared storage
@@ -157,23 +175,62 @@ typedef struct StorageDriver {
     gboolean (*sweep)(const StoragePlace *place, const char *volume, GError **error);
     /* One that is not there is no error. Whoever calls it has asked first who needs it. */
     gboolean (*release)(const StoragePlace *place, const char *volume, GError **error);
-    gboolean (*resize)(const StoragePlace *place, const char *volume, guint64 size,
-                       GError **error);
+    /* Of a qcow2 image or a raw file only while no QEMU has it open. */
+    gboolean (*resize)(const StorageHandle *volume, guint64 size, GError **error);
 
-    /* Of a volume that no guest writes to. NULL: the kind has none (see abilities). */
-    gboolean (*snapshot)(const StoragePlace *place, const char *volume, const char *snapshot,
+    /* Whether this volume can have a snapshot now, where that depends on more than its format.
+     * NULL: the abilities say it. */
+    gboolean (*snapshot_check)(const StorageHandle *volume, gboolean running, GError **error);
+    /* The names of its snapshots, of char *; oldest first where the kind is linear. */
+    GPtrArray *(*snapshots)(const StorageHandle *volume, GError **error);
+    /* These three want a volume that nobody writes to, and a qcow2 image that no QEMU has open.
+     * To release a snapshot that is not there is no error. */
+    gboolean (*snapshot)(const StorageHandle *volume, const char *snapshot, const Job *job,
                          GError **error);
-    gboolean (*roll_back)(const StoragePlace *place, const char *volume, const char *snapshot,
+    gboolean (*snapshot_release)(const StorageHandle *volume, const char *snapshot,
+                                 GError **error);
+    /* May be repeated after a crash. staged: what stage() gave, or 0 where there is none. */
+    gboolean (*roll_back)(const StorageHandle *volume, const char *snapshot, gint64 staged,
                           GError **error);
-    gboolean (*snapshot_release)(const StoragePlace *place, const char *volume,
-                                 const char *snapshot, GError **error);
+    /* The slow half of a rollback, which may fail and changes nothing; *staged tells the copy
+     * that it has made from all others, also after a crash. NULL: the kind needs none. */
+    gboolean (*stage)(const StorageHandle *volume, const char *snapshot, const Job *job,
+                      gint64 *staged, GError **error);
+    /* Removes what is left of stage(). Unless undo is 0, the rollback with that `staged` is
+     * taken back first. */
+    gboolean (*unstage)(const StorageHandle *volume, gint64 undo, GError **error);
+    /* Where a snapshot can be read. That of a qcow2 image is inside of it, at the image's own
+     * address. For a tree it asks nobody, and the snapshot need not exist. NULL: only send()
+     * reads them. */
+    gboolean (*snapshot_locate)(const StorageHandle *volume, const char *snapshot,
+                                StorageAddress *address, GError **error);
+
     /* The whole content of what another volume, of whatever storage, has at that address (at a
-     * snapshot, or NULL) into a new one here, in the quickest way there is. wish->size 0: as
+     * snapshot, or NULL) into a new one here, in the quickest way there is. spec->size 0: as
      * large as it is. Creating from an image, cloning and moving a stopped guest's disk are all
      * this. */
     gboolean (*clone)(const StoragePlace *place, const StorageAddress *from,
-                      const char *snapshot, const StorageWish *wish, const Job *job,
+                      const char *snapshot, const VolumeSpec *spec, const Job *job,
                       char **clone, GError **error);
+
+    /* A new volume in two steps. begin() makes an empty one that reads as zeros, under a name
+     * that no listing shows; commit() gives it and its snapshots the name of the spec. sweep()
+     * removes one that was not committed. */
+    gboolean (*begin)(const StoragePlace *place, const VolumeSpec *spec, StorageHandle *part,
+                      GError **error);
+    gboolean (*commit)(const StorageHandle *part, const VolumeSpec *spec, GError **error);
+
+    /* The kind's own stream, which only a kind with the same `stream` receives. NULL: it has
+     * only the generic ones of transfer.h, which all kinds have. */
+    const char *stream;
+    /* Writes the volume as it was at a snapshot: all of it, or what differs from the snapshot
+     * base. */
+    gboolean (*send)(const StorageHandle *volume, const char *snapshot, const char *base,
+                     StorageStream *stream, GError **error);
+    /* Into a volume from begin(), or into one that is as it was at base. Afterwards it has that
+     * snapshot, and is as it was then. */
+    gboolean (*receive)(const StorageHandle *volume, const char *snapshot, const char *base,
+                        StorageStream *stream, GError **error);
 } StorageDriver;
 
 /* Kinds that keep files build on this one. */
@@ -206,6 +263,9 @@ gboolean storage_driver_permits(const StorageDriver *driver, StorageFormat forma
 /* The whole table, for menus and people: an array of {kind, label, format, stopped, running},
  * the last two with the names of what it can do while its guest is off or runs. */
 json_t *storage_drivers_table(void);
+/* WIRE_ERROR_STATE when the storage has that volume; another error when that is not known. */
+gboolean storage_name_is_free(const StorageDriver *driver, const StoragePlace *place,
+                              const char *volume, GError **error);
 /* For drivers: FALSE and WIRE_ERROR_STORAGE, with both figures, when it does not. */
-gboolean storage_room_suffices(const StoragePlace *place, guint64 left, guint64 wanted,
+gboolean storage_room_suffices(const StoragePlace *place, guint64 left, const VolumeSpec *spec,
                                GError **error);

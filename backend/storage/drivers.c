@@ -101,9 +101,24 @@ json_t *storage_drivers_table(void)
     return table;
 }
 
-gboolean storage_room_suffices(const StoragePlace *place, guint64 left, guint64 wanted,
+gboolean storage_name_is_free(const StorageDriver *driver, const StoragePlace *place,
+                              const char *volume, GError **error)
+{
+    g_auto(StorageAddress) address = {0};
+    g_autoptr(GError) failure = NULL;
+    if (driver->locate(place, volume, &address, &failure))
+        return wire_fail_field(error, WIRE_ERROR_STATE, "name", "%s:%s is there already",
+                               place->name, volume);
+    if (g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND))
+        return TRUE;
+    g_propagate_error(error, g_steal_pointer(&failure));
+    return FALSE;
+}
+
+gboolean storage_room_suffices(const StoragePlace *place, guint64 left, const VolumeSpec *spec,
                                GError **error)
 {
+    guint64 wanted = spec->reserve ? spec->reserve : spec->size;
     if (wanted <= left)
         return TRUE;
     g_autofree char *needed = g_format_size_full(wanted, G_FORMAT_SIZE_IEC_UNITS);

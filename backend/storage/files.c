@@ -147,12 +147,15 @@ gboolean storage_files_check(const StoragePlace *place, const char *volume, GErr
     return good;
 }
 
-gboolean storage_files_check_name(const StorageWish *wish, GError **error)
+gboolean storage_files_check_name(const StoragePlace *place, const VolumeSpec *spec,
+                                  GError **error)
 {
-    size_t length = strlen(wish->name);
-    if (length > 0 && length <= 128 && wish->name[0] != '.' && !strpbrk(wish->name, "/@"))
+    if (spec->volume)
+        return storage_files_check(place, spec->volume, error);
+    size_t length = strlen(spec->name);
+    if (length > 0 && length <= 128 && spec->name[0] != '.' && !strpbrk(spec->name, "/@"))
         return TRUE;
-    return wire_fail(error, WIRE_ERROR_PARAMS, "'%s' is no name for a volume", wish->name);
+    return wire_fail(error, WIRE_ERROR_PARAMS, "'%s' is no name for a volume", spec->name);
 }
 
 char *storage_files_temporary(const char *path)
@@ -164,12 +167,13 @@ char *storage_files_temporary(const char *path)
     return g_build_filename(directory, hidden, NULL);
 }
 
-gboolean storage_files_has_room(const StoragePlace *place, guint64 size, GError **error)
+gboolean storage_files_has_room(const StoragePlace *place, const VolumeSpec *spec,
+                                GError **error)
 {
     struct statvfs status;
     g_autofree char *path = storage_files_path(place);
     if (statvfs(path, &status) == 0)
-        return storage_room_suffices(place, (guint64)status.f_bavail * status.f_frsize, size,
+        return storage_room_suffices(place, (guint64)status.f_bavail * status.f_frsize, spec,
                                      error);
     return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "storage %s: its room is not known: %s",
                      place->name, g_strerror(errno));
@@ -177,21 +181,21 @@ gboolean storage_files_has_room(const StoragePlace *place, guint64 size, GError 
 
 /* Users of the node don't get at a container's files: whoever is root in there can leave a
  * program that makes them root (setuid). Root of the containers gets through, by its group. */
-static gboolean shield(const char *parent, const StorageWish *wish)
+static gboolean shield(const char *parent, const VolumeSpec *spec)
 {
-    return (!wish->gid || lchown(parent, (uid_t)-1, wish->gid) == 0) &&
+    return (!spec->gid || lchown(parent, (uid_t)-1, spec->gid) == 0) &&
            chmod(parent, 0710) == 0;
 }
 
 /* QEMU and the users of containers are not root: they must get through it, whatever the agent's
  * umask is. */
-gboolean storage_files_make_parent(const char *path, const StorageWish *wish, GError **error)
+gboolean storage_files_make_parent(const char *path, const VolumeSpec *spec, GError **error)
 {
     g_autofree char *parent = g_path_get_dirname(path);
     gboolean made = mkdir(parent, 0755) == 0;
     if ((made || errno == EEXIST) &&
-        (wish->format == STORAGE_TREE ? shield(parent, wish)
-                                      : !made || chmod(parent, 0755) == 0))
+        (spec->format == STORAGE_TREE && !spec->volume ? shield(parent, spec)
+                                                       : !made || chmod(parent, 0755) == 0))
         return TRUE;
     return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be made: %s", parent,
                      g_strerror(errno));
@@ -217,8 +221,7 @@ static int put(const char *temporary, const char *path)
                : errno;
 }
 
-/* The names in a folder are on the disk, too. */
-static int settle_names(const char *path)
+int storage_files_sync_name(const char *path)
 {
     g_autofree char *folder = g_path_get_dirname(path);
     int directory = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -234,7 +237,7 @@ gboolean storage_files_put(const char *temporary, const char *path, GError **err
     if (!problem)
         problem = put(temporary, path);
     if (!problem)
-        problem = settle_names(path);
+        problem = storage_files_sync_name(path);
     if (!problem)
         return TRUE;
     return wire_fail(error, problem == EEXIST ? WIRE_ERROR_STATE : WIRE_ERROR_STORAGE,

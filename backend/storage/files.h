@@ -27,16 +27,21 @@ void storage_files_offer(const char *filesystem, json_t *offers);
 
 /* A volume comes from people and from documents: FALSE unless it stays below the directory. */
 gboolean storage_files_check(const StoragePlace *place, const char *volume, GError **error);
-gboolean storage_files_check_name(const StorageWish *wish, GError **error);
+gboolean storage_files_check_name(const StoragePlace *place, const VolumeSpec *spec,
+                                  GError **error);
 /* "images/.a.NODE.part" of "images/a", see storage_tool_part(). Caller frees. */
 char *storage_files_temporary(const char *path);
 
-gboolean storage_files_has_room(const StoragePlace *place, guint64 size, GError **error);
+gboolean storage_files_has_room(const StoragePlace *place, const VolumeSpec *spec,
+                                GError **error);
 /* The folder that such a volume stands in, open to QEMU, or to the users of containers alone.
  */
-gboolean storage_files_make_parent(const char *path, const StorageWish *wish, GError **error);
+gboolean storage_files_make_parent(const char *path, const VolumeSpec *spec, GError **error);
 /* Puts what is whole into its place, which must be free; it survives a loss of power there. */
 gboolean storage_files_put(const char *temporary, const char *path, GError **error);
+
+/* Syncs the folder of a path that has just got its name; 0 or an errno. */
+int storage_files_sync_name(const char *path);
 
 /* The directories in a folder of the storage ("rootdir") as volumes: root file systems of
  * containers, whose size is not known. Hidden names and snapshots (NAME@SNAPSHOT) are left
@@ -52,19 +57,29 @@ gboolean storage_dir_measure(const StoragePlace *place, StorageRoom *room, GErro
 gboolean storage_dir_list(const StoragePlace *place, StorageListing *listing, GError **error);
 gboolean storage_dir_locate(const StoragePlace *place, const char *volume,
                             StorageAddress *address, GError **error);
-char *storage_dir_name(const StorageWish *wish);
-gboolean storage_dir_allocate(const StoragePlace *place, const StorageWish *wish, char **volume,
+char *storage_dir_name(const VolumeSpec *spec);
+gboolean storage_dir_allocate(const StoragePlace *place, const VolumeSpec *spec, char **volume,
                               GError **error);
 gboolean storage_dir_sweep(const StoragePlace *place, const char *volume, GError **error);
 gboolean storage_dir_release(const StoragePlace *place, const char *volume, GError **error);
-gboolean storage_dir_resize(const StoragePlace *place, const char *volume, guint64 size,
-                            GError **error);
-gboolean storage_dir_snapshot(const StoragePlace *place, const char *volume,
-                              const char *snapshot, GError **error);
-gboolean storage_dir_roll_back(const StoragePlace *place, const char *volume,
-                               const char *snapshot, GError **error);
-gboolean storage_dir_snapshot_release(const StoragePlace *place, const char *volume,
-                                      const char *snapshot, GError **error);
+gboolean storage_dir_begin(const StoragePlace *place, const VolumeSpec *spec,
+                           StorageHandle *part, GError **error);
+gboolean storage_dir_commit(const StorageHandle *part, const VolumeSpec *spec, GError **error);
+gboolean storage_dir_resize(const StorageHandle *volume, guint64 size, GError **error);
+gboolean storage_dir_snapshot_check(const StorageHandle *volume, gboolean running,
+                                    GError **error);
+GPtrArray *storage_dir_snapshots(const StorageHandle *volume, GError **error);
+gboolean storage_dir_snapshot(const StorageHandle *volume, const char *snapshot, const Job *job,
+                              GError **error);
+gboolean storage_dir_snapshot_release(const StorageHandle *volume, const char *snapshot,
+                                      GError **error);
+gboolean storage_dir_roll_back(const StorageHandle *volume, const char *snapshot, gint64 staged,
+                               GError **error);
+gboolean storage_dir_stage(const StorageHandle *volume, const char *snapshot, const Job *job,
+                           gint64 *staged, GError **error);
+gboolean storage_dir_unstage(const StorageHandle *volume, gint64 undo, GError **error);
+gboolean storage_dir_snapshot_locate(const StorageHandle *volume, const char *snapshot,
+                                     StorageAddress *address, GError **error);
 gboolean storage_dir_clone(const StoragePlace *place, const StorageAddress *from,
-                           const char *snapshot, const StorageWish *wish, const Job *job,
+                           const char *snapshot, const VolumeSpec *spec, const Job *job,
                            char **clone, GError **error);

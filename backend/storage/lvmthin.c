@@ -16,7 +16,9 @@
 #include <string.h>
 
 #define SNAPSHOT "snap_"
-#define SPARE    ".spare"
+#define SPARE    "+spare" /* no snapshot has that in its name */
+
+extern const StorageDriver storage_driver_lvmthin;
 
 enum { LOOK = STORAGE_TOOL_LOOK, CHANGE = STORAGE_TOOL_CHANGE };
 
@@ -32,8 +34,8 @@ static const StorageToolWord known[] = {
     {NULL},
 };
 
-#define RUN(place, seconds, said, error, ...)                                                  \
-    storage_tool_run(place, known, (const char *const[]){__VA_ARGS__, NULL}, seconds, said,    \
+#define RUN(place, seconds, output, error, ...)                                                \
+    storage_tool_run(place, known, (const char *const[]){__VA_ARGS__, NULL}, seconds, output,  \
                      error)
 
 static const char *parameter(const StoragePlace *place, const char *name)
@@ -62,12 +64,12 @@ static char *snapshot_name(const char *volume, const char *snapshot)
  * the table, and not on stderr. */
 static json_t *read_rows(const StoragePlace *place, const char *what, GError **error)
 {
-    g_autofree char *said = NULL;
-    if (!RUN(place, LOOK, &said, error, "lvs", "--config", "log/report_command_log=0",
+    g_autofree char *output = NULL;
+    if (!RUN(place, LOOK, &output, error, "lvs", "--config", "log/report_command_log=0",
              "--reportformat", "json", "--units", "b", "--nosuffix", "--options",
-             "lv_name,lv_size,lv_attr,pool_lv,data_percent,metadata_percent", what))
+             "lv_name,lv_size,lv_attr,pool_lv,data_percent,metadata_percent,chunk_size", what))
         return NULL;
-    g_autoptr(json_t) report = json_loads(said, 0, NULL);
+    g_autoptr(json_t) report = json_loads(output, 0, NULL);
     json_t *rows = json_object_get(json_array_get(json_object_get(report, "report"), 0), "lv");
     if (!json_is_array(rows))
         wire_error_set(error, WIRE_ERROR_FAILED, "storage %s: lvs answers no table",
@@ -138,12 +140,12 @@ static gboolean lvmthin_list(const StoragePlace *place, StorageListing *listing,
 /* The thin pools of all groups: "group" and "pool" are chosen one after the other. */
 static void lvmthin_offer(const StoragePlace *place, json_t *offers)
 {
-    g_autofree char *said = NULL;
+    g_autofree char *output = NULL;
     json_t *groups = json_array(), *pools = json_array();
     const char *chosen = parameter(place, "group");
-    (void)RUN(place, LOOK, &said, NULL, "lvs", "--noheadings", "--separator", "/", "--options",
-              "vg_name,lv_name", "--select", "segtype=thin-pool");
-    g_auto(GStrv) lines = g_strsplit(said ? said : "", "\n", -1);
+    (void)RUN(place, LOOK, &output, NULL, "lvs", "--noheadings", "--separator", "/",
+              "--options", "vg_name,lv_name", "--select", "segtype=thin-pool");
+    g_auto(GStrv) lines = g_strsplit(output ? output : "", "\n", -1);
     for (size_t i = 0; lines[i]; i++) {
         char *slash = strchr(g_strstrip(lines[i]), '/');
         if (!slash)
@@ -157,20 +159,31 @@ static void lvmthin_offer(const StoragePlace *place, json_t *offers)
     json_object_set_new(offers, "pool", pools);
 }
 
-static gboolean exists(const StoragePlace *place, const char *volume)
+/* See StorageAddress.stale_block: that is a pool after lvchange -Zn. */
+static gboolean read_stale_block(const StoragePlace *place, guint64 *bytes, GError **error)
 {
-    g_autofree char *full = full_name(place, volume);
-    return RUN(place, LOOK, NULL, NULL, "lvs", full);
+    enum { ZERO = 7 }; /* in lv_attr, see lvs(8) */
+    g_autofree char *pool = full_name(place, parameter(place, "pool"));
+    g_autoptr(json_t) rows = read_rows(place, pool, error);
+    const json_t *row = json_array_get(rows, 0);
+    const char *attributes = wire_get_string(row, "lv_attr", "");
+    gboolean zeroes = strlen(attributes) > ZERO && attributes[ZERO] == 'z';
+    *bytes = zeroes ? 0 : (guint64)number(row, "chunk_size");
+    return rows != NULL;
 }
 
 static gboolean lvmthin_locate(const StoragePlace *place, const char *volume,
                                StorageAddress *address, GError **error)
 {
     g_autofree char *full = full_name(place, volume);
+    guint64 stale = 0;
     if (!storage_tool_check_name(place, volume, error) ||
-        !RUN(place, LOOK, NULL, error, "lvchange", "--activate", "y", full))
+        !RUN(place, LOOK, NULL, error, "lvchange", "--activate", "y", "--ignoreactivationskip",
+             full) ||
+        !read_stale_block(place, &stale, error))
         return FALSE;
-    *address = (StorageAddress){STORAGE_AT_BLOCK, device_of(place, volume), NULL, STORAGE_RAW};
+    *address =
+        (StorageAddress){STORAGE_AT_BLOCK, device_of(place, volume), NULL, STORAGE_RAW, stale};
     return TRUE;
 }
 
@@ -187,30 +200,30 @@ static char *lvmthin_where(const StoragePlace *place, const char *volume, Storag
 
 /* ---- making ---- */
 
-static char *lvmthin_name(const StorageWish *wish)
+static char *lvmthin_name(const VolumeSpec *spec)
 {
-    return g_strdup(wish->name);
+    return g_strdup(spec->name);
 }
 
-static gboolean create(const StoragePlace *place, const char *name, guint64 size,
+static gboolean create(const StoragePlace *place, const char *name, const VolumeSpec *spec,
                        GError **error)
 {
     StorageRoom room = {0};
     g_autofree char *pool = full_name(place, parameter(place, "pool"));
-    g_autofree char *text = g_strdup_printf("%" G_GUINT64_FORMAT "b", size);
+    g_autofree char *text = g_strdup_printf("%" G_GUINT64_FORMAT "b", spec->size);
     return lvmthin_measure(place, &room, error) &&
-           storage_room_suffices(place, room.total - room.used, size, error) &&
+           storage_room_suffices(place, room.total - room.used, spec, error) &&
            RUN(place, CHANGE, NULL, error, "lvcreate", "--yes", "--wipesignatures", "y",
                "--virtualsize", text, "--name", name, "--thinpool", pool);
 }
 
-static gboolean lvmthin_allocate(const StoragePlace *place, const StorageWish *wish,
+static gboolean lvmthin_allocate(const StoragePlace *place, const VolumeSpec *spec,
                                  char **volume, GError **error)
 {
-    if (!storage_tool_check_name(place, wish->name, error) ||
-        !create(place, wish->name, wish->size, error))
+    if (!storage_tool_check_name(place, spec->name, error) ||
+        !create(place, spec->name, spec, error))
         return FALSE;
-    *volume = lvmthin_name(wish);
+    *volume = lvmthin_name(spec);
     return TRUE;
 }
 
@@ -225,55 +238,86 @@ static gboolean remove_volume(const StoragePlace *place, const char *name, GErro
     return FALSE;
 }
 
-static gboolean remove_snapshots(const StoragePlace *place, const char *volume, GError **error)
+static gboolean has_row(const json_t *rows, const char *name)
 {
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        if (g_str_equal(wire_get_string(json_array_get(rows, i), "lv_name", ""), name))
+            return TRUE;
+    return FALSE;
+}
+
+/* What follows snap_VOLUME_ in the names of the group; of char *. snap_a_b_c is not a's when
+ * there is a volume a_b. */
+static GPtrArray *find_snapshots(const json_t *rows, const char *volume)
+{
+    GPtrArray *names = g_ptr_array_new_with_free_func(g_free);
     g_autofree char *prefix = snapshot_name(volume, "");
-    g_autoptr(json_t) rows = read_rows(place, parameter(place, "group"), error);
-    size_t index;
-    const json_t *row;
-    json_array_foreach(rows, index, row)
-    {
-        const char *name = wire_get_string(row, "lv_name", "");
-        if (g_str_has_prefix(name, prefix) && !remove_volume(place, name, error))
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const char *name = wire_get_string(json_array_get(rows, i), "lv_name", "");
+        const char *own = g_str_has_prefix(name, prefix) ? name + strlen(prefix) : NULL;
+        for (const char *at = own; own && (at = strchr(at, '_')); at++) {
+            g_autofree char *other =
+                g_strndup(name + strlen(SNAPSHOT), (gsize)(at - name) - strlen(SNAPSHOT));
+            own = has_row(rows, other) ? NULL : own;
+        }
+        if (own)
+            g_ptr_array_add(names, g_strdup(own));
+    }
+    return names;
+}
+
+static gboolean remove_snapshots(const StoragePlace *place, const json_t *rows,
+                                 const char *volume, GError **error)
+{
+    g_autoptr(GPtrArray) snapshots = find_snapshots(rows, volume);
+    for (guint i = 0; i < snapshots->len; i++) {
+        g_autofree char *name = snapshot_name(volume, snapshots->pdata[i]);
+        if (!remove_volume(place, name, error))
             return FALSE;
     }
-    return rows != NULL;
+    return TRUE;
 }
 
-/* Snapshots whose volume is gone are of a release that was not finished. */
+static json_t *read_group(const StoragePlace *place, GError **error)
+{
+    return read_rows(place, parameter(place, "group"), error);
+}
+
+/* Snapshots without their volume are of a commit or a release that was not finished. The volume
+ * goes before its snapshots: while a guest has it open, nothing is removed. */
+static gboolean clear(const StoragePlace *place, const char *volume, gboolean whole,
+                      GError **error)
+{
+    g_autofree char *part = g_strconcat(volume, STORAGE_TOOL_PART, NULL);
+    g_autoptr(json_t) rows =
+        storage_tool_check_name(place, volume, error) ? read_group(place, error) : NULL;
+    if (!rows || (has_row(rows, part) && !remove_volume(place, part, error)) ||
+        !remove_snapshots(place, rows, part, error))
+        return FALSE;
+    if (has_row(rows, volume) && !whole)
+        return TRUE;
+    return (!has_row(rows, volume) || remove_volume(place, volume, error)) &&
+           remove_snapshots(place, rows, volume, error);
+}
+
 static gboolean lvmthin_sweep(const StoragePlace *place, const char *volume, GError **error)
 {
-    g_auto(StorageAddress) address = {0};
-    g_autofree char *part = g_strconcat(volume, STORAGE_TOOL_PART, NULL);
-    g_autoptr(GError) failure = NULL;
-    if (!storage_tool_check_name(place, volume, error) || !remove_volume(place, part, error))
-        return FALSE;
-    return lvmthin_locate(place, volume, &address, &failure) ||
-           !g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND) ||
-           remove_snapshots(place, volume, error);
+    return clear(place, volume, FALSE, error);
 }
 
-/* The volume before its snapshots: while a guest has it open, nothing is removed. */
 static gboolean lvmthin_release(const StoragePlace *place, const char *volume, GError **error)
 {
-    return lvmthin_sweep(place, volume, error) && remove_volume(place, volume, error) &&
-           remove_snapshots(place, volume, error);
+    return clear(place, volume, TRUE, error);
 }
 
-static gboolean lvmthin_resize(const StoragePlace *place, const char *volume, guint64 size,
-                               GError **error)
+static gboolean lvmthin_resize(const StorageHandle *volume, guint64 size, GError **error)
 {
-    g_autofree char *full = full_name(place, volume);
+    g_autofree char *full = full_name(&volume->place, volume->volume);
     g_autofree char *text = g_strdup_printf("%" G_GUINT64_FORMAT "b", size);
-    g_autoptr(json_t) rows =
-        storage_tool_check_name(place, volume, error) ? read_rows(place, full, error) : NULL;
-    double now = number(json_array_get(rows, 0), "lv_size");
-    if (!rows)
-        return FALSE;
-    /* It has grown before a crash, and the QEMU that has it open is still to be told. */
-    if (now == (double)size)
-        return TRUE;
-    return RUN(place, CHANGE, NULL, error, "lvextend", "--size", text, full);
+    g_autoptr(json_t) rows = read_rows(&volume->place, full, error);
+    /* It may have grown before a crash, with the QEMU that has it open still to be told. */
+    return rows && (number(json_array_get(rows, 0), "lv_size") == (double)size ||
+                    RUN(&volume->place, CHANGE, NULL, error, "lvextend", "--size", text, full));
 }
 
 /* ---- snapshots ---- */
@@ -291,84 +335,109 @@ static gboolean rename_volume(const StoragePlace *place, const char *from, const
     return RUN(place, CHANGE, NULL, error, "lvrename", parameter(place, "group"), from, to);
 }
 
-static gboolean check_both(const StoragePlace *place, const char *volume, const char *snapshot,
-                           GError **error)
+/* A spare stands for the snapshot that a rollback has used up. */
+static GPtrArray *lvmthin_snapshots(const StorageHandle *volume, GError **error)
 {
-    return storage_tool_check_name(place, volume, error) &&
-           storage_tool_check_name(place, snapshot, error);
+    g_autoptr(json_t) rows = read_group(&volume->place, error);
+    g_autoptr(GPtrArray) all = find_snapshots(rows, volume->volume);
+    GPtrArray *names = rows ? g_ptr_array_new_with_free_func(g_free) : NULL;
+    for (guint i = 0; i < all->len; i++) {
+        char *name = all->pdata[i];
+        if (g_str_has_suffix(name, SPARE))
+            name[strlen(name) - strlen(SPARE)] = '\0';
+        if (!g_ptr_array_find_with_equal_func(names, name, g_str_equal, NULL))
+            g_ptr_array_add(names, g_strdup(name));
+    }
+    return names;
 }
 
-static gboolean lvmthin_snapshot(const StoragePlace *place, const char *volume,
-                                 const char *snapshot, GError **error)
+static gboolean lvmthin_snapshot(const StorageHandle *volume, const char *snapshot,
+                                 const Job *job, GError **error)
 {
-    g_autofree char *name = snapshot_name(volume, snapshot);
-    return check_both(place, volume, snapshot, error) && take(place, volume, name, error);
+    g_autofree char *name = snapshot_name(volume->volume, snapshot);
+    return storage_tool_check_snapshot(snapshot, error) &&
+           take(&volume->place, volume->volume, name, error);
 }
 
 /* LVM puts a snapshot in the place of its volume in one step, and it is used up by that: so the
  * snapshot that stays is a copy of it, made before. After a crash the next call goes on. */
-static gboolean lvmthin_roll_back(const StoragePlace *place, const char *volume,
-                                  const char *snapshot, GError **error)
+static gboolean lvmthin_roll_back(const StorageHandle *volume, const char *snapshot,
+                                  gint64 staged, GError **error)
 {
-    g_autofree char *name = snapshot_name(volume, snapshot);
+    const StoragePlace *place = &volume->place;
+    g_autofree char *name = snapshot_name(volume->volume, snapshot);
     g_autofree char *spare = g_strconcat(name, SPARE, NULL);
-    g_autofree char *full = full_name(place, volume), *from = full_name(place, name);
-    if (!check_both(place, volume, snapshot, error))
+    g_autofree char *full = full_name(place, volume->volume), *from = full_name(place, name);
+    g_autoptr(json_t) rows =
+        storage_tool_check_snapshot(snapshot, error) ? read_group(place, error) : NULL;
+    if (!rows || (has_row(rows, spare) &&
+                  !(has_row(rows, name) ? remove_volume(place, spare, error)
+                                        : rename_volume(place, spare, name, error))))
         return FALSE;
-    if (exists(place, spare) && !exists(place, name))
-        return rename_volume(place, spare, name, error);
-    return remove_volume(place, spare, error) && take(place, name, spare, error) &&
-           RUN(place, CHANGE, NULL, error, "lvchange", "--activate", "n", full) &&
+    return take(place, name, spare, error) &&
+           RUN(place, CHANGE, NULL, error, "lvchange", "--activate", "n", full, from) &&
            RUN(place, CHANGE, NULL, error, "lvconvert", "--yes", "--merge", from) &&
            RUN(place, CHANGE, NULL, error, "lvchange", "--activate", "y", full) &&
            rename_volume(place, spare, name, error);
 }
 
-static gboolean lvmthin_snapshot_release(const StoragePlace *place, const char *volume,
-                                         const char *snapshot, GError **error)
+static gboolean lvmthin_snapshot_release(const StorageHandle *volume, const char *snapshot,
+                                         GError **error)
 {
-    g_autofree char *name = snapshot_name(volume, snapshot);
-    return check_both(place, volume, snapshot, error) && remove_volume(place, name, error);
+    const StoragePlace *place = &volume->place;
+    g_autofree char *name = snapshot_name(volume->volume, snapshot);
+    g_autofree char *spare = g_strconcat(name, SPARE, NULL);
+    g_autoptr(json_t) rows = read_group(place, error);
+    return rows && (!has_row(rows, spare) || remove_volume(place, spare, error)) &&
+           (!has_row(rows, name) || remove_volume(place, name, error));
+}
+
+static gboolean lvmthin_snapshot_locate(const StorageHandle *volume, const char *snapshot,
+                                        StorageAddress *address, GError **error)
+{
+    g_autofree char *name = snapshot_name(volume->volume, snapshot);
+    return lvmthin_locate(&volume->place, name, address, error);
 }
 
 /* ---- copies ---- */
 
-/* In a pool that does not zero new chunks (lvchange -Zn), the part of a chunk that a copy skips
- * would show what another volume had there. */
-static StorageCopyTarget copy_target(const StoragePlace *place)
+static gboolean lvmthin_begin(const StoragePlace *place, const VolumeSpec *spec,
+                              StorageHandle *part, GError **error)
 {
-    enum { ZERO = 7 }; /* in lv_attr, see lvs(8) */
-    g_autofree char *pool = full_name(place, parameter(place, "pool"));
-    g_autoptr(json_t) rows = read_rows(place, pool, NULL);
-    const char *attributes = wire_get_string(json_array_get(rows, 0), "lv_attr", "");
-    return strlen(attributes) > ZERO && attributes[ZERO] == 'z' ? STORAGE_COPY_SPARSE
-                                                                : STORAGE_COPY_OVERWRITE;
+    g_autofree char *name = g_strconcat(spec->name, STORAGE_TOOL_PART, NULL);
+    g_autofree char *device = device_of(place, name);
+    guint64 stale = 0;
+    if (!lvmthin_sweep(place, spec->name, error) || !read_stale_block(place, &stale, error) ||
+        !create(place, name, spec, error) || !storage_tool_await_device(device, error))
+        return FALSE;
+    *part =
+        (StorageHandle){&storage_driver_lvmthin,
+                        *place,
+                        g_steal_pointer(&name),
+                        {STORAGE_AT_BLOCK, g_steal_pointer(&device), NULL, STORAGE_RAW, stale}};
+    return TRUE;
 }
 
-static gboolean copy_into(const StoragePlace *place, const StorageAddress *from,
-                          const char *snapshot, const StorageWish *wish, const char *part,
-                          const Job *job, GError **error)
+static gboolean lvmthin_commit(const StorageHandle *part, const VolumeSpec *spec,
+                               GError **error)
 {
-    g_autofree char *device = device_of(place, part);
-    guint64 size;
-    return storage_tool_size(from, wish, &size, error) && create(place, part, size, error) &&
-           storage_tool_fill(place, device, copy_target(place), from, snapshot, job, error) &&
-           rename_volume(place, part, wish->name, error);
+    g_autoptr(json_t) rows = read_group(&part->place, error);
+    g_autoptr(GPtrArray) snapshots = find_snapshots(rows, part->volume);
+    for (guint i = 0; i < snapshots->len && !has_row(rows, spec->name); i++) {
+        g_autofree char *from = snapshot_name(part->volume, snapshots->pdata[i]);
+        g_autofree char *to = snapshot_name(spec->name, snapshots->pdata[i]);
+        if (!rename_volume(&part->place, from, to, error))
+            return FALSE;
+    }
+    return rows && rename_volume(&part->place, part->volume, spec->name, error);
 }
 
 static gboolean lvmthin_clone(const StoragePlace *place, const StorageAddress *from,
-                              const char *snapshot, const StorageWish *wish, const Job *job,
+                              const char *snapshot, const VolumeSpec *spec, const Job *job,
                               char **clone, GError **error)
 {
-    g_autofree char *part = g_strconcat(wish->name, STORAGE_TOOL_PART, NULL);
-    if (!lvmthin_sweep(place, wish->name, error))
-        return FALSE;
-    if (!copy_into(place, from, snapshot, wish, part, job, error)) {
-        (void)lvmthin_sweep(place, wish->name, NULL);
-        return FALSE;
-    }
-    *clone = lvmthin_name(wish);
-    return TRUE;
+    return storage_tool_make(&storage_driver_lvmthin, place, from, snapshot, spec, job, clone,
+                             error);
 }
 
 /* ---- the table ---- */
@@ -401,8 +470,12 @@ const StorageDriver storage_driver_lvmthin = {
     .sweep = lvmthin_sweep,
     .release = lvmthin_release,
     .resize = lvmthin_resize,
+    .snapshots = lvmthin_snapshots,
     .snapshot = lvmthin_snapshot,
+    .snapshot_locate = lvmthin_snapshot_locate,
     .roll_back = lvmthin_roll_back,
     .snapshot_release = lvmthin_snapshot_release,
     .clone = lvmthin_clone,
+    .begin = lvmthin_begin,
+    .commit = lvmthin_commit,
 };

@@ -73,8 +73,8 @@ static gboolean is_mounted(const char *path)
 static gboolean nfs_deactivate(const StoragePlace *place, GError **error)
 {
     g_autofree char *path = storage_files_path(place);
-    const char *words[] = {"umount", "--", path, NULL};
-    return !is_mounted(path) || program_run(words, LOOK_SECONDS, NULL, error);
+    const char *argv[] = {"umount", "--", path, NULL};
+    return !is_mounted(path) || program_run(argv, LOOK_SECONDS, NULL, error);
 }
 
 /* A mount may be left from an earlier storage of this name. The kernel's list spells the export
@@ -98,10 +98,10 @@ static gboolean nfs_activate(const StoragePlace *place, GError **error)
         return FALSE;
     }
     const char *options = parameter(place, "options");
-    const char *words[] = {"mount", "-t",   "nfs", "-o", *options ? options : "rw",
-                           "--",    source, path,  NULL};
+    const char *argv[] = {"mount", "-t",   "nfs", "-o", *options ? options : "rw",
+                          "--",    source, path,  NULL};
     if (directory_make(path, error) && g_file_set_contents(note, source, -1, error) &&
-        program_run(words, MOUNT_SECONDS, NULL, error))
+        program_run(argv, MOUNT_SECONDS, NULL, error))
         return TRUE;
     g_prefix_error(error, "storage %s: its export can't be mounted: ", place->name);
     return FALSE;
@@ -139,14 +139,14 @@ static gboolean opens_for_stranger(const char *path)
 }
 
 /* Tries it on a file. Other failures are left to whoever makes the volume. */
-static gboolean check_owners(const StoragePlace *place, const StorageWish *wish, GError **error)
+static gboolean check_owners(const StoragePlace *place, const VolumeSpec *spec, GError **error)
 {
     g_autofree char *top = storage_files_path(place);
     g_autofree char *path = g_build_filename(top, ".gantry-probe-XXXXXX", NULL);
     int file = g_mkstemp_full(path, O_RDWR | O_CLOEXEC, 0600);
     if (file < 0)
         return errno != EACCES || fail_squashed(place, "nothing can be written", error);
-    gboolean tree = wish->format == STORAGE_TREE;
+    gboolean tree = spec->format == STORAGE_TREE;
     gboolean works =
         fchown(file, STRANGER, (gid_t)-1) == 0 || (!tree && opens_for_stranger(path));
     (void)close(file);
@@ -157,19 +157,26 @@ static gboolean check_owners(const StoragePlace *place, const StorageWish *wish,
                                   error);
 }
 
-static gboolean nfs_allocate(const StoragePlace *place, const StorageWish *wish, char **volume,
+static gboolean nfs_begin(const StoragePlace *place, const VolumeSpec *spec,
+                          StorageHandle *part, GError **error)
+{
+    return nfs_activate(place, error) && check_owners(place, spec, error) &&
+           storage_dir_begin(place, spec, part, error);
+}
+
+static gboolean nfs_allocate(const StoragePlace *place, const VolumeSpec *spec, char **volume,
                              GError **error)
 {
-    return nfs_activate(place, error) && check_owners(place, wish, error) &&
-           storage_dir_allocate(place, wish, volume, error);
+    return nfs_activate(place, error) && check_owners(place, spec, error) &&
+           storage_dir_allocate(place, spec, volume, error);
 }
 
 static gboolean nfs_clone(const StoragePlace *place, const StorageAddress *from,
-                          const char *snapshot, const StorageWish *wish, const Job *job,
+                          const char *snapshot, const VolumeSpec *spec, const Job *job,
                           char **clone, GError **error)
 {
-    return nfs_activate(place, error) && check_owners(place, wish, error) &&
-           storage_dir_clone(place, from, snapshot, wish, job, clone, error);
+    return nfs_activate(place, error) && check_owners(place, spec, error) &&
+           storage_dir_clone(place, from, snapshot, spec, job, clone, error);
 }
 
 /* ---- looking ---- */
@@ -197,11 +204,11 @@ static gboolean nfs_list(const StoragePlace *place, StorageListing *listing, GEr
 static void nfs_offer(const StoragePlace *place, json_t *offers)
 {
     const char *server = parameter(place, "server");
-    g_autofree char *said = NULL;
-    const char *words[] = {"showmount", "--exports", "--no-headers", "--", server, NULL};
-    if (!*server || !program_run(words, LOOK_SECONDS, &said, NULL))
+    g_autofree char *output = NULL;
+    const char *argv[] = {"showmount", "--exports", "--no-headers", "--", server, NULL};
+    if (!*server || !program_run(argv, LOOK_SECONDS, &output, NULL))
         return;
-    g_auto(GStrv) lines = g_strsplit(said, "\n", OFFERS_MAX);
+    g_auto(GStrv) lines = g_strsplit(output, "\n", OFFERS_MAX);
     json_t *exports = json_array();
     for (size_t i = 0; lines[i]; i++) {
         lines[i][strcspn(lines[i], " \t")] = '\0';
@@ -235,7 +242,14 @@ const StorageDriver storage_driver_nfs = {
     .sweep = storage_dir_sweep,
     .release = storage_dir_release,
     .resize = storage_dir_resize,
+    .snapshot_check = storage_dir_snapshot_check,
+    .snapshots = storage_dir_snapshots,
     .snapshot = storage_dir_snapshot,
+    .stage = storage_dir_stage,
+    .unstage = storage_dir_unstage,
+    .snapshot_locate = storage_dir_snapshot_locate,
+    .begin = nfs_begin,
+    .commit = storage_dir_commit,
     .roll_back = storage_dir_roll_back,
     .snapshot_release = storage_dir_snapshot_release,
     .clone = nfs_clone,

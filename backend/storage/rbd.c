@@ -11,7 +11,9 @@
 #include "backend/proc/program.h"
 #include "backend/storage/copy.h"
 #include "backend/storage/credentials.h"
+#include "backend/storage/handle.h"
 #include "backend/storage/secret.h"
+#include "backend/storage/stream.h"
 #include "backend/storage/tool.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
@@ -21,6 +23,8 @@
 
 #define CONFIG "/etc/ceph/ceph.conf"
 #define PART   STORAGE_TOOL_PART
+
+extern const StorageDriver storage_driver_rbd;
 
 enum { LOOK = STORAGE_TOOL_LOOK, CHANGE = STORAGE_TOOL_CHANGE, BULK = STORAGE_TOOL_BULK };
 
@@ -40,8 +44,8 @@ enum { WORDS_MAX = 16 };
 
 /* Without a monitor they would wait for minutes. rados asks the monitors for settings first,
  * and would not say why they refuse it. rbd says it, and makes images by these settings. */
-static void put_words(const StoragePlace *place, const char *const *said, gboolean has_key,
-                      const char **words)
+static void put_argv(const StoragePlace *place, const char *const *said, const char *keyfile,
+                     const char **argv)
 {
     const char *const common[] = {"--conf",
                                   parameter(place, "config", CONFIG),
@@ -51,16 +55,18 @@ static void put_words(const StoragePlace *place, const char *const *said, gboole
                                   "--admin-socket=",
                                   "--log-to-stderr=false"};
     size_t count = 0;
-    words[count++] = said[0];
+    argv[count++] = said[0];
     for (size_t i = 0; i < G_N_ELEMENTS(common); i++)
-        words[count++] = common[i];
-    if (has_key)
-        words[count++] = "--keyfile=/dev/stdin";
+        argv[count++] = common[i];
+    if (keyfile) {
+        argv[count++] = "--keyfile";
+        argv[count++] = keyfile;
+    }
     if (strcmp(said[0], "rados") == 0)
-        words[count++] = "--no-mon-config";
+        argv[count++] = "--no-mon-config";
     for (size_t i = 1; said[i] && count < WORDS_MAX + G_N_ELEMENTS(common); i++)
-        words[count++] = said[i];
-    words[count] = NULL;
+        argv[count++] = said[i];
+    argv[count] = NULL;
 }
 
 /* What Ceph says of a failure ends in the number and the words of an errno. */
@@ -99,12 +105,12 @@ static gboolean stored_key(const StoragePlace *place, char **key, GError **error
 static gboolean run(const StoragePlace *place, guint seconds, char **output, GError **error,
                     const char *const *said)
 {
-    const char *words[2 * WORDS_MAX];
+    const char *argv[2 * WORDS_MAX];
     g_autofree char *key = NULL;
     if (!stored_key(place, &key, error))
         return FALSE;
-    put_words(place, said, key != NULL, words);
-    return storage_tool_feed(place, known, words, key, seconds, output, error);
+    put_argv(place, said, key ? "/dev/stdin" : NULL, argv);
+    return storage_tool_feed(place, known, argv, key, seconds, output, error);
 }
 #define RUN(place, seconds, output, error, ...)                                                \
     run(place, seconds, output, error, (const char *const[]){__VA_ARGS__, NULL})
@@ -341,9 +347,9 @@ static char *rbd_where(const StoragePlace *place, const char *volume, StorageFor
     return g_strconcat("/", image, NULL);
 }
 
-static char *rbd_name(const StorageWish *wish)
+static char *rbd_name(const VolumeSpec *spec)
 {
-    return g_strdup(wish->name);
+    return g_strdup(spec->name);
 }
 
 static char *size_text(guint64 size)
@@ -351,23 +357,23 @@ static char *size_text(guint64 size)
     return g_strdup_printf("--size=%" G_GUINT64_FORMAT "B", size);
 }
 
-static gboolean create(const StoragePlace *place, const char *name, guint64 size,
+static gboolean create(const StoragePlace *place, const char *name, const VolumeSpec *spec,
                        GError **error)
 {
     StorageRoom room = {0};
-    g_autofree char *image = image_of(place, name), *text = size_text(size);
+    g_autofree char *image = image_of(place, name), *text = size_text(spec->size);
     return rbd_measure(place, &room, error) &&
-           storage_room_suffices(place, room.total - room.used, size, error) &&
+           storage_room_suffices(place, room.total - room.used, spec, error) &&
            RUN(place, CHANGE, NULL, error, "rbd", "create", text, image);
 }
 
-static gboolean rbd_allocate(const StoragePlace *place, const StorageWish *wish, char **volume,
+static gboolean rbd_allocate(const StoragePlace *place, const VolumeSpec *spec, char **volume,
                              GError **error)
 {
-    if (!storage_tool_check_name(place, wish->name, error) ||
-        !create(place, wish->name, wish->size, error))
+    if (!storage_tool_check_name(place, spec->name, error) ||
+        !create(place, spec->name, spec, error))
         return FALSE;
-    *volume = rbd_name(wish);
+    *volume = rbd_name(spec);
     return TRUE;
 }
 
@@ -411,75 +417,120 @@ static gboolean rbd_release(const StoragePlace *place, const char *volume, GErro
     return FALSE;
 }
 
-static gboolean rbd_resize(const StoragePlace *place, const char *volume, guint64 size,
-                           GError **error)
+static gboolean rbd_resize(const StorageHandle *volume, guint64 size, GError **error)
 {
-    g_autofree char *image = image_of(place, volume), *text = size_text(size);
-    return storage_tool_check_name(place, volume, error) &&
-           RUN(place, CHANGE, NULL, error, "rbd", "resize", "--no-progress", text, image);
+    g_autofree char *image = image_of(&volume->place, volume->volume), *text = size_text(size);
+    return RUN(&volume->place, CHANGE, NULL, error, "rbd", "resize", "--no-progress", text,
+               image);
 }
 
 /* ---- snapshots ---- */
 
-static gboolean change_snapshot(const StoragePlace *place, const char *act, const char *volume,
+static char *snapshot_of(const StorageHandle *volume, const char *snapshot)
+{
+    return g_strdup_printf("%s/%s@%s", pool_of(&volume->place), volume->volume, snapshot);
+}
+
+/* Oldest first, which is the order that increments need. */
+static GPtrArray *rbd_snapshots(const StorageHandle *volume, GError **error)
+{
+    g_autofree char *image = image_of(&volume->place, volume->volume);
+    g_autoptr(json_t) list = ASK(&volume->place, error, "rbd", "snap", "ls", image);
+    GPtrArray *names = list ? g_ptr_array_new_with_free_func(g_free) : NULL;
+    for (size_t i = 0; i < json_array_size(list); i++)
+        g_ptr_array_add(names, g_strdup(wire_get_string(json_array_get(list, i), "name", "")));
+    return names;
+}
+
+static gboolean change_snapshot(const StorageHandle *volume, const char *command, guint seconds,
                                 const char *snapshot, GError **error)
 {
-    g_autofree char *image = image_of(place, volume);
-    g_autofree char *full = g_strdup_printf("%s@%s", image, snapshot);
-    return storage_tool_check_name(place, volume, error) &&
-           storage_tool_check_name(place, snapshot, error) &&
-           RUN(place, strcmp(act, "create") == 0 ? CHANGE : BULK, NULL, error, "rbd", "snap",
-               act, "--no-progress", full);
+    g_autofree char *full = snapshot_of(volume, snapshot);
+    return storage_tool_check_snapshot(snapshot, error) &&
+           RUN(&volume->place, seconds, NULL, error, "rbd", "snap", command, "--no-progress",
+               full);
 }
 
-static gboolean rbd_snapshot(const StoragePlace *place, const char *volume,
-                             const char *snapshot, GError **error)
+static gboolean rbd_snapshot(const StorageHandle *volume, const char *snapshot, const Job *job,
+                             GError **error)
 {
-    return change_snapshot(place, "create", volume, snapshot, error);
+    return change_snapshot(volume, "create", CHANGE, snapshot, error);
 }
 
-static gboolean rbd_roll_back(const StoragePlace *place, const char *volume,
-                              const char *snapshot, GError **error)
+static gboolean rbd_roll_back(const StorageHandle *volume, const char *snapshot, gint64 staged,
+                              GError **error)
 {
-    return change_snapshot(place, "rollback", volume, snapshot, error);
+    return change_snapshot(volume, "rollback", BULK, snapshot, error);
 }
 
-static gboolean rbd_snapshot_release(const StoragePlace *place, const char *volume,
-                                     const char *snapshot, GError **error)
+static gboolean rbd_snapshot_release(const StorageHandle *volume, const char *snapshot,
+                                     GError **error)
 {
-    return change_snapshot(place, "rm", volume, snapshot, error);
+    g_autoptr(GPtrArray) names = rbd_snapshots(volume, error);
+    return names && (!g_ptr_array_find_with_equal_func(names, snapshot, g_str_equal, NULL) ||
+                     change_snapshot(volume, "rm", BULK, snapshot, error));
 }
 
-/* ---- copies ---- */
-
-/* Under a name of its own until it is whole. */
-static gboolean copy_into(const StoragePlace *place, const StorageAddress *from,
-                          const char *snapshot, const StorageWish *wish, const char *part,
-                          const Job *job, GError **error)
+static gboolean rbd_snapshot_locate(const StorageHandle *volume, const char *snapshot,
+                                    StorageAddress *address, GError **error)
 {
-    g_auto(StorageAddress) to = {0};
-    guint64 size;
-    g_autofree char *image = image_of(place, part), *whole = image_of(place, wish->name);
-    if (!storage_tool_size(from, wish, &size, error) || !create(place, part, size, error))
+    *address = storage_address_copy(&volume->address);
+    json_object_set_new(address->network, "snapshot", wire_string(snapshot));
+    return TRUE;
+}
+
+/* ---- copies and streams ---- */
+
+static gboolean rbd_begin(const StoragePlace *place, const VolumeSpec *spec,
+                          StorageHandle *part, GError **error)
+{
+    g_autofree char *name = storage_tool_part(spec->name);
+    if (!rbd_sweep(place, spec->name, error) || !create(place, name, spec, error))
         return FALSE;
-    put_address(place, part, &to);
-    return storage_copy_image(place, from, snapshot, &to, STORAGE_COPY_SPARSE, job, error) &&
-           RUN(place, CHANGE, NULL, error, "rbd", "rename", image, whole);
+    *part = (StorageHandle){&storage_driver_rbd, *place, g_steal_pointer(&name)};
+    put_address(place, part->volume, &part->address);
+    return TRUE;
+}
+
+static gboolean rbd_commit(const StorageHandle *part, const VolumeSpec *spec, GError **error)
+{
+    g_autofree char *from = image_of(&part->place, part->volume);
+    g_autofree char *to = image_of(&part->place, spec->name);
+    return RUN(&part->place, CHANGE, NULL, error, "rbd", "rename", from, to);
 }
 
 static gboolean rbd_clone(const StoragePlace *place, const StorageAddress *from,
-                          const char *snapshot, const StorageWish *wish, const Job *job,
+                          const char *snapshot, const VolumeSpec *spec, const Job *job,
                           char **clone, GError **error)
 {
-    g_autofree char *part = storage_tool_part(wish->name);
-    if (!rbd_sweep(place, wish->name, error))
-        return FALSE;
-    if (!copy_into(place, from, snapshot, wish, part, job, error)) {
-        (void)rbd_sweep(place, wish->name, NULL);
-        return FALSE;
-    }
-    *clone = rbd_name(wish);
-    return TRUE;
+    return storage_tool_make(&storage_driver_rbd, place, from, snapshot, spec, job, clone,
+                             error);
+}
+
+static gboolean rbd_send(const StorageHandle *volume, const char *snapshot, const char *base,
+                         StorageStream *stream, GError **error)
+{
+    const char *argv[2 * WORDS_MAX];
+    g_autofree char *full = snapshot_of(volume, snapshot);
+    g_autofree char *key = storage_credential_file(volume->address.network);
+    put_argv(&volume->place,
+             (const char *const[]){"rbd", "export-diff", "--no-progress", full, "-",
+                                   base ? "--from-snap" : NULL, base, NULL},
+             key, argv);
+    return storage_stream_from_program(stream, argv, FALSE, error);
+}
+
+/* The stream has the snapshot's name and the image's size. */
+static gboolean rbd_receive(const StorageHandle *volume, const char *snapshot, const char *base,
+                            StorageStream *stream, GError **error)
+{
+    const char *argv[2 * WORDS_MAX];
+    g_autofree char *image = image_of(&volume->place, volume->volume);
+    g_autofree char *key = storage_credential_file(volume->address.network);
+    put_argv(&volume->place,
+             (const char *const[]){"rbd", "import-diff", "--no-progress", "-", image, NULL},
+             key, argv);
+    return storage_stream_to_program(stream, argv, FALSE, error);
 }
 
 /* ---- the table ---- */
@@ -515,8 +566,15 @@ const StorageDriver storage_driver_rbd = {
     .sweep = rbd_sweep,
     .release = rbd_release,
     .resize = rbd_resize,
+    .snapshots = rbd_snapshots,
     .snapshot = rbd_snapshot,
+    .snapshot_locate = rbd_snapshot_locate,
     .roll_back = rbd_roll_back,
     .snapshot_release = rbd_snapshot_release,
     .clone = rbd_clone,
+    .begin = rbd_begin,
+    .commit = rbd_commit,
+    .stream = "rbd",
+    .send = rbd_send,
+    .receive = rbd_receive,
 };

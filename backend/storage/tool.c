@@ -2,6 +2,7 @@
 
 #include "backend/proc/program.h"
 #include "backend/storage/copy.h"
+#include "backend/storage/handle.h"
 #include "backend/wire/error.h"
 
 #include <string.h>
@@ -40,14 +41,26 @@ gboolean storage_tool_feed(const StoragePlace *place, const StorageToolWord *kno
     return FALSE;
 }
 
+static gboolean is_name(const char *name)
+{
+    size_t length = strlen(name);
+    return length <= 100 && g_ascii_isalnum(*name) &&
+           strspn(name, G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "-_.") == length;
+}
+
 gboolean storage_tool_check_name(const StoragePlace *place, const char *volume, GError **error)
 {
-    size_t length = strlen(volume);
-    if (length > 0 && length <= 100 && g_ascii_isalnum(*volume) &&
-        strspn(volume, G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "-_.") == length)
-        return TRUE;
-    return wire_fail(error, WIRE_ERROR_PARAMS, "storage %s has no volume '%s'", place->name,
-                     volume);
+    return is_name(volume) || wire_fail(error, WIRE_ERROR_PARAMS,
+                                        "storage %s has no volume '%s'", place->name, volume);
+}
+
+gboolean storage_tool_check_snapshot(const char *snapshot, GError **error)
+{
+    return is_name(snapshot) || g_str_equal(snapshot, STORAGE_SEND_SNAPSHOT) ||
+           wire_fail(error, WIRE_ERROR_PARAMS,
+                     "'%s' is no name for a snapshot: it begins with a letter or a digit, and "
+                     "has letters, digits, '-', '_' and '.'",
+                     snapshot);
 }
 
 char *storage_tool_part(const char *volume)
@@ -66,21 +79,34 @@ gboolean storage_tool_await_device(const char *device, GError **error)
                      "the device %s does not come: is udev running?", device);
 }
 
-gboolean storage_tool_fill(const StoragePlace *place, const char *device,
-                           StorageCopyTarget kind, const StorageAddress *from,
-                           const char *snapshot, const Job *job, GError **error)
+static gboolean fill(const StorageHandle *part, const StorageAddress *from,
+                     const char *snapshot, const Job *job, GError **error)
 {
-    const StorageAddress to = {STORAGE_AT_BLOCK, (char *)(gintptr)device, NULL, STORAGE_RAW};
-    return storage_tool_await_device(device, error) &&
-           storage_copy_image(place, from, snapshot, &to, kind, job, error);
+    const StorageAddress *to = &part->address;
+    if (to->format == STORAGE_TREE)
+        return storage_copy_tree(from->path, to->path, job, error);
+    return storage_copy_image(&part->place, from, snapshot, to,
+                              to->stale_block ? STORAGE_COPY_OVERWRITE : STORAGE_COPY_SPARSE,
+                              job, error);
 }
 
-gboolean storage_tool_size(const StorageAddress *from, const StorageWish *wish, guint64 *size,
+gboolean storage_tool_make(const StorageDriver *driver, const StoragePlace *place,
+                           const StorageAddress *from, const char *snapshot,
+                           const VolumeSpec *spec, const Job *job, char **volume,
                            GError **error)
 {
-    guint64 found = 0;
-    if (!storage_image_size(from, &found, error))
+    g_auto(StorageHandle) part = {0};
+    g_autofree char *name = driver->name(spec);
+    VolumeSpec sized = *spec;
+    if (from && spec->format != STORAGE_TREE && !storage_image_size(from, &sized.size, error))
         return FALSE;
-    *size = MAX(found, wish->size);
+    sized.size = MAX(sized.size, spec->size);
+    if (!driver->begin(place, &sized, &part, error) ||
+        (from && !fill(&part, from, snapshot, job, error)) ||
+        !driver->commit(&part, &sized, error)) {
+        (void)driver->sweep(place, name, NULL);
+        return FALSE;
+    }
+    *volume = g_steal_pointer(&name);
     return TRUE;
 }

@@ -42,10 +42,13 @@ char *storage_tool_part(const char *volume);
 /* udev makes the name of a new device, or of a renamed one, a moment after the device. */
 gboolean storage_tool_await_device(const char *device, GError **error);
 
-/* Fills a block device that is there and large enough. */
-gboolean storage_tool_fill(const StoragePlace *place, const char *device,
-                           StorageCopyTarget kind, const StorageAddress *from,
-                           const char *snapshot, const Job *job, GError **error);
-/* The size that the copy of from needs for that wish. */
-gboolean storage_tool_size(const StorageAddress *from, const StorageWish *wish, guint64 *size,
+/* What send() reads when the present state is to be sent. A guest's snapshots have no colon. */
+#define STORAGE_SEND_SNAPSHOT "gantry:send"
+/* As storage_tool_check_name(), and that one. */
+gboolean storage_tool_check_snapshot(const char *snapshot, GError **error);
+
+/* allocate() (from NULL) and clone() of a driver, by its begin() and commit(). */
+gboolean storage_tool_make(const StorageDriver *driver, const StoragePlace *place,
+                           const StorageAddress *from, const char *snapshot,
+                           const VolumeSpec *spec, const Job *job, char **volume,
                            GError **error);

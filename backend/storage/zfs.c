@@ -7,7 +7,8 @@
  *
  * ZFS's own program does the work. What is not whole yet ends in STORAGE_TOOL_PART.
  */
-#include "backend/storage/copy.h"
+#include "backend/storage/handle.h"
+#include "backend/storage/stream.h"
 #include "backend/storage/tool.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
@@ -18,6 +19,8 @@
 #include <unistd.h>
 
 #define DEVICES "/dev/zvol/"
+
+extern const StorageDriver storage_driver_zfs;
 
 enum { LOOK = STORAGE_TOOL_LOOK, CHANGE = STORAGE_TOOL_CHANGE, STEP = 1 << 20 };
 
@@ -34,9 +37,9 @@ static const StorageToolWord known[] = {
     {NULL},
 };
 
-#define RUN(place, seconds, said, error, ...)                                                  \
+#define RUN(place, seconds, output, error, ...)                                                \
     storage_tool_run(place, known, (const char *const[]){"zfs", __VA_ARGS__, NULL}, seconds,   \
-                     said, error)
+                     output, error)
 
 static const char *pool_of(const StoragePlace *place)
 {
@@ -52,9 +55,9 @@ static char *dataset(const StoragePlace *place, const char *volume)
 
 static gboolean zfs_measure(const StoragePlace *place, StorageRoom *room, GError **error)
 {
-    g_autofree char *said = NULL;
+    g_autofree char *output = NULL;
     g_autoptr(GError) failure = NULL;
-    if (!RUN(place, LOOK, &said, &failure, "get", "-Hp", "-o", "value", "used,available",
+    if (!RUN(place, LOOK, &output, &failure, "get", "-Hp", "-o", "value", "used,available",
              pool_of(place))) {
         /* An object that is not there is one thing, a storage another. */
         return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "%s%s", failure->message,
@@ -62,8 +65,8 @@ static gboolean zfs_measure(const StoragePlace *place, StorageRoom *room, GError
                              ? ": is the pool imported? zpool import lists those that are not"
                              : "");
     }
-    char *rest = said;
-    guint64 used = g_ascii_strtoull(said, &rest, 10), left = g_ascii_strtoull(rest, NULL, 10);
+    char *rest = output;
+    guint64 used = g_ascii_strtoull(output, &rest, 10), left = g_ascii_strtoull(rest, NULL, 10);
     *room = (StorageRoom){.total = used + left, .used = used, .filesystem = g_strdup("zfs")};
     return TRUE;
 }
@@ -96,12 +99,12 @@ static StorageVolume *read_line(const char *line, const char *pool)
 
 static gboolean zfs_list(const StoragePlace *place, StorageListing *listing, GError **error)
 {
-    g_autofree char *said = NULL;
+    g_autofree char *output = NULL;
     StorageListing found = {0};
-    if (!RUN(place, LOOK, &said, error, "list", "-Hp", "-d", "1", "-t", "filesystem,volume",
+    if (!RUN(place, LOOK, &output, error, "list", "-Hp", "-d", "1", "-t", "filesystem,volume",
              "-o", "name,type,volsize,referenced,creation,refquota", pool_of(place)))
         return FALSE;
-    g_auto(GStrv) lines = g_strsplit(said, "\n", -1);
+    g_auto(GStrv) lines = g_strsplit(output, "\n", -1);
     found.volumes = g_ptr_array_new_with_free_func((GDestroyNotify)storage_volume_free);
     for (size_t i = 0; lines[i] && !found.more; i++) {
         StorageVolume *volume = read_line(lines[i], pool_of(place));
@@ -118,11 +121,11 @@ static gboolean zfs_list(const StoragePlace *place, StorageListing *listing, GEr
 
 static void zfs_offer(const StoragePlace *place, json_t *offers)
 {
-    g_autofree char *said = NULL;
+    g_autofree char *output = NULL;
     json_t *pools = json_array();
-    (void)RUN(place, LOOK, &said, NULL, "list", "-H", "-d", "1", "-t", "filesystem", "-o",
+    (void)RUN(place, LOOK, &output, NULL, "list", "-H", "-d", "1", "-t", "filesystem", "-o",
               "name");
-    g_auto(GStrv) lines = g_strsplit(said ? said : "", "\n", -1);
+    g_auto(GStrv) lines = g_strsplit(output ? output : "", "\n", -1);
     for (size_t i = 0; lines[i]; i++)
         if (*lines[i])
             json_array_append_new(pools, wire_string(lines[i]));
@@ -142,12 +145,12 @@ static StorageAddress address_of(const StoragePlace *place, const char *volume,
 static gboolean zfs_locate(const StoragePlace *place, const char *volume,
                            StorageAddress *address, GError **error)
 {
-    g_autofree char *full = dataset(place, volume), *said = NULL;
+    g_autofree char *full = dataset(place, volume), *output = NULL;
     if (!storage_tool_check_name(place, volume, error) ||
-        !RUN(place, LOOK, &said, error, "get", "-H", "-o", "value", "type", full))
+        !RUN(place, LOOK, &output, error, "get", "-H", "-o", "value", "type", full))
         return FALSE;
     *address =
-        address_of(place, volume, strcmp(said, "volume") == 0 ? STORAGE_RAW : STORAGE_TREE);
+        address_of(place, volume, strcmp(output, "volume") == 0 ? STORAGE_RAW : STORAGE_TREE);
     return TRUE;
 }
 
@@ -170,27 +173,28 @@ static char *zfs_where(const StoragePlace *place, const char *volume, StorageFor
 
 /* ---- making ---- */
 
-static char *zfs_name(const StorageWish *wish)
+static char *zfs_name(const VolumeSpec *spec)
 {
-    return g_strdup(wish->name);
+    return g_strdup(spec->name);
 }
 
-/* A dataset of that name and of the wish's kind, mounted where the whole one will be. */
-static gboolean create(const StoragePlace *place, const char *name, const StorageWish *wish,
-                       guint64 size, GError **error)
+/* A dataset of that name and of the spec's kind, mounted where the whole one will be. */
+static gboolean create(const StoragePlace *place, const char *name, const VolumeSpec *spec,
+                       GError **error)
 {
+    guint64 size = spec->size;
     StorageRoom room = {0};
     g_autofree char *full = dataset(place, name);
     g_autofree char *mountpoint = g_strdup_printf("mountpoint=/%s/%s", pool_of(place), name);
     g_autofree char *text =
-        g_strdup_printf("%s%" G_GUINT64_FORMAT, wish->format == STORAGE_TREE ? "refquota=" : "",
+        g_strdup_printf("%s%" G_GUINT64_FORMAT, spec->format == STORAGE_TREE ? "refquota=" : "",
                         (size + STEP - 1) / STEP * STEP);
     if (!zfs_measure(place, &room, error))
         return FALSE;
     g_free(room.filesystem);
-    if (!storage_room_suffices(place, room.total - room.used, size, error))
+    if (!storage_room_suffices(place, room.total - room.used, spec, error))
         return FALSE;
-    if (wish->format != STORAGE_TREE)
+    if (spec->format != STORAGE_TREE)
         return RUN(place, CHANGE, NULL, error, "create", "-s", "-V", text, full);
     return RUN(place, CHANGE, NULL, error, "create", "-o", "acltype=posix", "-o", "xattr=sa",
                "-o", mountpoint, "-o", size ? text : "refquota=none", full);
@@ -207,73 +211,57 @@ static gboolean destroy(const StoragePlace *place, const char *name, GError **er
     return FALSE;
 }
 
-static gboolean give_to(const char *path, const StorageWish *wish, GError **error)
+static gboolean give_to(const char *path, const VolumeSpec *spec, GError **error)
 {
-    if (chmod(path, 0755) == 0 && chown(path, wish->uid, wish->gid) == 0)
+    if (chmod(path, 0755) == 0 && chown(path, spec->uid, spec->gid) == 0)
         return TRUE;
     return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be given to its container: %s", path,
                      g_strerror(errno));
 }
 
-/* What is at from (NULL: nothing) comes into the one of that name. */
-static gboolean fill(const StoragePlace *place, const char *name, const StorageAddress *from,
-                     const char *snapshot, const StorageWish *wish, const Job *job,
-                     GError **error)
+static gboolean zfs_begin(const StoragePlace *place, const VolumeSpec *spec,
+                          StorageHandle *part, GError **error)
 {
-    g_auto(StorageAddress) to = address_of(place, name, wish->format);
-    if (wish->format == STORAGE_TREE)
-        return give_to(to.path, wish, error) &&
-               (!from || storage_copy_tree(from->path, to.path, job, error));
-    return !from ||
-           storage_tool_fill(place, to.path, STORAGE_COPY_SPARSE, from, snapshot, job, error);
-}
-
-/* What is whole under its first name gets its own, and a file system its place. */
-static gboolean put(const StoragePlace *place, const char *part, const StorageWish *wish,
-                    GError **error)
-{
-    g_autofree char *from = dataset(place, part), *to = dataset(place, wish->name);
-    g_autofree char *mountpoint = g_strdup_printf("mountpoint=/%s", to);
-    if (!RUN(place, CHANGE, NULL, error, "rename", from, to))
+    g_autofree char *name = g_strconcat(spec->name, STORAGE_TOOL_PART, NULL);
+    g_auto(StorageAddress) address = address_of(place, name, spec->format);
+    if (!storage_tool_check_name(place, spec->name, error) || !destroy(place, name, error) ||
+        !create(place, name, spec, error) ||
+        !(spec->format == STORAGE_TREE ? give_to(address.path, spec, error)
+                                       : storage_tool_await_device(address.path, error)))
         return FALSE;
-    g_auto(StorageAddress) address = address_of(place, wish->name, wish->format);
-    if (wish->format == STORAGE_TREE ? RUN(place, CHANGE, NULL, error, "set", mountpoint, to)
-                                     : storage_tool_await_device(address.path, error))
-        return TRUE;
-    (void)destroy(place, wish->name, NULL);
-    return FALSE;
-}
-
-static gboolean make(const StoragePlace *place, const StorageAddress *from,
-                     const char *snapshot, const StorageWish *wish, const Job *job,
-                     char **volume, GError **error)
-{
-    g_autofree char *part = g_strconcat(wish->name, STORAGE_TOOL_PART, NULL);
-    guint64 size = wish->size;
-    if (!storage_tool_check_name(place, wish->name, error) || !destroy(place, part, error) ||
-        (from && wish->format != STORAGE_TREE && !storage_tool_size(from, wish, &size, error)))
-        return FALSE;
-    if (!create(place, part, wish, size, error) ||
-        !fill(place, part, from, snapshot, wish, job, error) ||
-        !put(place, part, wish, error)) {
-        (void)destroy(place, part, NULL);
-        return FALSE;
-    }
-    *volume = zfs_name(wish);
+    *part = (StorageHandle){&storage_driver_zfs, *place, g_steal_pointer(&name),
+                            storage_address_copy(&address)};
     return TRUE;
 }
 
-static gboolean zfs_allocate(const StoragePlace *place, const StorageWish *wish, char **volume,
+/* What is whole under its first name gets its own, and a file system its place. */
+static gboolean zfs_commit(const StorageHandle *part, const VolumeSpec *spec, GError **error)
+{
+    const StoragePlace *place = &part->place;
+    g_autofree char *from = dataset(place, part->volume), *to = dataset(place, spec->name);
+    g_autofree char *mountpoint = g_strdup_printf("mountpoint=/%s", to);
+    if (!RUN(place, CHANGE, NULL, error, "rename", from, to))
+        return FALSE;
+    g_auto(StorageAddress) address = address_of(place, spec->name, spec->format);
+    if (spec->format == STORAGE_TREE ? RUN(place, CHANGE, NULL, error, "set", mountpoint, to)
+                                     : storage_tool_await_device(address.path, error))
+        return TRUE;
+    (void)destroy(place, spec->name, NULL);
+    return FALSE;
+}
+
+static gboolean zfs_allocate(const StoragePlace *place, const VolumeSpec *spec, char **volume,
                              GError **error)
 {
-    return make(place, NULL, NULL, wish, NULL, volume, error);
+    return storage_tool_make(&storage_driver_zfs, place, NULL, NULL, spec, NULL, volume, error);
 }
 
 static gboolean zfs_clone(const StoragePlace *place, const StorageAddress *from,
-                          const char *snapshot, const StorageWish *wish, const Job *job,
+                          const char *snapshot, const VolumeSpec *spec, const Job *job,
                           char **clone, GError **error)
 {
-    return make(place, from, snapshot, wish, job, clone, error);
+    return storage_tool_make(&storage_driver_zfs, place, from, snapshot, spec, job, clone,
+                             error);
 }
 
 static gboolean zfs_sweep(const StoragePlace *place, const char *volume, GError **error)
@@ -287,46 +275,86 @@ static gboolean zfs_release(const StoragePlace *place, const char *volume, GErro
     return zfs_sweep(place, volume, error) && destroy(place, volume, error);
 }
 
-static gboolean zfs_resize(const StoragePlace *place, const char *volume, guint64 size,
-                           GError **error)
+static gboolean zfs_resize(const StorageHandle *volume, guint64 size, GError **error)
 {
-    g_auto(StorageAddress) address = {0};
-    if (!zfs_locate(place, volume, &address, error))
-        return FALSE;
-    g_autofree char *full = dataset(place, volume);
-    g_autofree char *text = g_strdup_printf(
-        "%s=%" G_GUINT64_FORMAT, address.format == STORAGE_TREE ? "refquota" : "volsize",
-        (size + STEP - 1) / STEP * STEP);
-    return RUN(place, CHANGE, NULL, error, "set", text, full);
+    g_autofree char *full = dataset(&volume->place, volume->volume);
+    g_autofree char *text =
+        g_strdup_printf("%s=%" G_GUINT64_FORMAT,
+                        volume->address.format == STORAGE_TREE ? "refquota" : "volsize",
+                        (size + STEP - 1) / STEP * STEP);
+    return RUN(&volume->place, CHANGE, NULL, error, "set", text, full);
 }
 
 /* ---- snapshots ---- */
 
-static gboolean change_snapshot(const StoragePlace *place, const char *act, const char *volume,
-                                const char *snapshot, GError **error)
+static char *snapshot_of(const StorageHandle *volume, const char *snapshot)
 {
-    g_autofree char *full = g_strdup_printf("%s/%s@%s", pool_of(place), volume, snapshot);
-    return storage_tool_check_name(place, volume, error) &&
-           storage_tool_check_name(place, snapshot, error) &&
-           RUN(place, CHANGE, NULL, error, act, full);
+    return g_strdup_printf("%s/%s@%s", pool_of(&volume->place), volume->volume, snapshot);
 }
 
-static gboolean zfs_snapshot(const StoragePlace *place, const char *volume,
-                             const char *snapshot, GError **error)
+static GPtrArray *zfs_snapshots(const StorageHandle *volume, GError **error)
 {
-    return change_snapshot(place, "snapshot", volume, snapshot, error);
+    g_autofree char *full = dataset(&volume->place, volume->volume), *output = NULL;
+    g_autofree char *prefix = snapshot_of(volume, "");
+    if (!RUN(&volume->place, LOOK, &output, error, "list", "-H", "-d", "1", "-t", "snapshot",
+             "-s", "createtxg", "-o", "name", full))
+        return NULL;
+    g_auto(GStrv) lines = g_strsplit(output, "\n", -1);
+    GPtrArray *names = g_ptr_array_new_with_free_func(g_free);
+    for (char **line = lines; *line; line++)
+        if (g_str_has_prefix(*line, prefix))
+            g_ptr_array_add(names, g_strdup(*line + strlen(prefix)));
+    return names;
 }
 
-static gboolean zfs_roll_back(const StoragePlace *place, const char *volume,
-                              const char *snapshot, GError **error)
+static gboolean zfs_snapshot(const StorageHandle *volume, const char *snapshot, const Job *job,
+                             GError **error)
 {
-    return change_snapshot(place, "rollback", volume, snapshot, error);
+    g_autofree char *full = snapshot_of(volume, snapshot);
+    return storage_tool_check_snapshot(snapshot, error) &&
+           RUN(&volume->place, CHANGE, NULL, error, "snapshot", full);
 }
 
-static gboolean zfs_snapshot_release(const StoragePlace *place, const char *volume,
-                                     const char *snapshot, GError **error)
+static gboolean zfs_roll_back(const StorageHandle *volume, const char *snapshot, gint64 staged,
+                              GError **error)
 {
-    return change_snapshot(place, "destroy", volume, snapshot, error);
+    g_autofree char *full = snapshot_of(volume, snapshot);
+    return RUN(&volume->place, CHANGE, NULL, error, "rollback", full);
+}
+
+/* Only a name from the list: "a%b" and "a,b" would be several, and other programs' snapshots
+ * have names that Gantry would not give. */
+static gboolean zfs_snapshot_release(const StorageHandle *volume, const char *snapshot,
+                                     GError **error)
+{
+    g_autoptr(GPtrArray) names = zfs_snapshots(volume, error);
+    g_autofree char *full = snapshot_of(volume, snapshot);
+    return names && (!g_ptr_array_find_with_equal_func(names, snapshot, g_str_equal, NULL) ||
+                     RUN(&volume->place, CHANGE, NULL, error, "destroy", full));
+}
+
+/* ---- streams ---- */
+
+static gboolean zfs_send(const StorageHandle *volume, const char *snapshot, const char *base,
+                         StorageStream *stream, GError **error)
+{
+    g_autofree char *full = snapshot_of(volume, snapshot);
+    g_autofree char *parent = base ? snapshot_of(volume, base) : NULL;
+    const char *argv[] = {"zfs", "send", base ? "-i" : full, parent, full, NULL};
+    return storage_stream_from_program(stream, argv, FALSE, error);
+}
+
+/* A new file system keeps the properties that begin() gave it. A new disk is made by the
+ * stream, which has its block size. */
+static gboolean zfs_receive(const StorageHandle *volume, const char *snapshot, const char *base,
+                            StorageStream *stream, GError **error)
+{
+    gboolean disk = volume->address.format != STORAGE_TREE;
+    g_autofree char *full = snapshot_of(volume, snapshot);
+    const char *argv[] = {"zfs", "receive", "-F", full, NULL};
+    return (base || !disk || destroy(&volume->place, volume->volume, error)) &&
+           storage_stream_to_program(stream, argv, FALSE, error) &&
+           (!disk || storage_tool_await_device(volume->address.path, error));
 }
 
 /* ---- the table ---- */
@@ -349,6 +377,7 @@ const StorageDriver storage_driver_zfs = {
     .needed = 1,
     .contents = STORAGE_IMAGES | STORAGE_ROOTDIR,
     .thin = TRUE,
+    .linear = TRUE,
     .abilities = abilities,
     .ability_count = G_N_ELEMENTS(abilities),
     .activate = zfs_activate,
@@ -363,8 +392,14 @@ const StorageDriver storage_driver_zfs = {
     .sweep = zfs_sweep,
     .release = zfs_release,
     .resize = zfs_resize,
+    .snapshots = zfs_snapshots,
     .snapshot = zfs_snapshot,
     .roll_back = zfs_roll_back,
     .snapshot_release = zfs_snapshot_release,
     .clone = zfs_clone,
+    .begin = zfs_begin,
+    .commit = zfs_commit,
+    .stream = "zfs",
+    .send = zfs_send,
+    .receive = zfs_receive,
 };

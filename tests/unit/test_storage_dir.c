@@ -1,5 +1,6 @@
 /* The driver of directories, on a directory of its own. */
-#include "backend/storage/driver.h"
+#include "backend/storage/handle.h"
+#include "backend/storage/snapshot.h"
 #include "backend/wire/error.h"
 
 #include <glib/gstdio.h>
@@ -40,8 +41,8 @@ static void tear_down(Fixture *self, gconstpointer data)
 static char *make(Fixture *self, StorageFormat format, guint64 size)
 {
     char *volume = NULL;
-    const StorageWish wish = {.name = "vm-101-disk-0", .format = format, .size = size};
-    g_assert_true(driver->allocate(&self->place, &wish, &volume, &self->error));
+    const VolumeSpec spec = {.name = "vm-101-disk-0", .format = format, .size = size};
+    g_assert_true(driver->allocate(&self->place, &spec, &volume, &self->error));
     return volume;
 }
 
@@ -69,16 +70,24 @@ static void test_life(Fixture *self, gconstpointer data)
 {
     g_autofree char *volume = make(self, STORAGE_QCOW2, 8 * MIB);
     char *second = NULL;
-    const StorageWish wish = {.name = "vm-101-disk-0", .format = STORAGE_QCOW2, .size = MIB};
+    const VolumeSpec spec = {.name = "vm-101-disk-0", .format = STORAGE_QCOW2, .size = MIB};
     g_assert_cmpstr(volume, ==, "images/vm-101-disk-0.qcow2");
     g_assert_cmpuint(size_of(self, volume), ==, 8 * MIB);
-    g_assert_false(driver->allocate(&self->place, &wish, &second, &self->error));
+    g_assert_false(driver->allocate(&self->place, &spec, &second, &self->error));
     expect(self, WIRE_ERROR_STATE);
-    g_assert_true(driver->resize(&self->place, volume, 16 * MIB, &self->error));
+    g_auto(StorageAddress) address = {0};
+    g_auto(StorageHandle) disk = {0};
+    g_assert_true(driver->locate(&self->place, volume, &address, &self->error));
+    g_assert_true(storage_handle_at(NULL, &address, &disk, &self->error));
+    g_assert_nonnull(disk.adhoc);
+    g_assert_true(driver->resize(&disk, 16 * MIB, &self->error));
     g_assert_cmpuint(size_of(self, volume), ==, 16 * MIB);
-    g_assert_true(driver->snapshot(&self->place, volume, "before", &self->error));
-    g_assert_true(driver->roll_back(&self->place, volume, "before", &self->error));
-    g_assert_true(driver->snapshot_release(&self->place, volume, "before", &self->error));
+    g_assert_true(driver->snapshot(&disk, "before", NULL, &self->error));
+    g_assert_true(storage_snapshot_find(&disk, "before", &self->error));
+    g_assert_true(storage_roll_back(&disk, "before", NULL, &self->error));
+    g_assert_true(driver->snapshot_release(&disk, "before", &self->error));
+    g_assert_false(storage_snapshot_find(&disk, "before", &self->error));
+    expect(self, WIRE_ERROR_NOT_FOUND);
     g_assert_true(driver->release(&self->place, volume, &self->error));
     g_assert_true(driver->release(&self->place, volume, &self->error));
 }
@@ -87,11 +96,10 @@ static void test_clone(Fixture *self, gconstpointer data)
 {
     g_autofree char *volume = make(self, STORAGE_RAW, 2 * MIB), *clone = NULL;
     g_auto(StorageAddress) from = {0};
-    const StorageWish wish = {
-        .name = "vm-102-disk-0", .format = STORAGE_QCOW2, .size = 4 * MIB};
+    const VolumeSpec spec = {.name = "vm-102-disk-0", .format = STORAGE_QCOW2, .size = 4 * MIB};
     g_assert_true(driver->locate(&self->place, volume, &from, &self->error));
     g_assert_cmpint(from.format, ==, STORAGE_RAW);
-    g_assert_true(driver->clone(&self->place, &from, NULL, &wish, NULL, &clone, &self->error));
+    g_assert_true(driver->clone(&self->place, &from, NULL, &spec, NULL, &clone, &self->error));
     g_assert_cmpuint(size_of(self, clone), ==, 4 * MIB);
     g_assert_true(driver->release(&self->place, volume, &self->error));
     g_assert_true(driver->release(&self->place, clone, &self->error));
@@ -101,11 +109,11 @@ static void test_tree(Fixture *self, gconstpointer data)
 {
     g_autofree char *volume = make(self, STORAGE_TREE, 0), *clone = NULL;
     g_auto(StorageAddress) from = {0}, to = {0};
-    const StorageWish wish = {.name = "ct-102-disk-0", .format = STORAGE_TREE};
+    const VolumeSpec spec = {.name = "ct-102-disk-0", .format = STORAGE_TREE};
     g_assert_true(driver->locate(&self->place, volume, &from, &self->error));
     g_autofree char *file = g_build_filename(from.path, "hostname", NULL);
     g_assert_true(g_file_set_contents(file, "web\n", -1, NULL));
-    g_assert_true(driver->clone(&self->place, &from, NULL, &wish, NULL, &clone, &self->error));
+    g_assert_true(driver->clone(&self->place, &from, NULL, &spec, NULL, &clone, &self->error));
     g_assert_true(driver->locate(&self->place, clone, &to, &self->error));
     g_autofree char *copy = g_build_filename(to.path, "hostname", NULL);
     g_assert_true(g_file_test(copy, G_FILE_TEST_IS_REGULAR));
@@ -122,7 +130,7 @@ static void test_refusals(Fixture *self, gconstpointer data)
         g_assert_false(driver->release(&self->place, names[i], &self->error));
         expect(self, WIRE_ERROR_PARAMS);
     }
-    const StorageWish huge = {.name = "big", .format = STORAGE_QCOW2, .size = 1ULL << 60};
+    const VolumeSpec huge = {.name = "big", .format = STORAGE_QCOW2, .size = 1ULL << 60};
     g_assert_false(driver->allocate(&self->place, &huge, &volume, &self->error));
     expect(self, WIRE_ERROR_STORAGE);
     json_object_set_new(self->parameters, "mountpoint", json_true());

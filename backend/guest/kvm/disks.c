@@ -9,7 +9,6 @@
 #include "backend/guest/kvm/needs.h"
 #include "backend/guest/kvm/snapshots.h"
 
-#include "backend/storage/copy.h"
 #include "backend/storage/credentials.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
@@ -313,8 +312,6 @@ static gboolean disks_resize(const GuestSettings *settings, const char *native,
                              const GuestDisk *disk, guint64 size, GError **error)
 {
     g_auto(Subject) subject = {0};
-    if (!disk->runs)
-        return storage_image_resize(&disk->address, size, error);
     if (!subject_open(&subject, settings, native, error))
         return FALSE;
     if (virDomainBlockResize(subject.domain, disk->name, size, VIR_DOMAIN_BLOCK_RESIZE_BYTES) ==

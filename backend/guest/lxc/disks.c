@@ -269,16 +269,7 @@ static gboolean disks_detach(const GuestSettings *settings, const char *native,
            lxc_config_write(subject.directory, subject.config, config, error);
 }
 
-/* ---- larger, elsewhere ---- */
-
-static gboolean disks_resize(const GuestSettings *settings, const char *native,
-                             const GuestDisk *disk, guint64 size, GError **error)
-{
-    return wire_fail(error, WIRE_ERROR_STATE,
-                     "%s has all the room of its file system: it is of no storage that could "
-                     "limit it",
-                     disk->address.path);
-}
+/* ---- elsewhere ---- */
 
 static gboolean disks_movable(const GuestSettings *settings, const char *native,
                               const GuestDisk *disk, GError **error)
@@ -344,7 +335,6 @@ const GuestDisks guest_disks_lxc = {
     .find = disks_find,
     .attach = disks_attach,
     .detach = disks_detach,
-    .resize = disks_resize,
     .movable = disks_movable,
     .move = disks_move,
     .settle = disks_settle,

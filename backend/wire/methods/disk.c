@@ -25,7 +25,7 @@
     {                                                                                          \
         "format", WIRE_TYPE_STRING, false,                                                     \
             .choices = "qcow2|raw", .label = "Format", .when = "type=vm",                      \
-            .help = "only qcow2 files have snapshots; default: what suits the storage"         \
+            .help = "in a directory only qcow2 has snapshots; default: what suits the storage" \
     }
 #define LABEL                                                                                  \
     {                                                                                          \

@@ -50,6 +50,13 @@ static const WireParameter resize_parameters[] = {
 
 static const WireParameter snapshot_parameters[] = {VOLUME, SNAPSHOT, END_OF_PARAMETERS};
 
+static const WireParameter rollback_parameters[] = {
+    VOLUME,
+    SNAPSHOT,
+    {"discard_newer", WIRE_TYPE_BOOLEAN, false, .since = "0.2.0",
+     .help = "on ZFS, delete the newer snapshots that stand in the way"},
+    END_OF_PARAMETERS};
+
 static const WireParameter delete_parameters[] = {
     VOLUME,
     {"confirm", WIRE_TYPE_STRING, true, 1, 1024, .help = "the volume once more, to be sure"},
@@ -73,7 +80,7 @@ const WireMethod wire_methods_volume[] = {
                  "grows a volume that no guest uses"),
     TASK_COMMAND("volume.snapshot", ADMIN, snapshot_parameters,
                  "takes a snapshot of a volume that no guest uses"),
-    TASK_COMMAND("volume.rollback", ADMIN, snapshot_parameters,
+    TASK_COMMAND("volume.rollback", ADMIN, rollback_parameters,
                  "rolls a volume back to a snapshot; data written since is lost"),
     TASK_COMMAND("volume.snapshot_delete", ADMIN, snapshot_parameters, "removes a snapshot"),
     TASK_COMMAND("volume.delete", ADMIN, delete_parameters,

@@ -1,4 +1,4 @@
-#include "backend/guest/kvm/image_server.h"
+#include "backend/storage/image_server.h"
 
 #include "backend/proc/program.h"
 #include "backend/storage/credentials.h"
@@ -77,6 +77,7 @@ static char *options_of(const StorageAddress *image, const char *format, gboolea
         add_option(options, "file.driver", wire_get_string(image->network, "protocol", NULL));
         add_option(options, "file.pool", name[0]);
         add_option(options, "file.image", name[1]);
+        add_option(options, "file.snapshot", wire_get_string(image->network, "snapshot", NULL));
         add_option(options, "file.user", wire_get_string(image->network, "user", NULL));
         add_option(options, "file.conf", wire_get_string(image->network, "config", NULL));
         add_option(options, "file.key-secret", has_key ? "key" : NULL);
@@ -91,8 +92,8 @@ static const char *cache_of(const StorageAddress *image)
     return file >= 0 && close(file) == 0 ? "--cache=none" : "--cache=writeback";
 }
 
-gboolean image_server_start(ImageServer *server, const StorageAddress *image,
-                            const char *format, gboolean read_only, GError **error)
+static gboolean start(ImageServer *server, const StorageAddress *image, const char *format,
+                      gboolean read_only, const char *snapshot, GError **error)
 {
     g_autoptr(GError) failure = NULL;
     server->place = g_strdup("/run/gantry-backup-XXXXXX");
@@ -107,25 +108,39 @@ gboolean image_server_start(ImageServer *server, const StorageAddress *image,
     g_autofree char *options = options_of(image, format, read_only, key != NULL);
     g_autofree char *secret =
         key ? g_strconcat("--object=secret,id=key,format=base64,file=", key, NULL) : NULL;
-    const char *words[] = {"qemu-nbd",     "--persistent",
-                           "--shared=8",   "--socket",
-                           server->socket, read_only ? "--read-only" : cache_of(image),
-                           "--image-opts", options,
-                           secret,         NULL};
+    g_autofree char *at =
+        snapshot ? g_strconcat("--load-snapshot=snapshot.name=", snapshot, NULL) : NULL;
+    const char *argv[] = {"qemu-nbd",           "--persistent",
+                          "--shared=8",         "--socket",
+                          server->socket,       read_only ? "--read-only" : cache_of(image),
+                          "--image-opts",       options,
+                          secret ? secret : at, NULL};
     /* Else it takes fresh memory from the kernel for each large request. */
     g_auto(GStrv) environment = g_environ_setenv(
         g_get_environ(), "GLIBC_TUNABLES",
         "glibc.malloc.mmap_threshold=8388608:glibc.malloc.trim_threshold=67108864", TRUE);
-    if (!g_spawn_async("/", (char **)(gintptr)words, environment,
+    if (!g_spawn_async("/", (char **)(gintptr)argv, environment,
                        G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD, follow_parent, NULL,
                        &server->process, &failure)) {
         remove_place(server);
-        return program_start_failed(words[0], failure, error);
+        return program_start_failed(argv[0], failure, error);
     }
     if (wait_for(server, wire_get_string(image->network, "name", image->path), error))
         return TRUE;
     remove_place(server);
     return FALSE;
+}
+
+gboolean image_server_start(ImageServer *server, const StorageAddress *image,
+                            const char *format, gboolean read_only, GError **error)
+{
+    return start(server, image, format, read_only, NULL, error);
+}
+
+gboolean image_server_start_snapshot(ImageServer *server, const StorageAddress *image,
+                                     const char *snapshot, GError **error)
+{
+    return start(server, image, storage_format_name(image->format), TRUE, snapshot, error);
 }
 
 gboolean image_server_stop(ImageServer *server, GError **error)

@@ -1,0 +1,173 @@
+#include "backend/storage/handle.h"
+
+#include "backend/wire/error.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+
+const char *storage_address_where(const StorageAddress *address)
+{
+    return address->path ? address->path : wire_get_string(address->network, "name", NULL);
+}
+
+StorageAddress storage_address_copy(const StorageAddress *address)
+{
+    StorageAddress copy = *address;
+    copy.path = g_strdup(address->path);
+    copy.network = json_deep_copy(address->network);
+    return copy;
+}
+
+void storage_handle_clear(StorageHandle *handle)
+{
+    g_free(handle->volume);
+    storage_address_clear(&handle->address);
+    json_decref(handle->adhoc);
+    *handle = (StorageHandle){0};
+}
+
+char *storage_handle_name(const StorageHandle *handle)
+{
+    const char *where = storage_address_where(&handle->address);
+    return handle->adhoc ? g_strdup(where ? where : "an empty drive")
+                         : g_strdup_printf("%s:%s", handle->place.name, handle->volume);
+}
+
+void storage_handle_adhoc(const StorageAddress *address, StorageHandle *handle)
+{
+    const char *path = address->path ? address->path : "/";
+    g_autofree char *directory = g_path_get_dirname(path);
+    json_t *parameters = json_pack("{s:o}", "path", wire_string(directory));
+    *handle = (StorageHandle){.driver = &storage_driver_dir,
+                              .place = {wire_get_string(parameters, "path", ""), parameters},
+                              .volume = g_path_get_basename(path),
+                              .address = storage_address_copy(address),
+                              .adhoc = parameters};
+}
+
+gboolean storage_handle_open(const json_t *catalog, const char *storage, const char *volume,
+                             StorageHandle *handle, GError **error)
+{
+    StorageHandle found = {0};
+    found.driver = storage_place_find(catalog, storage, &found.place, error);
+    if (!found.driver || !found.driver->activate(&found.place, error) ||
+        !found.driver->locate(&found.place, volume, &found.address, error))
+        return FALSE;
+    found.volume = g_strdup(volume);
+    /* The catalog's own copy of the name lives as long as the handle. */
+    found.place.name =
+        json_object_iter_key(json_object_iter_at((json_t *)(gintptr)catalog, storage));
+    *handle = found;
+    return TRUE;
+}
+
+/* ---- by address ---- */
+
+typedef struct {
+    const char *storage;
+    char *volume;
+} Candidate;
+
+static void candidate_clear(gpointer candidate)
+{
+    g_free(((Candidate *)candidate)->volume);
+}
+
+static gint compare_candidates(gconstpointer a, gconstpointer b)
+{
+    const Candidate *one = a, *other = b;
+    int longer = (int)strlen(one->volume) - (int)strlen(other->volume);
+    return longer ? longer : strcmp(one->storage, other->storage);
+}
+
+/* The storages that could have it by its name, inner ones first. */
+static GArray *find_candidates(const json_t *catalog, const char *where)
+{
+    GArray *candidates = g_array_new(FALSE, FALSE, sizeof(Candidate));
+    const char *name;
+    json_t *document;
+    g_array_set_clear_func(candidates, candidate_clear);
+    json_object_foreach((json_t *)(gintptr)catalog, name, document)
+    {
+        StoragePlace place;
+        const StorageDriver *driver = storage_place_name(catalog, name, &place, NULL);
+        Candidate one = {name, driver && where ? driver->volume_at(&place, where) : NULL};
+        if (one.volume)
+            g_array_append_val(candidates, one);
+    }
+    g_array_sort(candidates, compare_candidates);
+    return candidates;
+}
+
+const char *storage_name_at(const json_t *catalog, const char *where, char **volume)
+{
+    g_autoptr(GArray) candidates = find_candidates(catalog, where);
+    if (!candidates->len)
+        return NULL;
+    *volume = g_steal_pointer(&g_array_index(candidates, Candidate, 0).volume);
+    return g_array_index(candidates, Candidate, 0).storage;
+}
+
+/* Two clusters of Ceph may have pools of one name. */
+static gboolean is_same(const StorageAddress *one, const StorageAddress *other)
+{
+    return one->kind == other->kind &&
+           g_strcmp0(storage_address_where(one), storage_address_where(other)) == 0 &&
+           g_strcmp0(wire_get_string(one->network, "config", NULL),
+                     wire_get_string(other->network, "config", NULL)) == 0;
+}
+
+/* Sets *handle if the storage lists that volume, and has it at the address. */
+static gboolean probe(const json_t *catalog, const Candidate *candidate,
+                      const StorageAddress *address, StorageHandle *handle, GError **error)
+{
+    g_auto(StorageHandle) found = {.volume = g_strdup(candidate->volume)};
+    StorageListing listing = {0};
+    found.driver = storage_place_find(catalog, candidate->storage, &found.place, error);
+    if (!found.driver || !found.driver->activate(&found.place, error) ||
+        !found.driver->list(&found.place, &listing, error))
+        return FALSE;
+    gboolean listed = listing.more;
+    for (guint i = 0; i < listing.volumes->len; i++) {
+        const StorageVolume *volume = listing.volumes->pdata[i];
+        if (g_str_equal(volume->name, found.volume)) {
+            listed = TRUE;
+            found.size = volume->size;
+        }
+    }
+    storage_listing_clear(&listing);
+    if (listed && !found.driver->locate(&found.place, found.volume, &found.address, error))
+        return FALSE;
+    if (!listed || !is_same(&found.address, address))
+        return TRUE;
+    /* The guest's definition knows the format better than the file's name. What lies in a btrfs
+     * storage and is no subvolume is a file like any other. */
+    found.address.format = address->format;
+    if (address->kind == STORAGE_AT_FILE && address->format == STORAGE_QCOW2 &&
+        !storage_driver_ability(found.driver, STORAGE_QCOW2))
+        found.driver = &storage_driver_dir;
+    *handle = found;
+    found = (StorageHandle){0};
+    return TRUE;
+}
+
+gboolean storage_handle_at(const json_t *catalog, const StorageAddress *address,
+                           StorageHandle *handle, GError **error)
+{
+    g_autoptr(GArray) candidates = find_candidates(catalog, storage_address_where(address));
+    StorageHandle found = {0};
+    for (guint i = 0; i < candidates->len && !found.driver; i++)
+        if (!probe(catalog, &g_array_index(candidates, Candidate, i), address, &found, error))
+            return FALSE;
+    if (!found.driver)
+        storage_handle_adhoc(address, &found);
+    *handle = found;
+    return TRUE;
+}
+
+gboolean storage_handle_at_tree(const json_t *catalog, const char *path, StorageHandle *handle,
+                                GError **error)
+{
+    const StorageAddress address = {STORAGE_AT_FILE, (char *)(gintptr)path, NULL, STORAGE_TREE};
+    return storage_handle_at(catalog, &address, handle, error);
+}

@@ -1,0 +1,43 @@
+/* storage/stream - the frames in which a volume travels through a StorageChannel.
+ *
+ *   length 4, big-endian    BLAKE2b 16, of the bytes, keyed with the frame's number    bytes
+ *
+ * An empty frame ends a section. No byte of a frame is used before its hash is checked, and a
+ * reader never takes more from the descriptor than the frame that it asks for.
+ */
+#pragma once
+
+#include "backend/storage/transfer.h"
+
+#define STORAGE_FRAME_MAX ((1u << 20) + 64)
+
+struct StorageStream {
+    StorageChannel *channel;
+    guint8 *frame; /* STORAGE_FRAME_MAX bytes: what get() has read; a writer may use it too */
+    guint64 number, bytes;
+    guint64 expected; /* bytes that will go through in all; 0: not known */
+    gint64 began;
+};
+
+StorageStream storage_stream_open(StorageChannel *channel);
+void storage_stream_clear(StorageStream *stream);
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(StorageStream, storage_stream_clear)
+
+gboolean storage_stream_put(StorageStream *stream, const void *bytes, size_t length,
+                            GError **error);
+gboolean storage_stream_get(StorageStream *stream, size_t *length, GError **error);
+/* Tells the job how far it is: done is 0 to 1. */
+void storage_stream_progress(const StorageStream *stream, double done);
+/* FALSE and WIRE_ERROR_PARSE, for a reader that can make no sense of a frame. */
+gboolean storage_stream_refuse(const StorageStream *stream, GError **error);
+
+/* A section that is a JSON value. */
+gboolean storage_stream_put_json(StorageStream *stream, const json_t *value, GError **error);
+json_t *storage_stream_get_json(StorageStream *stream, GError **error);
+
+/* A section that is a program's standard output, or goes to its standard input. strict: it has
+ * also failed when it prints a warning, as tar does for what it could not keep. */
+gboolean storage_stream_from_program(StorageStream *stream, const char *const *argv,
+                                     gboolean strict, GError **error);
+gboolean storage_stream_to_program(StorageStream *stream, const char *const *argv,
+                                   gboolean strict, GError **error);

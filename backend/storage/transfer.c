@@ -1,0 +1,392 @@
+/* A stream is a row of steps. Each is a header (Step), then one state of the volume in the
+ * step's encoding, whole or as what differs from the step before it. */
+#include "backend/storage/transfer.h"
+
+#include "backend/storage/blocks.h"
+#include "backend/storage/copy.h"
+#include "backend/storage/handle.h"
+#include "backend/storage/snapshot.h"
+#include "backend/storage/tool.h"
+#include "backend/storage/tree.h"
+#include "backend/storage/tree_extras.h"
+#include "backend/wire/error.h"
+#include "backend/wire/message.h"
+#include "backend/wire/struct.h"
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+/* The encodings that every kind has; the others are named by StorageDriver.stream. */
+#define BLOCKS "blocks"
+#define QCOW2  "qcow2" /* the blocks of the file, with the snapshots that are in it */
+#define TAR    "tar"
+
+/* ACLs and capabilities go as the extended attributes that they are. */
+#define TAR_OPTIONS                                                                            \
+    "--file=-", "--numeric-owner", "--xattrs", "--xattrs-include=*",                           \
+        "--xattrs-exclude=btrfs.*", "--xattrs-exclude=system.nfs4*"
+
+#define STEP(X)                                                                                \
+    X(STRING, encoding) X(STRING, snapshot) X(STRING, base) X(INTEGER, size) X(BOOLEAN, more)
+WIRE_STRUCT(Step, step_from, STEP)
+
+static gboolean is_tree(const StorageHandle *volume)
+{
+    return volume->address.format == STORAGE_TREE;
+}
+
+/* ---- which steps, in which encoding ---- */
+
+typedef struct {
+    const char *encoding;
+    GPtrArray *snapshots; /* of char *: the states that are sent; NULL is the present one */
+} Plan;
+
+static void plan_clear(Plan *plan)
+{
+    g_clear_pointer(&plan->snapshots, g_ptr_array_unref);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Plan, plan_clear)
+
+static gboolean locate(const StorageHandle *volume, const char *snapshot,
+                       StorageBlocksSource *source, GError **error)
+{
+    if (!snapshot) {
+        source->address = storage_address_copy(&volume->address);
+        return TRUE;
+    }
+    source->snapshot = volume->address.format == STORAGE_QCOW2 ? snapshot : NULL;
+    return volume->driver->snapshot_locate(volume, snapshot, &source->address, error);
+}
+
+/* The stream of btrfs leaves out nested subvolumes and flags. */
+static gboolean is_plain(const StorageHandle *volume, const GPtrArray *snapshots)
+{
+    gboolean plain = TRUE;
+    for (guint i = 0; plain && i < snapshots->len; i++) {
+        StorageBlocksSource source = {0};
+        g_autoptr(json_t) extras = locate(volume, snapshots->pdata[i], &source, NULL)
+                                       ? tree_extras_read(source.address.path, NULL, NULL)
+                                       : NULL;
+        plain = extras && json_array_size(extras) == 0;
+        storage_address_clear(&source.address);
+    }
+    return plain;
+}
+
+static gboolean is_native(const StorageHandle *volume, const StorageDriver *to,
+                          const GPtrArray *snapshots)
+{
+    const StorageDriver *from = volume->driver;
+    return from->stream && g_strcmp0(from->stream, to->stream) == 0 &&
+           storage_snapshot_check(volume, TRUE, NULL) &&
+           (!is_tree(volume) || !from->snapshot_locate || is_plain(volume, snapshots));
+}
+
+static gboolean list_states(const StorageHandle *volume, const StorageSendOptions *options,
+                            Plan *plan, GError **error)
+{
+    guint index;
+    plan->snapshots = options->history ? volume->driver->snapshots(volume, error)
+                                       : g_ptr_array_new_with_free_func(g_free);
+    if (!plan->snapshots ||
+        (options->snapshot && !storage_snapshot_find(volume, options->snapshot, error)) ||
+        (options->base && !storage_snapshot_find(volume, options->base, error)))
+        return FALSE;
+    if (g_ptr_array_find_with_equal_func(plan->snapshots, STORAGE_SEND_SNAPSHOT, g_str_equal,
+                                         &index))
+        g_ptr_array_remove_index(plan->snapshots, index);
+    g_ptr_array_add(plan->snapshots, g_strdup(options->snapshot));
+    return TRUE;
+}
+
+static gboolean make_plan(const StorageHandle *volume, const StorageSendOptions *options,
+                          Plan *plan, GError **error)
+{
+    const StorageDriver *to = storage_driver_find(options->kind);
+    const StorageAbility *ability = to ? storage_driver_ability(to, options->format) : NULL;
+    g_autofree char *name = storage_handle_name(volume);
+    if (!ability || is_tree(volume) != (options->format == STORAGE_TREE))
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s cannot become a %s volume of a %s storage", name,
+                         storage_format_name(options->format), options->kind);
+    if (!list_states(volume, options, plan, error))
+        return FALSE;
+    gboolean present = plan->snapshots->len == 1 && !options->snapshot && !options->base;
+    const char *why = NULL;
+    if (is_native(volume, to, plan->snapshots)) {
+        plan->encoding = to->stream;
+    } else if (options->history && volume->address.kind == STORAGE_AT_FILE &&
+               volume->address.format == STORAGE_QCOW2 && options->format == STORAGE_QCOW2) {
+        plan->encoding = QCOW2;
+        g_ptr_array_remove_range(plan->snapshots, 0, plan->snapshots->len - 1);
+    } else {
+        plan->encoding = is_tree(volume) ? TAR : BLOCKS;
+        why = !volume->driver->snapshot_locate ? "those of ZFS go only to ZFS"
+              : is_tree(volume) && to->shared  ? "containers have none there"
+              : !is_tree(volume) && !(ability->stopped & STORAGE_CAN_SNAPSHOT)
+                  ? "a raw file has none"
+                  : NULL;
+    }
+    return present || !why ||
+           wire_fail(error, WIRE_ERROR_STATE,
+                     "the snapshots of %s cannot go to a %s storage: %s", name, options->kind,
+                     why);
+}
+
+gboolean storage_send_check(const StorageHandle *volume, const StorageSendOptions *options,
+                            GError **error)
+{
+    g_auto(Plan) plan = {0};
+    return make_plan(volume, options, &plan, error);
+}
+
+/* ---- sending ---- */
+
+static gboolean send_tree(const char *path, StorageStream *stream, GError **error)
+{
+    const char *argv[] = {
+        "tar",       "--create", "--directory",    path,
+        TAR_OPTIONS, "--sparse", "--format=posix", "--warning=no-file-ignored",
+        ".",         NULL};
+    g_autoptr(json_t) extras = tree_extras_read(path, stream->channel->job, error);
+    return extras && storage_stream_put_json(stream, extras, error) &&
+           storage_stream_from_program(stream, argv, TRUE, error);
+}
+
+static gboolean send_generic(const StorageHandle *volume, const Step *step,
+                             StorageStream *stream, GError **error)
+{
+    StorageBlocksSource source = {0}, base = {0};
+    gboolean good = locate(volume, step->snapshot, &source, error);
+    if (g_str_equal(step->encoding, QCOW2))
+        source.address.format = STORAGE_RAW;
+    if (is_tree(volume))
+        good = good && send_tree(source.address.path, stream, error);
+    else
+        good = good && (!step->base || locate(volume, step->base, &base, error)) &&
+               storage_blocks_send(&source, step->base ? &base : NULL, stream, error);
+    storage_address_clear(&source.address);
+    storage_address_clear(&base.address);
+    return good;
+}
+
+static gboolean send_step(const StorageHandle *volume, Step step, StorageStream *stream,
+                          GError **error)
+{
+    const StorageDriver *driver = volume->driver;
+    gboolean native = g_strcmp0(step.encoding, driver->stream) == 0;
+    gboolean temporary = native && !step.snapshot;
+    if (temporary) {
+        step.snapshot = STORAGE_SEND_SNAPSHOT;
+        if (!driver->snapshot_release(volume, step.snapshot, error) ||
+            !driver->snapshot(volume, step.snapshot, stream->channel->job, error))
+            return FALSE;
+    }
+    g_autoptr(json_t) header = step_from_json(&step);
+    gboolean good = storage_stream_put_json(stream, header, error) &&
+                    (native ? driver->send(volume, step.snapshot, step.base, stream, error)
+                            : send_generic(volume, &step, stream, error));
+    return (!temporary ||
+            driver->snapshot_release(volume, step.snapshot, good ? error : NULL)) &&
+           good;
+}
+
+gboolean storage_send(const StorageHandle *volume, const StorageSendOptions *options,
+                      StorageChannel *channel, GError **error)
+{
+    g_auto(Plan) plan = {0};
+    g_auto(StorageStream) stream = storage_stream_open(channel);
+    Step step = {.snapshot = options->base, .size = (gint64)volume->size};
+    if (!make_plan(volume, options, &plan, error))
+        return FALSE;
+    stream.expected = volume->size;
+    step.encoding = plan.encoding;
+    for (guint i = 0; i < plan.snapshots->len; i++) {
+        step.base = step.snapshot;
+        step.snapshot = plan.snapshots->pdata[i];
+        step.more = i + 1 < plan.snapshots->len;
+        if (!send_step(volume, step, &stream, error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+/* ---- receiving ---- */
+
+typedef struct {
+    const StorageDriver *driver;
+    const StoragePlace *place;
+    const VolumeSpec *spec; /* of a new volume; NULL: it takes an increment */
+    StorageHandle volume;   /* a new one has no driver until it is begun */
+    StorageStream stream;
+    gboolean as_file; /* the blocks that come are those of its file */
+    char *last;       /* the snapshot that the volume is as; NULL: none yet */
+} Receiver;
+
+static void receiver_clear(Receiver *receiver)
+{
+    if (receiver->spec)
+        storage_handle_clear(&receiver->volume);
+    storage_stream_clear(&receiver->stream);
+    g_free(receiver->last);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Receiver, receiver_clear)
+
+static gboolean begin(Receiver *receiver, guint64 size, GError **error)
+{
+    if (receiver->volume.driver)
+        return TRUE;
+    VolumeSpec spec = *receiver->spec;
+    spec.backing = NULL;
+    spec.reserve = MAX(spec.reserve, 1);
+    if (spec.format != STORAGE_TREE)
+        spec.size = size;
+    return receiver->driver->begin(receiver->place, &spec, &receiver->volume, error);
+}
+
+static gboolean grow(guint64 size, gpointer user, GError **error)
+{
+    Receiver *receiver = user;
+    StorageHandle *volume = &receiver->volume;
+    guint64 now = 0;
+    if (volume->driver)
+        return storage_image_size(&volume->address, &now, error) &&
+               (now >= size || volume->driver->resize(volume, size, error));
+    if (!begin(receiver, size, error))
+        return FALSE;
+    if (!receiver->as_file)
+        return TRUE;
+    volume->address.format = STORAGE_RAW;
+    return (truncate(volume->address.path, 0) == 0 &&
+            truncate(volume->address.path, (off_t)size) == 0) ||
+           wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be written: %s", volume->address.path,
+                     g_strerror(errno));
+}
+
+/* Each state of a tree comes whole. Its top stays: that may be a subvolume or a mount point. */
+static gboolean empty_tree(const char *path, GError **error)
+{
+    g_autoptr(GDir) directory = g_dir_open(path, 0, NULL);
+    for (const char *name; directory && (name = g_dir_read_name(directory));) {
+        g_autofree char *entry = g_build_filename(path, name, NULL);
+        if (!tree_remove(entry, error))
+            return FALSE;
+    }
+    return directory || wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be read", path);
+}
+
+static gboolean receive_tree(const char *path, StorageStream *stream, GError **error)
+{
+    const char *argv[] = {
+        "tar",       "--extract",    "--directory",        path,
+        TAR_OPTIONS, "--same-owner", "--same-permissions", "--warning=no-timestamp",
+        NULL};
+    g_autoptr(json_t) extras = storage_stream_get_json(stream, error);
+    if (!extras || !empty_tree(path, error) || !tree_extras_prepare(path, extras, error) ||
+        !storage_stream_to_program(stream, argv, TRUE, error) ||
+        !tree_extras_apply(path, extras, stream->channel->job, error))
+        return FALSE;
+    int problem = storage_copy_settle(path);
+    return !problem ||
+           wire_fail(error, WIRE_ERROR_STORAGE, "writing %s: %s", path, g_strerror(problem));
+}
+
+static gboolean receive_state(Receiver *receiver, const Step *step, GError **error)
+{
+    const StorageDriver *driver = receiver->driver;
+    const StorageHandle *volume = &receiver->volume;
+    StorageStream *stream = &receiver->stream;
+    StorageFormat format = receiver->spec ? receiver->spec->format : volume->address.format;
+    gboolean alone = receiver->spec && !step->snapshot && !step->base;
+    if (g_strcmp0(step->encoding, driver->stream) == 0 && step->snapshot)
+        return begin(receiver, MAX((guint64)step->size, 1), error) &&
+               driver->receive(volume, step->snapshot, step->base, stream, error) &&
+               (!g_str_equal(step->snapshot, STORAGE_SEND_SNAPSHOT) ||
+                driver->snapshot_release(volume, step->snapshot, error));
+    receiver->as_file = g_str_equal(step->encoding, QCOW2) && alone && format == STORAGE_QCOW2;
+    if (!receiver->as_file &&
+        !g_str_equal(step->encoding, format == STORAGE_TREE ? TAR : BLOCKS))
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "storage %s cannot make a %s volume of a stream in the encoding %s",
+                         receiver->place->name, storage_format_name(format), step->encoding);
+    return (format == STORAGE_TREE
+                ? begin(receiver, 0, error) && receive_tree(volume->address.path, stream, error)
+                : storage_blocks_receive(&volume->address, grow, receiver, stream, error)) &&
+           (!step->snapshot ||
+            driver->snapshot(volume, step->snapshot, stream->channel->job, error));
+}
+
+/* An increment begins where the volume is as it was at the base. */
+static gboolean return_to_base(Receiver *receiver, const Step *step, GError **error)
+{
+    const StorageHandle *volume = &receiver->volume;
+    g_autoptr(GPtrArray) newer = g_ptr_array_new_with_free_func(g_free);
+    g_autofree char *name = storage_handle_name(volume);
+    if (!volume->driver->snapshot_release(volume, STORAGE_SEND_SNAPSHOT, error) ||
+        !storage_rollback_discards(volume, step->base, newer, error))
+        return FALSE;
+    if (newer->len || (step->snapshot && storage_snapshot_find(volume, step->snapshot, NULL)))
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s takes no increment on '%s': it has the snapshot '%s' already",
+                         name, step->base,
+                         newer->len ? (const char *)newer->pdata[0] : step->snapshot);
+    receiver->last = g_strdup(step->base);
+    return storage_roll_back(volume, step->base, receiver->stream.channel->job, error);
+}
+
+static gboolean receive_steps(Receiver *receiver, GError **error)
+{
+    for (gboolean more = TRUE; more;) {
+        g_autoptr(json_t) header = storage_stream_get_json(&receiver->stream, error);
+        const Step step = step_from(header);
+        if (!header || (step.snapshot && !storage_tool_check_snapshot(step.snapshot, error)) ||
+            (!receiver->spec && !receiver->last && step.base &&
+             !return_to_base(receiver, &step, error)))
+            return FALSE;
+        if (!step.encoding || step.size < 0 || (step.more && !step.snapshot))
+            return storage_stream_refuse(&receiver->stream, error);
+        if (g_strcmp0(step.base, receiver->last) != 0 || (!receiver->spec && !step.base))
+            return wire_fail(error, WIRE_ERROR_STATE,
+                             step.base ? "copying %s: an increment cannot make a new volume"
+                                       : "copying %s: a whole volume is no increment",
+                             receiver->stream.channel->what);
+        receiver->stream.expected = (guint64)step.size;
+        if (!receive_state(receiver, &step, error))
+            return FALSE;
+        g_free(receiver->last);
+        receiver->last = g_strdup(step.snapshot);
+        more = step.more;
+    }
+    return TRUE;
+}
+
+gboolean storage_receive(const StorageDriver *driver, const StoragePlace *place,
+                         const VolumeSpec *spec, StorageChannel *channel, GError **error)
+{
+    g_auto(Receiver) receiver = {
+        .driver = driver, .place = place, .spec = spec, .stream = storage_stream_open(channel)};
+    g_autofree char *name = driver->name(spec);
+    if (!storage_driver_permits(driver, spec->format, STORAGE_CAN_CREATE, FALSE, error) ||
+        !driver->activate(place, error) || !storage_name_is_free(driver, place, name, error))
+        return FALSE;
+    if (receive_steps(&receiver, error) && driver->commit(&receiver.volume, spec, error))
+        return TRUE;
+    (void)driver->sweep(place, name, NULL);
+    return FALSE;
+}
+
+gboolean storage_receive_increment(const StorageHandle *volume, StorageChannel *channel,
+                                   GError **error)
+{
+    g_auto(Receiver) receiver = {.driver = volume->driver,
+                                 .place = &volume->place,
+                                 .volume = *volume,
+                                 .stream = storage_stream_open(channel)};
+    if (receive_steps(&receiver, error))
+        return TRUE;
+    if (receiver.last)
+        (void)storage_roll_back(volume, receiver.last, NULL, NULL);
+    return FALSE;
+}

@@ -1,0 +1,61 @@
+/* storage/transfer - a volume through a byte stream into another storage, of any kind.
+ *
+ * The sender is told the receiver's kind and format, and picks the best stream for the two:
+ *
+ *   from -> to                         stream                       snapshots, increments
+ *   btrfs, zfs or rbd, to the same     the kind's own               yes
+ *   qcow2 -> qcow2, with history       the file as it is            yes
+ *   any other disks                    the blocks that are not 0    if both have snapshots,
+ *                                                                   but not from ZFS
+ *   any other trees                    tar, and tree_extras.h       the same; each is sent
+ * whole
+ *
+ * A stream describes itself and marks its own end, so the descriptor can be used on afterwards,
+ * and one that was cut off or damaged is an error. Holes stay holes; a tree's sockets stay
+ * behind. A linked clone keeps its backing file's path as a qcow2 file, and is made whole in
+ * every other stream.
+ *
+ * All functions block, and are for the process of a task, which ignores SIGPIPE. Nobody may
+ * write to a volume while its present state is sent.
+ */
+#pragma once
+
+#include "backend/storage/driver.h"
+
+typedef struct {
+    int descriptor;   /* a socket, pipe or file, blocking or not; it is not closed */
+    guint64 limit;    /* bytes a second; 0: no limit */
+    const char *what; /* for progress and errors: "vda" */
+    double from, to;  /* the part of the job's progress that this is, in percent */
+    const Job *job;
+    guint64 bytes; /* grows by what went through the descriptor */
+} StorageChannel;
+
+typedef struct {
+    const char *kind;     /* of the storage that receives it */
+    StorageFormat format; /* that it has there */
+    const char *snapshot; /* the state to send, which becomes a snapshot there; NULL: now */
+    const char *base;     /* only what differs from this snapshot, which both have; or NULL */
+    gboolean history;     /* with all its snapshots; then snapshot and base are NULL */
+} StorageSendOptions;
+
+/* Whether storage_send() can do that. WIRE_ERROR_STATE with the reason: ask it with `history`
+ * to learn whether snapshots can come along. */
+gboolean storage_send_check(const StorageHandle *volume, const StorageSendOptions *options,
+                            GError **error);
+gboolean storage_send(const StorageHandle *volume, const StorageSendOptions *options,
+                      StorageChannel *channel, GError **error);
+
+/* Makes the volume driver->name(spec) from a stream without a base. spec->format is the one
+ * that the sender was told. A disk's size is the stream's; spec->size is a tree's limit.
+ * Only spec->reserve must be free.
+ *
+ * The volume is there with all its snapshots, or not at all: WIRE_ERROR_STATE when the name is
+ * taken. After a kill, driver->sweep() or release() of that name removes what was begun. */
+gboolean storage_receive(const StorageDriver *driver, const StoragePlace *place,
+                         const VolumeSpec *spec, StorageChannel *channel, GError **error);
+/* Takes a stream with a base into the volume that has that snapshot. What was written to the
+ * volume since the base is lost. A failure leaves it as it was at the base; after a kill, roll
+ * it back to its newest snapshot or receive again. The new snapshot exists only when whole. */
+gboolean storage_receive_increment(const StorageHandle *volume, StorageChannel *channel,
+                                   GError **error);
