@@ -277,13 +277,7 @@ static gboolean resize_volume(const GuestRestore *restore, StorageFormat format,
                               GError **error)
 {
     const GuestCreation *creation = restore->user;
-    const json_t *made = json_object_get(creation->volumes.note, "volumes");
-    const json_t *last = json_array_get(made, json_array_size(made) - 1);
-    StoragePlace place;
-    const StorageDriver *driver = storage_place_find(
-        creation->volumes.catalog, wire_get_string(last, "storage", ""), &place, error);
-    return driver && storage_driver_permits(driver, format, STORAGE_CAN_RESIZE, FALSE, error) &&
-           driver->resize(&place, wire_get_string(last, "volume", ""), size, error);
+    return guest_volumes_resize_last(&creation->volumes, size, error);
 }
 
 static gboolean run(const TaskRequest *request, const Job *job, json_t **result, GError **error)

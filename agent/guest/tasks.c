@@ -68,7 +68,8 @@ GPtrArray *guest_task_settings_read(const json_t *request, GuestSettings *settin
     g_ptr_array_add(paths, NULL);
     settings->libvirt_uri = wire_get_string(request, "libvirt_uri", "qemu:///system");
     settings->lxc_paths = (const char *const *)paths->pdata;
-    storage_catalog_avoid(json_object_get(request, "storages"));
+    settings->storages = json_object_get(request, "storages");
+    storage_catalog_avoid(settings->storages);
     return paths;
 }
 

@@ -36,6 +36,7 @@ typedef struct GuestSettings {
     const char *libvirt_uri;      /* qemu:///system */
     const char *const *lxc_paths; /* absolute, NULL-terminated */
     const GuestNeedsDoor *needs;  /* for acts that remove files; NULL: this machine is all */
+    const json_t *storages;       /* the catalog (backend/storage/handle.h); may be NULL */
 } GuestSettings;
 
 /* What is known of a guest without asking it anything; see object.h. */

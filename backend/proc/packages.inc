@@ -2,6 +2,7 @@
  * that no program is missing here, and that debian/control names each package. */
 {"apt-get", "apt"},
 {"bridge", "iproute2"},
+{"btrfs", "btrfs-progs"},
 {"bwrap", "bubblewrap"},
 {"ceph-authtool", "ceph-common"},
 {"ceph-conf", "ceph-common"},

@@ -26,7 +26,6 @@ guest_sources += files(
   'frozen.c',
   'hardware.c',
   'image.c',
-  'image_server.c',
   'keys.c',
   'memory.c',
   'monitor.c',

@@ -111,6 +111,8 @@ static const WireParameter rollback_parameters[] = {
     SNAPSHOT,
     {"start", WIRE_TYPE_BOOLEAN, false, .label = "Start afterwards",
      .help = "start the guest afterwards, even if it is stopped now"},
+    {"discard_newer", WIRE_TYPE_BOOLEAN, false, .label = "Delete newer ZFS snapshots",
+     .help = "on ZFS, delete the newer snapshots that stand in the way", .since = "0.2.0"},
     END_OF_PARAMETERS};
 
 static const WireParameter set_parameters[] = {
