@@ -22,34 +22,25 @@ static char *dashed(const char *name)
     return g_strdelimit(g_strdup(name), "_", '-');
 }
 
-static const WireParameter *parameters_of(const Command *command)
-{
-    static const WireParameter none = {NULL};
-    const WireMethod *method = command->kind != COMMAND_EVENTS ? command_method(command) : NULL;
-    return method && method->parameters ? method->parameters : &none;
-}
-
 static gboolean is_task(const Command *command)
 {
     const WireMethod *method = command_method(command);
-    return method && method->task;
+    return method && method->task && !command->attended;
 }
 
 static void print_synopsis(const Command *command)
 {
     printf(".It Cm %s%s%s", command->noun, command->verb ? " " : "",
            command->verb ? command->verb : "");
-    if (command->kind == COMMAND_API)
-        fputs(" Ar METHOD Op Ar JSON", stdout);
-    for (const WireParameter *p = parameters_of(command); p->name; p++) {
+
+    for (const WireParameter *p = command->parameters; p->name; p++) {
         if (!arguments_is_positional(p))
             continue;
         g_autofree char *upper = g_ascii_strup(p->name, -1);
         printf(" Ar %s%s", upper, p->type == WIRE_TYPE_STRINGS ? " ..." : "");
     }
-    if (command->kind == COMMAND_LOG)
-        fputs(" Oo Fl f Oc", stdout);
-    for (const WireParameter *p = parameters_of(command); p->name; p++) {
+
+    for (const WireParameter *p = command->parameters; p->name; p++) {
         if (arguments_is_positional(p))
             continue;
         g_autofree char *name = dashed(p->name);
@@ -60,7 +51,7 @@ static void print_synopsis(const Command *command)
 
 static void print_parameters(const Command *command)
 {
-    const WireParameter *parameters = parameters_of(command);
+    const WireParameter *parameters = command->parameters;
     if (!parameters->name)
         return;
     puts(".Bl -tag -width Ds -compact");
@@ -89,8 +80,8 @@ static void print_commands(void)
         }
         const WireMethod *method = command_method(command);
         const char *role = method ? wire_role_name(method->role) : NULL;
-        g_autofree char *text = g_strconcat(help_summary(command), role ? " (" : "",
-                                            role ? role : "", role ? ")." : ".", NULL);
+        g_autofree char *text = g_strconcat(command->help, role ? " (" : "", role ? role : "",
+                                            role ? ")." : ".", NULL);
         print_synopsis(command);
         page_print_text(text);
         print_parameters(command);

@@ -26,6 +26,7 @@ typedef enum {
     WIRE_TYPE_GUEST,   /* a string: vm/100, 100 or a name that one guest has */
     WIRE_TYPE_TASK,    /* a string: a task's identifier */
     WIRE_TYPE_BYTES,   /* an integer; as text 512M or 20G, in powers of 1024 */
+    WIRE_TYPE_OBJECT,  /* a JSON object; forms leave it out */
 } WireType;
 
 /* What a string names, or each word of a list. Forms and the shell's completion offer the
@@ -41,6 +42,21 @@ typedef enum {
     WIRE_NAMES_TAG,
     WIRE_NAMES_MEDIUM, /* what guest.media lists under the parameter's name */
     WIRE_NAMES_FILE,   /* the value itself, or a file with it that the client reads */
+    WIRE_NAMES_BACKUP,
+    WIRE_NAMES_NETWORK, /* one that /etc/network/interfaces has */
+    /* Of the guest that the call is about: */
+    WIRE_NAMES_SNAPSHOT,
+    WIRE_NAMES_DISK,
+    WIRE_NAMES_DRIVE,
+    WIRE_NAMES_UNUSED,  /* a volume that was detached from it */
+    WIRE_NAMES_NIC,     /* a NIC whose settings the call changes */
+    WIRE_NAMES_VM_DISK, /* a disk whose settings the call changes */
+    WIRE_NAMES_DIGEST,  /* the state of the settings that the call changes */
+    /* These have several spellings, which wire_parameter_from_text() makes one: */
+    WIRE_NAMES_MAC,
+    WIRE_NAMES_ADDRESS, /* an IP address with its prefix length, or a word such as dhcp */
+    WIRE_NAMES_SERVERS, /* IP addresses, with a blank between them */
+    WIRE_NAMES_COUNT
 } WireNames;
 
 typedef struct {
@@ -94,10 +110,8 @@ typedef struct {
     bool stored;        /* it changes the store: how often is limited for each user */
     bool command;       /* `gantry NOUN VERB` calls it, with these parameters */
     bool documents; /* it answers with what the store holds: refused where that can't be read */
-    const char *words;    /* of the command that calls it, where those are not its name */
-    bool waits;           /* the answer comes when a task or stream has ended, however late */
-    const char *switches; /* letters that its command has itself: f follows, n reads no input */
-    const char *removal;  /* the method that tells which files would go */
+    const char *words; /* of the command that calls it, where those are not its name */
+    bool waits;        /* the answer comes when a task or stream has ended, however late */
     WireVerb verb;
 } WireMethod;
 
@@ -108,6 +122,10 @@ const WireMethod *wire_method_find(const char *name);
 /* Checks params (an object) against the row. WIRE_ERROR_PARAMS with the field
  * and what was expected. */
 gboolean wire_method_check(const WireMethod *method, const json_t *params, GError **error);
+
+/* The same for the parameters of a command or a form; messages begin with the subject. */
+gboolean wire_parameters_check(const char *subject, const WireParameter *parameters,
+                               const json_t *params, GError **error);
 
 /* The parameters as people may see them, in answers and on record: WIRE_REDACTED in place of
  * those that their row marks so, and of all when there is no such method (any more), as in the
@@ -122,6 +140,7 @@ void wire_method_fill(const WireMethod *method, json_t *params);
 const char *wire_parameter_initial(const WireParameter *parameter, const json_t *params);
 /* NULL: the method has none of that name. */
 const WireParameter *wire_parameter_find(const WireMethod *method, const char *name);
+const WireParameter *wire_parameters_find(const WireParameter *parameters, const char *name);
 
 /* Whether the parameter is for a call with these params (see `when`). */
 gboolean wire_parameter_applies(const WireParameter *parameter, const json_t *params);
@@ -134,7 +153,8 @@ const char *wire_names_noun(WireNames names);
 char *wire_parameter_describe(const WireParameter *parameter);
 
 /* Turns the text of a command-line argument into a value of the parameter's
- * type (a list is split at commas). WIRE_ERROR_PARAMS when it does not fit. */
+ * type (a list is split at commas). It takes the spellings that people use: 4 GiB, Yes, a
+ * choice in any case. WIRE_ERROR_PARAMS when it does not fit. */
 json_t *wire_parameter_from_text(const WireParameter *parameter, const char *text,
                                  GError **error);
 /* The way back; NULL where there is no value. The caller frees it. */

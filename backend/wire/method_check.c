@@ -2,7 +2,9 @@
 #include "backend/wire/method.h"
 
 #include "backend/wire/error.h"
+#include "backend/wire/message.h"
 
+#include <arpa/inet.h>
 #include <string.h>
 
 enum { STRINGS_MAX = 1024, LINE_MAX_BYTES = 1024, MIB = 1 << 20 };
@@ -58,13 +60,14 @@ WireNames wire_parameter_names(const WireParameter *parameter)
 
 const char *wire_names_noun(WireNames names)
 {
-    static const char *const nouns[] = {
-        [WIRE_NAMES_NOTHING] = "value",   [WIRE_NAMES_GUEST] = "guest",
-        [WIRE_NAMES_TASK] = "task",       [WIRE_NAMES_NODE] = "node",
-        [WIRE_NAMES_STORAGE] = "storage", [WIRE_NAMES_BRIDGE] = "bridge",
-        [WIRE_NAMES_POOL] = "pool",       [WIRE_NAMES_TAG] = "tag",
-        [WIRE_NAMES_MEDIUM] = "image",    [WIRE_NAMES_FILE] = "file"};
-    return nouns[names];
+    static const char *const nouns[WIRE_NAMES_COUNT] = {
+        [WIRE_NAMES_GUEST] = "guest",     [WIRE_NAMES_TASK] = "task",
+        [WIRE_NAMES_NODE] = "node",       [WIRE_NAMES_STORAGE] = "storage",
+        [WIRE_NAMES_BRIDGE] = "bridge",   [WIRE_NAMES_POOL] = "pool",
+        [WIRE_NAMES_TAG] = "tag",         [WIRE_NAMES_MEDIUM] = "image",
+        [WIRE_NAMES_FILE] = "file",       [WIRE_NAMES_BACKUP] = "backup",
+        [WIRE_NAMES_NETWORK] = "network", [WIRE_NAMES_SNAPSHOT] = "snapshot"};
+    return nouns[names] ? nouns[names] : "value";
 }
 
 static char *describe_choices(const WireParameter *parameter)
@@ -96,6 +99,8 @@ char *wire_parameter_describe(const WireParameter *parameter)
                                min, max);
     case WIRE_TYPE_GUEST:
         return g_strdup("a guest: vm/100, 100 or a name");
+    case WIRE_TYPE_OBJECT:
+        return g_strdup("a JSON object");
     case WIRE_TYPE_TASK:
         return g_strdup("a task's identifier");
     case WIRE_TYPE_STRING:
@@ -118,6 +123,8 @@ static gboolean value_fits(const WireParameter *parameter, const json_t *value)
                json_integer_value(value) <= max;
     case WIRE_TYPE_BOOLEAN:
         return json_is_boolean(value);
+    case WIRE_TYPE_OBJECT:
+        return json_is_object(value);
     case WIRE_TYPE_STRINGS: {
         gint64 count = (gint64)json_array_size(value);
         if (!json_is_array(value) || count < min || count > max)
@@ -152,7 +159,7 @@ static gboolean is_line(const char *text)
     return TRUE;
 }
 
-static gboolean check_lines(const WireMethod *method, const WireParameter *parameter,
+static gboolean check_lines(const char *subject, const WireParameter *parameter,
                             const json_t *value, GError **error)
 {
     gint64 min, max;
@@ -169,24 +176,28 @@ static gboolean check_lines(const WireMethod *method, const WireParameter *param
     if (!good)
         wire_error_set_field(error, WIRE_ERROR_PARAMS, parameter->name,
                              "%s: parameter '%s' must be a line, without control characters",
-                             method->name, parameter->name);
+                             subject, parameter->name);
     return good;
 }
 
-static gboolean refuse(const WireMethod *method, const WireParameter *parameter, GError **error)
+static gboolean refuse(const char *subject, const WireParameter *parameter, GError **error)
 {
     g_autofree char *expected = wire_parameter_describe(parameter);
     return wire_fail_field(error, WIRE_ERROR_PARAMS, parameter->name,
-                           "%s: parameter '%s' must be %s", method->name, parameter->name,
-                           expected);
+                           "%s: parameter '%s' must be %s", subject, parameter->name, expected);
+}
+
+const WireParameter *wire_parameters_find(const WireParameter *parameters, const char *name)
+{
+    for (const WireParameter *p = parameters; p && p->name; p++)
+        if (strcmp(p->name, name) == 0)
+            return p;
+    return NULL;
 }
 
 const WireParameter *wire_parameter_find(const WireMethod *method, const char *name)
 {
-    for (const WireParameter *p = method->parameters; p && p->name; p++)
-        if (strcmp(p->name, name) == 0)
-            return p;
-    return NULL;
+    return wire_parameters_find(method->parameters, name);
 }
 
 /* condition: "kind=dir|btrfs". unsaid: the answer when params say nothing of it. */
@@ -211,13 +222,13 @@ const char *wire_parameter_initial(const WireParameter *parameter, const json_t 
                                                         : parameter->initial;
 }
 
-static gboolean check_applies(const WireMethod *method, const WireParameter *parameter,
+static gboolean check_applies(const char *subject, const WireParameter *parameter,
                               const json_t *params, GError **error)
 {
     if (wire_parameter_applies(parameter, params))
         return TRUE;
     return wire_fail_field(error, WIRE_ERROR_PARAMS, parameter->name,
-                           "%s: parameter '%s' is only for %s", method->name, parameter->name,
+                           "%s: parameter '%s' is only for %s", subject, parameter->name,
                            parameter->when);
 }
 
@@ -232,27 +243,33 @@ void wire_method_fill(const WireMethod *method, json_t *params)
 
 gboolean wire_method_check(const WireMethod *method, const json_t *params, GError **error)
 {
+    return wire_parameters_check(method->name, method->parameters, params, error);
+}
+
+gboolean wire_parameters_check(const char *subject, const WireParameter *parameters,
+                               const json_t *params, GError **error)
+{
     const char *key;
     json_t *value;
     /* jansson's iteration takes a non-const object but does not change it. */
     json_object_foreach((json_t *)(gintptr)params, key, value)
     {
-        const WireParameter *parameter = wire_parameter_find(method, key);
+        const WireParameter *parameter = wire_parameters_find(parameters, key);
         if (!parameter)
             return wire_fail_field(error, WIRE_ERROR_PARAMS, key, "%s has no parameter '%s'",
-                                   method->name, key);
+                                   subject, key);
         if (!value_fits(parameter, value))
-            return refuse(method, parameter, error);
-        if (!check_lines(method, parameter, value, error) ||
-            !check_applies(method, parameter, params, error))
+            return refuse(subject, parameter, error);
+        if (!check_lines(subject, parameter, value, error) ||
+            !check_applies(subject, parameter, params, error))
             return FALSE;
     }
-    for (const WireParameter *p = method->parameters; p && p->name; p++) {
+    for (const WireParameter *p = parameters; p && p->name; p++) {
         if (p->required && !json_object_get(params, p->name) &&
             wire_parameter_applies(p, params)) {
             g_autofree char *expected = wire_parameter_describe(p);
             return wire_fail_field(error, WIRE_ERROR_PARAMS, p->name,
-                                   "%s needs the parameter '%s': %s", method->name, p->name,
+                                   "%s needs the parameter '%s': %s", subject, p->name,
                                    expected);
         }
     }
@@ -268,29 +285,80 @@ static double plain_unit(const WireParameter *parameter, double number)
     return g_strv_contains(memory, parameter->name) ? MIB : 1024.0 * MIB;
 }
 
-/* 20G, 512M, 1.5T, 4 GiB; a plain number is bytes, unless it is too small for that. NULL: none
- * of these, as +10G. */
+static char *replace(const char *text, const char *pattern, const char *replacement)
+{
+    g_autoptr(GRegex) regex = g_regex_new(pattern, 0, 0, NULL);
+    return g_regex_replace(regex, text, -1, 0, replacement, 0, NULL);
+}
+
+/* 20G, 512m, 1.5T, 1,5G, 4 GiB; a plain number is bytes, unless it is too small for that. NULL:
+ * none of these, as +10G, or 1,500M, whose comma may group digits. */
 static json_t *bytes_from_text(const WireParameter *parameter, const char *text)
 {
     static const char units[] = "KMGTP";
+    g_autofree char *pointed = replace(text, "^(\\d+),(\\d\\d?)(?!\\d)", "\\1.\\2");
     char *end = NULL;
-    double number = g_ascii_strtod(text, &end);
-    if (end == text || !(number >= 0) || text[strspn(text, " \t")] == '+')
+    double number = g_ascii_strtod(pointed, &end);
+    if (end == pointed || !(number >= 0) || *text == '+')
         return NULL;
-    end += *end == ' ';
+    end += strspn(end, " ");
     const char *unit = *end ? strchr(units, g_ascii_toupper(*end)) : NULL;
     if (unit) {
         for (const char *at = units; at <= unit; at++)
             number *= 1024;
         end++;
-        end += *end == 'i';
-        end += *end == 'B';
-    } else if (*end == 'B') {
-        end++;
-    } else {
+        end += g_ascii_tolower(*end) == 'i';
+    } else if (!*end) {
         number *= plain_unit(parameter, number);
     }
+    end += g_ascii_tolower(*end) == 'b';
     return *end || number >= 9e18 ? NULL : json_integer((json_int_t)number);
+}
+
+static json_t *boolean_from_text(const char *text)
+{
+    g_autofree char *word = g_ascii_strdown(text, -1);
+    return is_choice("true|yes|y|on|1", word)    ? json_true()
+           : is_choice("false|no|n|off|0", word) ? json_false()
+                                                 : NULL;
+}
+
+/* With colons; from 52-54-00-12-34-56, 5254.0012.3456 or 525400123456. */
+static char *spell_mac(const char *text)
+{
+    g_autofree char *digits = replace(text, "[-.:]", "");
+    return g_regex_match_simple("^[[:xdigit:]]{12}$", digits, 0, 0)
+               ? replace(digits, "(..)(?=.)", "\\1:")
+               : g_strdup(text);
+}
+
+/* In lower case, and with a prefix length in place of a netmask. */
+static char *spell_address(const char *text)
+{
+    const char *mask = strpbrk(text, "/ ");
+    struct in_addr bits;
+    if (!mask || inet_pton(AF_INET, mask + strspn(mask, "/ "), &bits) != 1)
+        return g_ascii_strdown(text, -1);
+    guint32 hosts = ~ntohl(bits.s_addr);
+    if (hosts & (hosts + 1))
+        return g_strdup(text);
+    return g_strdup_printf("%.*s/%d", (int)(mask - text), text, 32 - __builtin_popcount(hosts));
+}
+
+/* The one spelling of a string, or of a word of a list. */
+static json_t *string_from_text(const WireParameter *parameter, const char *text)
+{
+    g_autofree char *bare = g_strstrip(g_strdup(text));
+    g_auto(GStrv) choices = g_strsplit(parameter->choices ? parameter->choices : "", "|", -1);
+    for (char **choice = choices; *choice; choice++)
+        if (g_ascii_strcasecmp(*choice, bare) == 0)
+            return json_string(*choice);
+    g_autofree char *spelled = parameter->names == WIRE_NAMES_MAC       ? spell_mac(bare)
+                               : parameter->names == WIRE_NAMES_ADDRESS ? spell_address(bare)
+                               : parameter->names == WIRE_NAMES_SERVERS
+                                   ? replace(bare, "[\\s,;]+", " ")
+                                   : NULL;
+    return json_string(spelled ? spelled : text);
 }
 
 /* A line of authorized_keys has commas of its own: between the options before the key, and in
@@ -305,7 +373,14 @@ static gboolean continues_key(const char *line, const char *word)
 static json_t *list_from_text(const WireParameter *parameter, const char *text)
 {
     json_t *list = json_array();
-    g_auto(GStrv) words = g_strsplit(text, ",", -1);
+    /* Keys may also follow each other on a line, or have a line each. */
+    g_autofree char *keys =
+        parameter->names == WIRE_NAMES_FILE
+            ? replace(text,
+                      "\\s*\\n\\s*|( AAAA\\S+(?: [^\\s,]+)*?) +(?=(?:ssh|ecdsa|sk)-\\S+ AAAA)",
+                      "\\1,")
+            : NULL;
+    g_auto(GStrv) words = g_strsplit(keys ? keys : text, ",", -1);
     for (char **word = words; *word; word++) {
         if (!**word)
             continue;
@@ -314,41 +389,57 @@ static json_t *list_from_text(const WireParameter *parameter, const char *text)
         if (line && parameter->names == WIRE_NAMES_FILE && continues_key(line, *word))
             json_array_set_new(list, last, json_sprintf("%s,%s", line, *word));
         else
-            json_array_append_new(list, json_string(*word));
+            json_array_append_new(list, string_from_text(parameter, *word));
     }
     return list;
+}
+
+static json_t *value_from_text(const WireParameter *parameter, const char *text)
+{
+    g_autofree char *bare = g_strstrip(g_strdup(text));
+    gint64 number;
+    switch (parameter->type) {
+    case WIRE_TYPE_INTEGER:
+        return g_ascii_string_to_signed(bare, 10, G_MININT64, G_MAXINT64, &number, NULL)
+                   ? json_integer(number)
+                   : NULL;
+    case WIRE_TYPE_BYTES:
+        return bytes_from_text(parameter, bare);
+    case WIRE_TYPE_BOOLEAN:
+        return boolean_from_text(bare);
+    case WIRE_TYPE_OBJECT:
+        return json_loads(text, JSON_REJECT_DUPLICATES, NULL);
+    case WIRE_TYPE_STRINGS:
+        return list_from_text(parameter, text);
+    default:
+        return string_from_text(parameter, text);
+    }
+}
+
+/* What is wrong with a text that is no size, where its form tells. */
+static const char *size_advice(const char *text)
+{
+    return *text == '+'        ? "; it is a total here, so leave out the +"
+           : strchr(text, ':') ? "; give the storage by itself, with --storage"
+           : strchr(text, ',') ? "; write it without the comma, or with a decimal point"
+                               : "";
 }
 
 json_t *wire_parameter_from_text(const WireParameter *parameter, const char *text,
                                  GError **error)
 {
-    json_t *value = NULL;
-    if (parameter->type == WIRE_TYPE_INTEGER) {
-        gint64 number;
-        if (g_ascii_string_to_signed(text, 10, G_MININT64, G_MAXINT64, &number, NULL))
-            value = json_integer(number);
-    } else if (parameter->type == WIRE_TYPE_BYTES) {
-        value = bytes_from_text(parameter, text);
-    } else if (parameter->type == WIRE_TYPE_BOOLEAN) {
-        if (g_str_equal(text, "true") || g_str_equal(text, "yes") || g_str_equal(text, "on"))
-            value = json_true();
-        else if (g_str_equal(text, "false") || g_str_equal(text, "no") ||
-                 g_str_equal(text, "off"))
-            value = json_false();
-    } else if (parameter->type == WIRE_TYPE_STRINGS) {
-        value = list_from_text(parameter, text);
-    } else {
-        value = json_string(text);
-    }
+    if (!g_utf8_validate(text, -1, NULL))
+        return wire_fail_field_null(error, WIRE_ERROR_PARAMS, parameter->name,
+                                    "%s is not UTF-8", parameter->name);
+    g_autoptr(json_t) value = value_from_text(parameter, text);
     if (value && value_fits(parameter, value))
-        return value;
-    json_decref(value);
-    g_autofree char *expected = wire_parameter_describe(parameter);
+        return g_steal_pointer(&value);
+    g_autofree char *expected = parameter->names == WIRE_NAMES_MAC
+                                    ? g_strdup("a MAC address, as 52:54:00:12:34:56")
+                                    : wire_parameter_describe(parameter);
     return wire_fail_field_null(error, WIRE_ERROR_PARAMS, parameter->name, "%s must be %s%s",
                                 parameter->name, expected,
-                                parameter->type == WIRE_TYPE_BYTES && *text == '+'
-                                    ? "; it is a total here, so leave out the +"
-                                    : "");
+                                parameter->type == WIRE_TYPE_BYTES ? size_advice(text) : "");
 }
 
 char *wire_parameter_to_text(const WireParameter *row, const json_t *value)
@@ -368,6 +459,8 @@ char *wire_parameter_to_text(const WireParameter *row, const json_t *value)
                                                                                           : "");
     if (json_is_boolean(value))
         return g_strdup(json_is_true(value) ? "yes" : "no");
+    if (json_is_object(value))
+        return json_dumps(value, JSON_COMPACT); /* g_malloc is malloc */
     if (!json_is_array(value))
         return g_strdup(json_string_value(value));
     GString *text = g_string_new(NULL);

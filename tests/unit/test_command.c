@@ -2,6 +2,7 @@
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "tui/app/action.h"
+#include "tui/command/act.h"
 #include "tui/command/arguments.h"
 #include "tui/command/help.h"
 #include "tui/command/numbers.h"
@@ -13,7 +14,13 @@
 #include <string.h>
 #include <yaml.h>
 
-/* Parses a line of words for a method; its parameters as JSON, or NULL. */
+static const Command *command_of(const char *name)
+{
+    g_auto(GStrv) words = g_strsplit(name, ".", 2);
+    return command_find(words[0], words[1]);
+}
+
+/* Parses a line of words for a method's command; its parameters as JSON, or NULL. */
 static char *parse(const char *method, const char *line, Arguments *out, GError **error)
 {
     g_autoptr(GPtrArray) targets = g_ptr_array_new_with_free_func(g_free);
@@ -21,7 +28,7 @@ static char *parse(const char *method, const char *line, Arguments *out, GError 
     g_auto(GStrv) words = g_strsplit(line, " ", -1);
     if (!*line)
         *words = (g_free(*words), NULL);
-    if (!arguments_parse(wire_method_find(method), words, &options, out, error))
+    if (!arguments_parse(command_of(method), words, &options, out, error))
         return NULL;
     return json_dumps(out->params, JSON_COMPACT | JSON_SORT_KEYS);
 }
@@ -67,7 +74,7 @@ static void test_arguments(void)
                "{\"guest\":\"vm/100\",\"keys\":[\"KEY_A\",\"KEY_B\"]}");
     check_good("cluster.expected", "1 --confirm node2,node3",
                "{\"confirm\":[\"node2\",\"node3\"],\"votes\":1}");
-    check_good("node.list", "", "{}");
+    check_good("node.ls", "", "{}");
     check_good("guest.set", "web1 tags+=a,b tags-=c notes=x=y",
                "{\"add_tags\":[\"a\",\"b\"],\"guest\":\"web1\",\"notes\":\"x=y\","
                "\"remove_tags\":[\"c\"]}");
@@ -108,8 +115,8 @@ static void test_bad_arguments(void)
     check_bad("guest.autostart", "vm/100 perhaps");
     check_bad("guest.show", "vm/100 --no-wait"); /* not a task */
     check_bad("guest.show", "vm/100 -f");
-    check_bad("node.list", "-o xml");
-    check_bad("node.list", "-H");
+    check_bad("node.ls", "-o xml");
+    check_bad("node.ls", "-H");
     check_bad("guest.exec", "vm/100");
     check_bad("guest.show", "--guest vm/100"); /* given in order, not by name */
 }
@@ -123,7 +130,7 @@ static void test_global_options(void)
         g_strsplit("web1 -H n1 -ojson --host=n2 -F /tmp/x --no-wait", " ", -1);
     g_auto(Arguments) arguments = {0};
     g_assert_true(
-        arguments_parse(wire_method_find("guest.start"), words, &options, &arguments, &error));
+        arguments_parse(command_of("guest.start"), words, &options, &arguments, &error));
     g_assert_no_error(error);
     g_assert_cmpint(targets->len, ==, 2);
     g_assert_cmpstr(targets->pdata[1], ==, "n2");
@@ -145,7 +152,7 @@ static void test_table(void)
         g_assert_true(g_str_has_prefix(text, "usage: gantry "));
         g_autofree char *noun = help_noun(c->noun);
         g_assert_nonnull(strstr(noun, c->noun));
-        if (c->kind == COMMAND_LIST || c->kind == COMMAND_SAME)
+        if (c->run == act_list || c->run == act_list_once)
             g_assert_true(c->key && c->columns);
     }
     g_assert_null(command_find("guest", "pray"));
@@ -161,7 +168,7 @@ static void test_join(void)
     char *words[] = {(char *)"node2", (char *)"--yes", (char *)"root@node3", NULL};
     g_auto(Arguments) arguments = {0};
     g_assert_nonnull(command);
-    g_assert_true(arguments_parse(command_method(command), words, &options, &arguments, NULL));
+    g_assert_true(arguments_parse(command, words, &options, &arguments, NULL));
     g_autofree char *params = json_dumps(arguments.params, JSON_COMPACT | JSON_SORT_KEYS);
     g_assert_cmpstr(params, ==, "{\"node\":[\"node2\",\"root@node3\"],\"yes\":true}");
     g_autofree char *text = help_command(command);
@@ -199,8 +206,7 @@ static void test_actions_are_commands(void)
         g_assert_cmpstr(words[0], ==, "-H");
         const Command *command = command_find(words[2], words[3]);
         g_assert_nonnull(command);
-        g_assert_true(
-            arguments_parse(command_method(command), words + 4, &options, &arguments, &error));
+        g_assert_true(arguments_parse(command, words + 4, &options, &arguments, &error));
         g_assert_no_error(error);
         g_assert_nonnull(wire_method_find(action->method));
         count++;

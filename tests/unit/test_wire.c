@@ -212,6 +212,11 @@ static void test_sizes(void)
     } rows[] = {
         {"guest.disk_add", "size", "1.5G", 3LL << 29},
         {"guest.disk_add", "size", "4 GiB", 4LL << 30},
+        {"guest.disk_add", "size", "4gib", 4LL << 30},
+        {"guest.disk_add", "size", "4Gi", 4LL << 30},
+        {"guest.disk_add", "size", "1,5G", 3LL << 29},
+        {"guest.disk_add", "size", "1,500M", -1},
+        {"guest.disk_add", "size", "local:32", -1},
         {"guest.disk_add", "size", "32", 32LL << 30},
         {"guest.disk_add", "size", "2097152", 2 << 20},
         {"guest.disk_add", "size", "+10G", -1},
@@ -231,6 +236,43 @@ static void test_sizes(void)
         g_autofree char *text = value ? wire_parameter_to_text(row, value) : NULL;
         g_autoptr(json_t) again = text ? wire_parameter_from_text(row, text, NULL) : NULL;
         g_assert_true(!value || json_equal(value, again));
+    }
+}
+
+static void test_spellings(void)
+{
+    static const char *const rows[][3] = {
+        {"start", "1", "yes"},
+        {"start", "Yes", "yes"},
+        {"start", "ON", "yes"},
+        {"start", "False", "no"},
+        {"start", "0", "no"},
+        {"start", "2", NULL},
+        {"type", "VM", "vm"},
+        {"bios", "OVMF", "ovmf"},
+        {"ostype", "Win11", "win11"},
+        {"name", "Web", "Web"},
+        {"cores", " 2 ", "2"},
+        {"mac", "52-54-00-12-34-5A", "52:54:00:12:34:5A"},
+        {"mac", "5254.0012.3456", "52:54:00:12:34:56"},
+        {"mac", "525400123456", "52:54:00:12:34:56"},
+        {"mac", "52-54-00-12-34", NULL},
+        {"address", "DHCP", "dhcp"},
+        {"address", "192.0.2.5/255.255.255.0", "192.0.2.5/24"},
+        {"address", "192.0.2.5 255.255.240.0", "192.0.2.5/20"},
+        {"address", "192.0.2.5/255.0.255.0", "192.0.2.5/255.0.255.0"},
+        {"nameserver", "192.0.2.1, 192.0.2.2  ::1", "192.0.2.1 192.0.2.2 ::1"},
+        {"sshkeys", "ssh-rsa AAAAa a@b ssh-rsa AAAAb", "ssh-rsa AAAAa a@b,ssh-rsa AAAAb"},
+        {"sshkeys", "ssh-rsa AAAAa\r\nssh-rsa AAAAb\n", "ssh-rsa AAAAa,ssh-rsa AAAAb"},
+        {"sshkeys", "no-pty ssh-rsa AAAAa my key", "no-pty ssh-rsa AAAAa my key"},
+        {"name", "w\xe9", NULL},
+    };
+    for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
+        const WireParameter *row =
+            wire_parameter_find(wire_method_find("guest.create"), rows[i][0]);
+        g_autoptr(json_t) value = wire_parameter_from_text(row, rows[i][1], NULL);
+        g_autofree char *text = wire_parameter_to_text(row, value);
+        g_assert_cmpstr(text, ==, rows[i][2]);
     }
 }
 
@@ -275,6 +317,7 @@ int main(int argc, char **argv)
     g_test_add_func("/wire/bad", test_bad_messages);
     g_test_add_func("/wire/parameters", test_parameters);
     g_test_add_func("/wire/sizes", test_sizes);
+    g_test_add_func("/wire/spellings", test_spellings);
     g_test_add_func("/wire/guest-ids", test_guest_ids);
     g_test_add_func("/wire/acts", test_acts);
     g_test_add_func("/wire/channel/turns", test_channel_turns);

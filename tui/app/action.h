@@ -119,11 +119,12 @@ typedef struct {
     const char *field;  /* a parameter that is asked for */
     const char *prompt; /* and how */
     const char *help;
-    unsigned needs;         /* of DO_RUN, of DO_FORM, and of DO_MOVE on nodes */
-    const ActionAsk *asks;  /* of DO_RUN; ended by one without a label; may be NULL */
-    const char *removal;    /* the method that says which paths would go; may be NULL */
-    const WireMethod *form; /* of DO_FORM: what is asked for, where that is not what the method
-                             * takes: then the words of a command are in params, too */
+    unsigned needs;        /* of DO_RUN, of DO_FORM, and of DO_MOVE on nodes */
+    const ActionAsk *asks; /* of DO_RUN; ended by one without a label; may be NULL */
+    const char *removal;   /* the method that says which paths would go; may be NULL */
+    const WireParameter
+        *form; /* of DO_FORM: what is asked for, where that is not what the method
+                * takes: then the words of a command are in params, too */
     const char
         *synonyms; /* words that people know from elsewhere, for the palette; may be NULL */
     bool retired;  /* only settings files name it: the palette and the help leave it out */

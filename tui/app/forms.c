@@ -12,6 +12,7 @@
 
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/task.h"
 #include "tui/app/network_form.h"
 #include "tui/model/parameter.h"
 #include "tui/widget/method_form.h"
@@ -20,8 +21,9 @@
 
 enum { DEADLINE = 30000, HELD_KEYS_MAX = 16384 };
 
-#define WAITS "The form waits for %s. Esc gives up."
-#define KEPT  ". The form has kept what you typed"
+#define WAITS       "The form waits for %s. Esc gives up."
+#define NO_SETTINGS "it does not say what it is set to"
+#define KEPT        ". The form has kept what you typed"
 
 typedef struct Asking {
     Console *console;
@@ -30,6 +32,9 @@ typedef struct Asking {
     char *about; /* "vm/100 web", or the node */
     char *guest; /* the name of the guest that the form is about, or NULL */
     json_t *given, *facts, *now, *running, *offers, *known, *typed; /* see MethodFormSetup */
+    const struct Source
+        *source; /* tells what only the agent knows; NULL: the form needs none */
+    const WireParameter *sourced; /* the parameter that needs it */
     GError *problem;
     json_t *params;   /* of the last submission */
     gint64 submitted; /* monotonic */
@@ -72,13 +77,12 @@ void console_note_command_done(Console *console, const char *line)
 
 static void show_form(Asking *asking);
 static void on_next_node(json_t *typed, gpointer user);
+static void find_source(Asking *asking);
 static void ask_source(Asking *asking, guint node);
 
-/* What is asked for. */
-static const WireMethod *form_of(const Asking *asking)
+static const WireParameter *parameters_of(const Action *action)
 {
-    const Action *action = asking->action;
-    return action->form ? action->form : wire_method_find(action->method);
+    return action->form ? action->form : wire_method_find(action->method)->parameters;
 }
 
 static int find_node(const Model *model, const char *name)
@@ -103,7 +107,7 @@ static void come_back(Asking *asking, GError *problem)
     if (console->last_key > asking->submitted || console->overlays->len > 0) {
         console_drop_draft(console);
         console->draft = asking;
-    } else if (node >= 0 && json_object_del(asking->given, "digest") == 0) {
+    } else if (node >= 0 && asking->source && asking->sourced->names == WIRE_NAMES_DIGEST) {
         ask_source(asking, (guint)node); /* the guest may have changed meanwhile */
     } else {
         show_form(asking);
@@ -121,7 +125,7 @@ static void on_task_end(const json_t *task, const GError *error, gpointer user)
             "the connection was lost while the task ran: see whether the task has failed");
         console_drop_draft(console);
         console->draft = asking;
-    } else if (console->screen && strcmp(wire_get_string(task, "state", ""), "failed") == 0) {
+    } else if (console->screen && task_state_of(task) == TASK_FAILED) {
         wire_error_set_field(&problem, WIRE_ERROR_FAILED, wire_get_string(task, "field", NULL),
                              "%s", wire_get_string(task, "error", "the task failed"));
         come_back(asking, problem);
@@ -266,8 +270,9 @@ static const ModelNode *find_next_node(const Asking *asking)
     const GPtrArray *nodes = model_objects(model, OBJECT_NODE);
     const Action *action = asking->action;
     guint at = 0;
-    if (!form_of(asking)->task || action->needs != (RUN_ON_NODE | RUN_AT_NODE) ||
-        asking->guest || json_object_size(asking->given) > 0)
+    if (!wire_method_find(action->method)->task ||
+        action->needs != (RUN_ON_NODE | RUN_AT_NODE) || asking->guest ||
+        json_object_size(asking->given) > 0)
         return NULL;
     while (at < nodes->len &&
            g_strcmp0(((const ModelNode *)nodes->pdata[at])->name, asking->node) != 0)
@@ -283,7 +288,7 @@ static const ModelNode *find_next_node(const Asking *asking)
 
 static void show_form(Asking *asking)
 {
-    const WireMethod *method = form_of(asking);
+    const WireMethod *method = wire_method_find(asking->action->method);
     g_autofree char *title = g_strdup_printf("%s: %s", asking->action->label, asking->about);
     g_autofree char *words = g_strdelimit(g_strdup(method->name), "_", '-');
     g_strdelimit(words, ".", ' ');
@@ -291,7 +296,7 @@ static void show_form(Asking *asking)
         g_strdup_printf("gantry -H %s %s", asking->node, method->words ? method->words : words);
     title[0] = g_ascii_toupper(title[0]);
     console_push(asking->console, method_form_new(&(MethodFormSetup){
-                                      .method = method,
+                                      .parameters = parameters_of(asking->action),
                                       .title = title,
                                       .command = command,
                                       .given = asking->given,
@@ -313,32 +318,6 @@ static void show_form(Asking *asking)
 
 /* ---- what there is to choose from ---- */
 
-static void offer(json_t *offers, const char *parameter, const char *word)
-{
-    json_t *words = json_object_get(offers, parameter);
-    if (!words) {
-        words = json_array();
-        json_object_set_new(offers, parameter, words);
-    }
-    json_array_append_new(words, wire_string(word));
-}
-
-/* Where a link is of use. What is plugged in already is not free for others. */
-static void offer_link(json_t *offers, const ModelLink *link)
-{
-    static const struct {
-        const char *type, *parameters[3];
-    } uses[] = {{"physical", {"bridge-ports", "bond-slaves", "vlan-raw-device"}},
-                {"veth", {"bridge-ports", "bond-slaves", "vlan-raw-device"}},
-                {"bond", {"bridge-ports", "vlan-raw-device"}},
-                {"vlan", {"bridge-ports"}},
-                {"bridge", {"vlan-raw-device"}}};
-    for (size_t i = 0; i < G_N_ELEMENTS(uses) && !link->master; i++)
-        for (size_t p = 0; p < G_N_ELEMENTS(uses[i].parameters); p++)
-            if (g_strcmp0(link->type, uses[i].type) == 0 && uses[i].parameters[p])
-                offer(offers, uses[i].parameters[p], link->base.id);
-}
-
 /* The word is a valid name for the parameter; with offered it is also among its choices, once.
  */
 static void know(Asking *asking, const WireParameter *row, const char *word, bool offered)
@@ -348,7 +327,7 @@ static void know(Asking *asking, const WireParameter *row, const char *word, boo
         return;
     json_object_set_new(known, word, json_boolean(offered));
     if (offered)
-        offer(asking->offers, row->name, word);
+        parameter_offer(asking->offers, row->name, word);
 }
 
 static void know_guest(Asking *asking, const WireParameter *row, const ModelGuest *guest)
@@ -408,7 +387,6 @@ static Asking *asking_new(Console *console, const Action *action, const ModelNod
                           char *about)
 {
     const Model *model = console_model(console);
-    const GPtrArray *links = model_objects(model, OBJECT_LINK);
     Asking *asking = g_new(Asking, 1), *draft = console->draft;
     *asking = (Asking){console,
                        action,
@@ -417,12 +395,11 @@ static Asking *asking_new(Console *console, const Action *action, const ModelNod
                        .given = json_object(),
                        .offers = json_object(),
                        .known = json_object()};
-    offer(asking->offers, "bridge-ports", "none");
-    for (guint i = 0; i < links->len; i++)
-        if (((const ModelObject *)links->pdata[i])->node == node->base.node)
-            offer_link(asking->offers, links->pdata[i]);
-    for (const WireParameter *row = form_of(asking)->parameters; row && row->name; row++)
+    if (action->form)
+        network_form_offer(asking->offers, model, node->base.node);
+    for (const WireParameter *row = parameters_of(action); row && row->name; row++)
         know_objects(asking, row, model, node->base.node);
+    find_source(asking);
     if (draft && draft->action == action && strcmp(draft->about, about) == 0) {
         asking->typed = g_steal_pointer(&draft->typed);
         asking->problem = g_steal_pointer(&draft->problem);
@@ -446,8 +423,9 @@ static void take_fields(Asking *asking, const json_t *result)
     asking->running = json_incref(json_object_get(result, "pending"));
     const char *name;
     json_t *value;
-    json_object_foreach(asking->running, name, value) offer(asking->offers, "revert", name);
-    json_object_set(asking->given, "digest", json_object_get(result, "digest"));
+    json_object_foreach(asking->running, name, value)
+        parameter_offer(asking->offers, "revert", name);
+    json_object_set(asking->given, asking->sourced->name, json_object_get(result, "digest"));
 }
 
 /* Each card and disk becomes an object of its fields; those of the first card have no prefix.
@@ -458,8 +436,9 @@ static void take_devices(Asking *asking, const json_t *result)
     const char *name;
     asking->now =
         json_pack("{s:O?,s:O?}", "type", json_object_get(result, "type"), "net0", fields);
-    if (strcmp(wire_get_string(fields, "bridge", ""), "none") != 0)
-        offer(asking->offers, "nic", "net0");
+    bool nics = asking->sourced->names == WIRE_NAMES_NIC;
+    if (nics && strcmp(wire_get_string(fields, "bridge", ""), "none") != 0)
+        parameter_offer(asking->offers, asking->sourced->name, "net0");
     json_object_foreach(fields, name, value)
     {
         g_auto(GStrv) halves = g_strsplit(name, ".", 2);
@@ -467,7 +446,8 @@ static void take_devices(Asking *asking, const json_t *result)
             continue;
         if (!json_object_get(asking->now, halves[0])) {
             json_object_set_new(asking->now, halves[0], json_object());
-            offer(asking->offers, g_str_has_prefix(name, "net") ? "nic" : "disk", halves[0]);
+            if (g_str_has_prefix(name, "net") == nics)
+                parameter_offer(asking->offers, asking->sourced->name, halves[0]);
         }
         json_object_set(json_object_get(asking->now, halves[0]), halves[1], value);
     }
@@ -477,13 +457,14 @@ static void take_snapshots(Asking *asking, const json_t *result)
 {
     const json_t *snapshots = json_object_get(result, "snapshots");
     for (size_t i = json_array_size(snapshots); i > 0; i--) /* the newest first */
-        offer(asking->offers, "snapshot",
-              wire_get_string(json_array_get(snapshots, i - 1), "name", ""));
+        parameter_offer(asking->offers, asking->sourced->name,
+                        wire_get_string(json_array_get(snapshots, i - 1), "name", ""));
 }
 
 static void take_network(Asking *asking, const json_t *result)
 {
-    asking->now = network_form_read(result, wire_get_string(asking->given, "network", ""));
+    asking->now =
+        network_form_read(result, wire_get_string(asking->given, asking->sourced->name, ""));
 }
 
 static void take_offers(Asking *asking, const json_t *result)
@@ -501,36 +482,38 @@ static void take_backups(Asking *asking, const json_t *result)
     size_t index;
     const json_t *one;
     json_array_foreach(json_object_get(result, "backups"), index, one)
-        offer(asking->offers, "backup", wire_get_string(one, "id", ""));
+        parameter_offer(asking->offers, asking->sourced->name, wire_get_string(one, "id", ""));
 }
 
-/* What only an agent knows: the parameter that wants it, and the method that tells. The first
- * that fits counts. */
-static const struct {
-    const char *parameter, *method;
+/* What only an agent knows, by what a parameter names. The first that fits counts. */
+static const struct Source {
+    WireNames names;
+    const char *method;
+    const char *guest; /* the method's parameter for the form's guest; NULL: it takes none */
     void (*take)(Asking *asking, const json_t *result);
     const char *without; /* why there is no form without it; NULL: there is one */
 } sources[] = {
-    {"snapshot", "guest.snapshots", take_snapshots, "it has no snapshot"},
-    {"digest", "guest.fields", take_fields, "it does not say what it is set to"},
-    {"image", "guest.media", take_media, NULL},
-    {"nic", "guest.fields", take_devices, "it does not say what it is set to"},
-    {"ssd", "guest.fields", take_devices, "it does not say what it is set to"},
-    {"backup", "backup.list", take_backups, "the node sees no backup for this"},
-    {"disk", "guest.disks", take_offers, "it has no disk"},
-    {"volume", "guest.disks", take_offers, NULL},
-    {"drive", "guest.disks", take_offers, NULL},
-    {"iso", "guest.disks", take_offers, NULL},
-    {"network", "network.list", take_network,
+    {WIRE_NAMES_SNAPSHOT, "guest.snapshots", "guest", take_snapshots, "it has no snapshot"},
+    {WIRE_NAMES_DIGEST, "guest.fields", "guest", take_fields, NO_SETTINGS},
+    {WIRE_NAMES_NIC, "guest.fields", "guest", take_devices, NO_SETTINGS},
+    {WIRE_NAMES_VM_DISK, "guest.fields", "guest", take_devices, NO_SETTINGS},
+    {WIRE_NAMES_BACKUP, "backup.list", "of", take_backups, "the node sees no backup for this"},
+    {WIRE_NAMES_DISK, "guest.disks", "guest", take_offers, "it has no disk"},
+    {WIRE_NAMES_UNUSED, "guest.disks", "guest", take_offers},
+    {WIRE_NAMES_DRIVE, "guest.disks", "guest", take_offers},
+    {WIRE_NAMES_MEDIUM, "guest.media", NULL, take_media},
+    {WIRE_NAMES_NETWORK, "network.list", NULL, take_network,
      "/etc/network/interfaces does not have it: add a network of that name"},
 };
 
-static int find_source(const Asking *asking)
+static void find_source(Asking *asking)
 {
-    for (size_t i = 0; i < G_N_ELEMENTS(sources); i++)
-        if (wire_parameter_find(form_of(asking), sources[i].parameter))
-            return (int)i;
-    return -1;
+    for (size_t i = 0; i < G_N_ELEMENTS(sources) && !asking->source; i++)
+        for (const WireParameter *row = parameters_of(asking->action); row && row->name; row++)
+            if (row->names == sources[i].names) {
+                asking->source = &sources[i];
+                asking->sourced = row;
+            }
 }
 
 /* The form can't open for this node. Returns to the node that Ctrl-N has left, if there is one.
@@ -551,7 +534,7 @@ static void on_source(const json_t *result, const GError *error, gpointer user)
 {
     Asking *asking = user;
     Console *console = asking->console;
-    int source = find_source(asking);
+    const struct Source *source = asking->source;
     g_autoptr(GArray) held = g_steal_pointer(&asking->held);
     console->pending -= console->pending > 0;
     if (held && console->opening != asking) { /* the person has given up */
@@ -561,9 +544,9 @@ static void on_source(const json_t *result, const GError *error, gpointer user)
     if (held)
         console->opening = NULL;
     if (result)
-        sources[source].take(asking, result);
-    if (console->screen && (asking->now || !sources[source].without ||
-                            json_object_get(asking->offers, sources[source].parameter))) {
+        source->take(asking, result);
+    if (console->screen && (asking->now || !source->without ||
+                            json_object_get(asking->offers, asking->sourced->name))) {
         g_clear_pointer(&asking->previous, asking_free);
         show_form(asking);
         g_clear_pointer(&console->message, g_free);
@@ -572,7 +555,7 @@ static void on_source(const json_t *result, const GError *error, gpointer user)
             console_key(console, g_array_index(held, Key, i));
         return;
     }
-    const char *why = error ? error->message : sources[source].without;
+    const char *why = error ? error->message : source->without;
     if (console->screen && !fall_back(asking, why))
         console_refuse(console, asking->action, NULL, why);
     asking_free(asking);
@@ -580,24 +563,17 @@ static void on_source(const json_t *result, const GError *error, gpointer user)
 
 static void ask_source(Asking *asking, guint node)
 {
-    int source = find_source(asking);
-    json_t *params = json_deep_copy(asking->given);
-    json_object_del(params, "network");
-    if (sources[source].take == take_media)
-        json_object_clear(params);
-    if (sources[source].take == take_backups) { /* they may outlive the guest */
-        json_object_set(params, "of", json_object_get(params, "guest"));
-        json_object_del(params, "guest");
-        json_object_del(asking->given, "guest");
-    }
+    json_t *params = json_object();
+    if (asking->source->guest)
+        json_object_set(params, asking->source->guest, json_object_get(asking->given, "guest"));
     asking->console->pending++;
-    (void)cluster_ask(console_cluster(asking->console), node, sources[source].method, params,
+    (void)cluster_ask(console_cluster(asking->console), node, asking->source->method, params,
                       DEADLINE, on_source, asking);
 }
 
 static void open_form(Asking *asking, guint node)
 {
-    if (find_source(asking) < 0) {
+    if (!asking->source) {
         show_form(asking);
         return;
     }
@@ -641,7 +617,7 @@ static void on_next_node(json_t *typed, gpointer user)
     json_decref(asking->typed);
     asking->typed = json_incref(typed);
     asking->previous = previous;
-    if (find_source(asking) >= 0)
+    if (asking->source)
         console_say(asking->console, ROLE_TEXT, WAITS, asking->node);
     open_form(asking, node->base.node);
 }

@@ -73,7 +73,7 @@ enum { TEXT_MAX = 1024 };
         .name = NULL                                                                           \
     }
 
-static const WireParameter add_fields[] = {
+const WireParameter network_form_add[] = {
     {"name", WIRE_TYPE_STRING, true, 1, 15, .label = "Name", .page = "Network",
      .help = "vmbr1, vmbr0.20, bond0: up to 15 letters, digits, dots and dashes"},
     {NETWORK_FORM_TYPE, WIRE_TYPE_STRING, false, .choices = "bridge|vlan|bond|vxlan|card",
@@ -83,11 +83,35 @@ static const WireParameter add_fields[] = {
          "of the machine's that is not set up yet"},
     FIELDS};
 
-static const WireParameter set_fields[] = {
-    {"network", WIRE_TYPE_STRING, true, 1, 15, .page = "Network", .help = "its name"}, FIELDS};
+const WireParameter network_form_set[] = {{"network", WIRE_TYPE_STRING, true, 1, 15,
+                                           .page = "Network", .names = WIRE_NAMES_NETWORK,
+                                           .help = "its name"},
+                                          FIELDS};
 
-const WireMethod network_form_add = {.name = "network.add", .parameters = add_fields};
-const WireMethod network_form_set = {.name = "network.set", .parameters = set_fields};
+/* Where a link is of use. What is plugged in already is not free for others. */
+static void offer_link(json_t *offers, const ModelLink *link)
+{
+    static const struct {
+        const char *type, *parameters[3];
+    } uses[] = {{"physical", {"bridge-ports", "bond-slaves", "vlan-raw-device"}},
+                {"veth", {"bridge-ports", "bond-slaves", "vlan-raw-device"}},
+                {"bond", {"bridge-ports", "vlan-raw-device"}},
+                {"vlan", {"bridge-ports"}},
+                {"bridge", {"vlan-raw-device"}}};
+    for (size_t i = 0; i < G_N_ELEMENTS(uses) && !link->master; i++)
+        for (size_t p = 0; p < G_N_ELEMENTS(uses[i].parameters); p++)
+            if (g_strcmp0(link->type, uses[i].type) == 0 && uses[i].parameters[p])
+                parameter_offer(offers, uses[i].parameters[p], link->base.id);
+}
+
+void network_form_offer(json_t *offers, const Model *model, guint node)
+{
+    const GPtrArray *links = model_objects(model, OBJECT_LINK);
+    parameter_offer(offers, "bridge-ports", "none");
+    for (guint i = 0; i < links->len; i++)
+        if (((const ModelObject *)links->pdata[i])->node == node)
+            offer_link(offers, links->pdata[i]);
+}
 
 /* ---- what it is now ---- */
 
@@ -134,12 +158,12 @@ json_t *network_form_read(const json_t *listed, const char *network)
     return NULL;
 }
 
-json_t *network_form_plan(const WireMethod *form, const json_t *params)
+json_t *network_form_plan(const WireParameter *form, const json_t *params)
 {
     g_autoptr(GPtrArray) words = parameter_words(form, params, true);
     json_t *options = json_array();
     for (guint i = 1; i < words->len; i++)
         json_array_append_new(options, wire_string(words->pdata[i]));
     return json_pack("{s:o,s:s,s:o}", "network", wire_string(words->pdata[0]), "act",
-                     form == &network_form_add ? "add" : "set", "options", options);
+                     form == network_form_add ? "add" : "set", "options", options);
 }

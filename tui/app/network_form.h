@@ -7,14 +7,17 @@
 #pragma once
 
 #include "backend/wire/method.h"
+#include "tui/model/model.h"
 
-extern const WireMethod network_form_add, network_form_set;
+extern const WireParameter network_form_add[], network_form_set[];
 
 /* The field that only chooses which of the others there are. */
 #define NETWORK_FORM_TYPE "type"
 
+/* Adds the links of that node to the choices of the fields. */
+void network_form_offer(json_t *offers, const Model *model, guint node);
 /* What the fields are now, from network.list's answer, with its type; a new object. NULL: the
  * files have no such network. */
 json_t *network_form_read(const json_t *listed, const char *network);
 /* The parameters of network.plan for what one of these forms has answered; a new object. */
-json_t *network_form_plan(const WireMethod *form, const json_t *params);
+json_t *network_form_plan(const WireParameter *form, const json_t *params);

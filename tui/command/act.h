@@ -1,37 +1,60 @@
-/* command/act - what the kinds of commands do. Each returns FALSE with an error,
- * or TRUE with *status, the exit status. */
+/* command/act - a command while it runs, what all commands share, and their functions. */
 #pragma once
 
-#include "tui/command/arguments.h"
 #include "tui/command/client.h"
 #include "tui/command/table.h"
 
-typedef struct {
+enum { ANSWER_DEADLINE = 60000 /* ms, for a call that does not wait for a task */ };
+
+struct Act {
     Client *client;
     const Command *command;
     const WireMethod *method;
     const CommandOptions *options;
-    Arguments *arguments;
-    int *status;
-} Act;
+    json_t *params; /* as given, checked against the command's parameters */
+    gboolean no_wait;
+    int *status; /* to exit with */
+};
 
 /* Says on standard error what went wrong. Returns its exit status. */
 int act_complain(const GError *error);
-/* Prints a value in the format asked for; tables as the command says. */
+/* These write to standard output and return TRUE; a failure sets the status. A value in the
+ * format asked for, a text as it is, a line without control characters. */
 gboolean act_print(const Act *act, const json_t *value);
+gboolean act_write(const Act *act, const char *text);
+gboolean act_line(const Act *act, const char *format, ...) G_GNUC_PRINTF(2, 3);
+/* Asks a question that ends in [y/N], unless --yes is given. */
+gboolean act_agrees(const Act *act, const char *question);
 
 /* The one connected node that the command is about: the only one, or the one
  * that has the guest or task. NULL and an error when there is none or several. */
 Connection *act_find_connection(const Act *act, GError **error);
+/* Those of the given parameters that the method has; a new object. */
+json_t *act_params(const Act *act, const WireMethod *method);
+/* Calls and waits; steals params. Without a connection it only returns NULL, so that it can
+ * follow a search that has failed. */
+json_t *act_call(const Act *act, Connection *connection, const char *method, json_t *params,
+                 GError **error);
+/* Finds the node, and calls the command's method there. connection may be NULL. */
+json_t *act_call_method(const Act *act, Connection **connection, GError **error);
+/* Joins the stream that an answer names; -1 also without an answer. */
+int act_open_stream(Connection *connection, const json_t *answer, GError **error);
+/* Waits for that stream's end, and fails with its error; how it ended. */
+json_t *act_end_stream(const Act *act, Connection *connection, const json_t *answer,
+                       GError **error);
 
 /* audit.c */
 gboolean act_audit(const Act *act, GError **error);
 /* show.c: over all nodes where nothing names an object */
 gboolean act_list(const Act *act, GError **error);
+/* What several nodes see alike is one row, with all of them. */
+gboolean act_list_shared(const Act *act, GError **error);
+/* A list that is the same at all nodes of a cluster: one of them is asked. */
+gboolean act_list_once(const Act *act, GError **error);
 gboolean act_show(const Act *act, GError **error);
 gboolean act_text(const Act *act, GError **error);
 gboolean act_whoami(const Act *act, GError **error);
-gboolean act_api(const Act *act, char *const *words, GError **error);
+gboolean act_api(const Act *act, GError **error);
 /* cluster.c */
 gboolean act_cluster_status(const Act *act, GError **error);
 /* join.c */
@@ -70,15 +93,20 @@ gboolean act_node_drain(const Act *act, GError **error);
 gboolean act_guest_recover(const Act *act, GError **error);
 /* task.c */
 gboolean act_change(const Act *act, GError **error);
+gboolean act_guest_delete(const Act *act, GError **error);
 /* Has the parameter `confirm` typed, where the method has one and it is not given. */
 gboolean act_confirm(const Act *act, GError **error);
 /* Waits for a task's end, with its progress on a terminal; the object it ended as. */
 json_t *act_wait_task(const Act *act, Connection *connection, const char *task, GError **error);
 /* The same; Ctrl-C on a terminal asks whether to leave it, cancel it or wait on. The object is
  * in *ended (may be NULL: it is printed then, but not as a table). An error for one that is
- * not done. */
+ * not done.  */
 gboolean act_follow_task(const Act *act, Connection *connection, const char *task,
                          json_t **ended, GError **error);
+/* Ends a command with the answer to its call: follows the task that it names, or prints it.
+ * FALSE without an answer. */
+gboolean act_finish(const Act *act, Connection *connection, const json_t *answer,
+                    GError **error);
 /* What a task has to say to the person who waited (its result's "kept", "pending" and
  * "remarks"), on standard error. */
 void act_tell_kept(const json_t *result);

@@ -2,11 +2,14 @@
 
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "tui/screen/edit.h"
 
 #include <string.h>
 
+enum { OBJECT_MAX = 1 << 20 /* bytes */ };
+
 typedef struct {
-    const WireMethod *method;
+    const Command *command;
     char *const *cursor;
     CommandOptions *options;
     Arguments *out;
@@ -19,9 +22,15 @@ gboolean arguments_is_positional(const WireParameter *parameter)
     return parameter->required && strcmp(parameter->name, "confirm") != 0;
 }
 
+char arguments_letter(const WireParameter *parameter)
+{
+    static const char *const brief[] = {"follow", "no_input", "yes", NULL};
+    return g_strv_contains(brief, parameter->name) ? *parameter->name : '\0';
+}
+
 static void skip_options(Parser *parser)
 {
-    while (parser->next && parser->next->name && !arguments_is_positional(parser->next))
+    while (parser->next->name && !arguments_is_positional(parser->next))
         parser->next++;
 }
 
@@ -29,10 +38,14 @@ static gboolean put(Parser *parser, const WireParameter *parameter, const char *
                     GError **error)
 {
     if (parameter->type == WIRE_TYPE_BYTES && *text == '+' &&
-        wire_parameter_find(parser->method, "grow")) {
+        wire_parameters_find(parser->command->parameters, "grow")) {
         json_object_set(parser->out->params, "grow", json_true());
         text++;
     }
+    g_autofree char *file = NULL;
+    if (parameter->type == WIRE_TYPE_OBJECT && text[strspn(text, " \t\n")] != '{' &&
+        !(text = file = edit_read_file(text, OBJECT_MAX, error)))
+        return FALSE;
     json_t *value = wire_parameter_from_text(parameter, text, error);
     if (!value)
         return FALSE;
@@ -53,8 +66,7 @@ static const char *take_value(Parser *parser, const char *equals, const char *op
 
 static const WireParameter *find_option(const Parser *parser, const char *name, size_t length)
 {
-    const WireParameter *p = parser->method ? parser->method->parameters : NULL;
-    for (; p && p->name; p++) {
+    for (const WireParameter *p = parser->command->parameters; p->name; p++) {
         gboolean same = strlen(p->name) == length && !arguments_is_positional(p);
         for (size_t i = 0; same && i < length; i++)
             same = p->name[i] == name[i] || (p->name[i] == '_' && name[i] == '-');
@@ -104,20 +116,14 @@ static gboolean take_option(Parser *parser, const char *word, GError **error)
         parser->out->help = TRUE;
         return TRUE;
     }
-    if (g_str_equal(word, "--no-wait") && parser->method && parser->method->task) {
+    const WireMethod *method = command_method(parser->command);
+    if (g_str_equal(word, "--no-wait") && method && method->task) {
         parser->out->no_wait = TRUE;
         return TRUE;
     }
-    if ((g_str_equal(word, "-f") || g_str_equal(word, "--follow")) && parser->method &&
-        parser->method->switches && strchr(parser->method->switches, 'f')) {
-        parser->out->follow = TRUE;
-        return TRUE;
-    }
-    if (g_str_equal(word, "-n") && parser->method && parser->method->switches &&
-        strchr(parser->method->switches, 'n')) {
-        parser->out->no_input = TRUE;
-        return TRUE;
-    }
+    for (const WireParameter *p = parser->command->parameters; p->name; p++)
+        if (word[1] == arguments_letter(p) && !word[2])
+            return put(parser, p, "true", error);
     int global = take_global(parser, word, equals, length, error);
     if (global)
         return global > 0;
@@ -151,7 +157,11 @@ static gboolean take_word(Parser *parser, const char *word, GError **error)
 {
     skip_options(parser);
     const WireParameter *parameter = parser->next;
-    if (!parameter || !parameter->name) {
+    const char *optional = parser->command->optional;
+    if (!parameter->name && optional && !json_object_get(parser->out->params, optional))
+        return put(parser, wire_parameters_find(parser->command->parameters, optional), word,
+                   error);
+    if (!parameter->name) {
         g_autoptr(GError) wrong = NULL;
         if (take_assignment(parser, word, &wrong))
             return TRUE;
@@ -181,8 +191,7 @@ static gboolean take_word(Parser *parser, const char *word, GError **error)
 /* What is required and missing, in the words of the command line. */
 static gboolean check(const Parser *parser, GError **error)
 {
-    const WireParameter *p = parser->method->parameters;
-    for (; p && p->name; p++) {
+    for (const WireParameter *p = parser->command->parameters; p->name; p++) {
         if (!arguments_is_positional(p) || json_object_get(parser->out->params, p->name))
             continue;
         g_autofree char *expected = wire_parameter_describe(p);
@@ -190,22 +199,24 @@ static gboolean check(const Parser *parser, GError **error)
                                expected);
     }
     g_autoptr(GError) failure = NULL;
-    if (wire_method_check(parser->method, parser->out->params, &failure) ||
+    g_autofree char *name = g_strjoin(" ", parser->command->noun, parser->command->verb, NULL);
+    if (wire_parameters_check(name, parser->command->parameters, parser->out->params,
+                              &failure) ||
         g_strcmp0(wire_error_field(failure), "confirm") == 0)
         return TRUE;
     g_propagate_error(error, g_steal_pointer(&failure));
     return FALSE;
 }
 
-gboolean arguments_parse(const WireMethod *method, char *const *words, CommandOptions *options,
+gboolean arguments_parse(const Command *command, char *const *words, CommandOptions *options,
                          Arguments *out, GError **error)
 {
     g_auto(Arguments) made = {.params = json_object()};
-    Parser parser = {.method = method,
+    Parser parser = {.command = command,
                      .cursor = words,
                      .options = options,
                      .out = &made,
-                     .next = method ? method->parameters : NULL};
+                     .next = command->parameters};
     while (*parser.cursor) {
         const char *word = *parser.cursor++;
         gboolean good = TRUE;
@@ -218,7 +229,7 @@ gboolean arguments_parse(const WireMethod *method, char *const *words, CommandOp
         if (!good)
             return FALSE;
     }
-    if (method && !made.help && !check(&parser, error))
+    if (!made.help && !check(&parser, error))
         return FALSE;
     *out = made;
     made = (Arguments){0};

@@ -2,12 +2,13 @@
 #include "tui/model/audit.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/audit.h"
 #include "backend/wire/text.h"
 #include "tui/command/act.h"
 
 #include <stdio.h>
 
-enum { ANSWER_DEADLINE = 30000 /* ms */, ENTRIES_DEFAULT = 200 };
+enum { ENTRIES_DEFAULT = 200 };
 
 /* The entries of each node that answers, by the node's name. NULL when none does. */
 static json_t *ask_nodes(const Act *act, GError **error)
@@ -18,10 +19,9 @@ static json_t *ask_nodes(const Act *act, GError **error)
     for (guint i = 0; i < client_count(act->client); i++) {
         const ClientNode *node = client_node(act->client, i);
         GError *failure = node->error ? g_error_copy(node->error) : NULL;
-        g_autoptr(json_t) result =
-            failure ? NULL
-                    : client_call(act->client, node->connection, act->method->name,
-                                  json_copy(act->arguments->params), ANSWER_DEADLINE, &failure);
+        g_autoptr(json_t) result = failure ? NULL
+                                           : act_call(act, node->connection, act->method->name,
+                                                      act_params(act, act->method), &failure);
         if (result)
             json_object_set(logs, connection_peer(node->connection)->node,
                             json_object_get(result, act->command->key));
@@ -48,6 +48,6 @@ gboolean act_audit(const Act *act, GError **error)
     if (!logs)
         return FALSE;
     g_autoptr(json_t) entries = audit_merge(
-        logs, (size_t)wire_get_integer(act->arguments->params, "limit", ENTRIES_DEFAULT));
+        logs, (size_t)WIRE_OR(audit_list_params(act->params), limit, ENTRIES_DEFAULT));
     return act_print(act, entries);
 }

@@ -100,6 +100,22 @@ gboolean client_iterate(Client *client, GError **error)
     return wire_fail(error, WIRE_ERROR_CANCELLED, "interrupted");
 }
 
+static gboolean on_pause_over(gpointer timer)
+{
+    *(guint *)timer = 0;
+    return G_SOURCE_REMOVE;
+}
+
+gboolean client_pause(Client *client, guint milliseconds, GError **error)
+{
+    guint timer = g_timeout_add(milliseconds, on_pause_over, &timer);
+    gboolean good = TRUE;
+    while (timer && good)
+        good = client_iterate(client, error);
+    g_clear_handle_id(&timer, g_source_remove);
+    return good;
+}
+
 gboolean client_resume(Client *client)
 {
     /* Ctrl-C may have been pressed more than once. */

@@ -52,5 +52,7 @@ json_t *client_call(Client *client, Connection *connection, const char *method, 
 
 /* Runs the main loop once; FALSE and WIRE_ERROR_CANCELLED after a signal. */
 gboolean client_iterate(Client *client, GError **error);
+/* Runs it for so many milliseconds; FALSE as above. */
+gboolean client_pause(Client *client, guint milliseconds, GError **error);
 /* After a signal: waits are possible again. FALSE when it was not SIGINT. */
 gboolean client_resume(Client *client);

@@ -8,25 +8,20 @@
 
 #include <string.h>
 
-enum { ANSWER_DEADLINE = 30000 /* ms */ };
-
-static const CommandColumn node_columns[] = {{"name", "NODE", AS_TEXT},
-                                             {"id", "ID", AS_TEXT},
-                                             {"state", "STATE", AS_TEXT},
-                                             {"votes", "VOTES", AS_TEXT},
-                                             {"config_version", "CONFIG", AS_TEXT},
-                                             {"store", "STORE", AS_TEXT},
-                                             {"clock", "CLOCK", AS_TEXT},
-                                             {"addresses", "ADDRESSES", AS_TEXT},
-                                             {NULL, NULL, AS_TEXT}};
+static const CommandColumn node_columns[] = {{"name", "NODE"},
+                                             {"id", "ID"},
+                                             {"state", "STATE"},
+                                             {"votes", "VOTES"},
+                                             {"config_version", "CONFIG"},
+                                             {"store", "STORE"},
+                                             {"clock", "CLOCK"},
+                                             {"addresses", "ADDRESSES"},
+                                             {NULL}};
 
 static const CommandColumn link_columns[] = {
-    {"node", "LINK TO", AS_TEXT},      {"link", "NO", AS_TEXT},
-    {"address", "ADDRESS", AS_TEXT},   {"state", "STATE", AS_TEXT},
-    {"latency_ms", "MS", AS_TEXT},     {"lost", "LOST", AS_TEXT},
-    {"mtu", "MTU", AS_TEXT},           {"sent", "SENT", AS_TEXT},
-    {"received", "RECEIVED", AS_TEXT}, {"retries", "AGAIN", AS_TEXT},
-    {"errors", "ERRORS", AS_TEXT},     {NULL, NULL, AS_TEXT}};
+    {"node", "LINK TO"},      {"link", "NO"},       {"address", "ADDRESS"}, {"state", "STATE"},
+    {"latency_ms", "MS"},     {"lost", "LOST"},     {"mtu", "MTU"},         {"sent", "SENT"},
+    {"received", "RECEIVED"}, {"retries", "AGAIN"}, {"errors", "ERRORS"},   {NULL}};
 
 static void append_head(GString *text, const json_t *status)
 {
@@ -177,17 +172,11 @@ static gboolean print_status(const Act *act, const json_t *status)
     append_table(text, node_columns, nodes);
     append_table(text, link_columns, json_object_get(status, "links"));
     append_problems(text, json_object_get(status, "problems"));
-    if (!output_print(text->str))
-        *act->status = 1;
-    return TRUE;
+    return act_write(act, text->str);
 }
 
 gboolean act_cluster_status(const Act *act, GError **error)
 {
-    Connection *connection = act_find_connection(act, error);
-    g_autoptr(json_t) status = connection
-                                   ? client_call(act->client, connection, act->method->name,
-                                                 json_object(), ANSWER_DEADLINE, error)
-                                   : NULL;
+    g_autoptr(json_t) status = act_call_method(act, NULL, error);
     return status && print_status(act, status);
 }

@@ -4,6 +4,7 @@
 #include "backend/wire/message.h"
 #include "config.h"
 #include "tui/command/act.h"
+#include "tui/command/arguments.h"
 #include "tui/command/ask.h"
 #include "tui/command/complete.h"
 #include "tui/command/help.h"
@@ -69,83 +70,9 @@ static int help(char *const *words)
     return print_and_free(help_noun(words[0]));
 }
 
-static gboolean perform(const Act *act, char *const *words, GError **error)
+static gboolean ask_for_secrets(const WireParameter *rows, json_t *params, GError **error)
 {
-    switch (act->command->kind) {
-    case COMMAND_AUDIT:
-        return act_audit(act, error);
-    case COMMAND_LIST:
-    case COMMAND_SHARED:
-    case COMMAND_SAME:
-        return act_list(act, error);
-    case COMMAND_SHOW:
-        return act_show(act, error);
-    case COMMAND_ACT:
-        return act_change(act, error);
-    case COMMAND_TEXT:
-    case COMMAND_LINES:
-        return act_text(act, error);
-    case COMMAND_CONSOLE:
-        return act_console(act, error);
-    case COMMAND_EXEC:
-        return act_exec(act, error);
-    case COMMAND_DISPLAY:
-        return act_display(act, error);
-    case COMMAND_LOG:
-        return act_log(act, error);
-    case COMMAND_EVENTS:
-        return act_events(act, error);
-    case COMMAND_CLUSTER_STATUS:
-        return act_cluster_status(act, error);
-    case COMMAND_CLUSTER_JOIN:
-        return act_cluster_join(act, error);
-    case COMMAND_CLUSTER_DEVICE:
-        return act_cluster_quorum_device(act, error);
-    case COMMAND_CLUSTER_ADDRESS:
-        return act_cluster_address(act, error);
-    case COMMAND_CLUSTER_LINK:
-        return act_cluster_link(act, error);
-    case COMMAND_CLUSTER_REKEY:
-        return act_cluster_rekey(act, error);
-    case COMMAND_CLUSTER_REMOVE:
-        return act_cluster_remove(act, error);
-    case COMMAND_CLUSTER_RENAME:
-        return act_cluster_rename(act, error);
-    case COMMAND_CONSOLE_SETTINGS:
-        return act_console_settings(act, error);
-    case COMMAND_CLUSTER_SETTINGS:
-        return act_cluster_settings(act, error);
-    case COMMAND_GUEST_MIGRATE:
-        return act_guest_migrate(act, error);
-    case COMMAND_VIEW:
-        return act_view(act, error);
-    case COMMAND_SCREENSHOT:
-        return act_screenshot(act, error);
-    case COMMAND_GUEST_EDIT:
-        return act_guest_edit(act, error);
-    case COMMAND_GUEST_NOTES:
-        return act_guest_notes(act, error);
-    case COMMAND_GUEST_SET:
-        return act_guest_set(act, error);
-    case COMMAND_IMAGE_PUT:
-        return act_image_put(act, error);
-    case COMMAND_NETWORK_SET:
-        return act_network_set(act, error);
-    case COMMAND_NODE_DRAIN:
-        return act_node_drain(act, error);
-    case COMMAND_GUEST_RECOVER:
-        return act_guest_recover(act, error);
-    case COMMAND_WHOAMI:
-        return act_whoami(act, error);
-    case COMMAND_API:
-    default:
-        return act_api(act, words, error);
-    }
-}
-
-static gboolean ask_for_secrets(const WireMethod *method, json_t *params, GError **error)
-{
-    for (const WireParameter *row = method->parameters; row && row->name; row++) {
+    for (const WireParameter *row = rows; row->name; row++) {
         if (!row->secret || strcmp(wire_get_string(params, row->name, ""), PARAMETER_ASK) != 0)
             continue;
         g_autofree char *text = ask_secret(row->label ? row->label : row->name);
@@ -158,15 +85,15 @@ static gboolean ask_for_secrets(const WireMethod *method, json_t *params, GError
 }
 
 /* Only a person is asked: a script gets what it says and no more. */
-static gboolean offer_own_keys(const WireMethod *method, const CommandOptions *options,
+static gboolean offer_own_keys(const WireParameter *rows, const CommandOptions *options,
                                json_t *params, GError **error)
 {
-    if (!parameter_lacks_login(method, params) || options->format != OUTPUT_TABLE ||
+    if (!parameter_lacks_login(rows, params) || options->format != OUTPUT_TABLE ||
         !isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO) || !ask_is_possible())
         return TRUE;
     g_autoptr(json_t) files = parameter_own_keys();
     g_autofree char *list =
-        wire_parameter_to_text(wire_parameter_find(method, "sshkeys"), files);
+        wire_parameter_to_text(wire_parameters_find(rows, "sshkeys"), files);
     if (json_array_size(files) == 0)
         return TRUE;
     g_autofree char *clean = text_clean(list);
@@ -179,21 +106,14 @@ static gboolean offer_own_keys(const WireMethod *method, const CommandOptions *o
     return TRUE;
 }
 
-/* api takes its words as they are; the others by their method. */
 static gboolean parse(const Command *command, char *const *words, CommandOptions *options,
                       Arguments *arguments, GError **error)
 {
-    if (command->kind == COMMAND_API) {
-        arguments->help =
-            words[0] && (g_str_equal(words[0], "--help") || g_str_equal(words[0], "-h"));
-        return TRUE;
-    }
-    const WireMethod *method = command->kind != COMMAND_EVENTS ? command_method(command) : NULL;
-    return arguments_parse(method, words, options, arguments, error) &&
-           (!method || arguments->help ||
-            (offer_own_keys(method, options, arguments->params, error) &&
-             parameter_read_files(method, arguments->params, error) &&
-             ask_for_secrets(method, arguments->params, error)));
+    return arguments_parse(command, words, options, arguments, error) &&
+           (arguments->help ||
+            (offer_own_keys(command->parameters, options, arguments->params, error) &&
+             parameter_read_files(command->parameters, arguments->params, error) &&
+             ask_for_secrets(command->parameters, arguments->params, error)));
 }
 
 static int run(const Command *command, CommandOptions *options, char *const *words)
@@ -214,9 +134,10 @@ static int run(const Command *command, CommandOptions *options, char *const *wor
                .command = command,
                .method = command_method(command),
                .options = options,
-               .arguments = &arguments,
+               .params = arguments.params,
+               .no_wait = arguments.no_wait && !command->attended,
                .status = &status};
-    if (!client || !perform(&act, words, &error))
+    if (!client || !command->run(&act, &error))
         return act_complain(error);
     return status;
 }

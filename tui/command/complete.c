@@ -27,7 +27,7 @@ typedef struct {
     const char *type;    /* only objects of this type; may be NULL */
 } Source;
 
-static const Source sources[WIRE_NAMES_FILE + 1] = {
+static const Source sources[WIRE_NAMES_COUNT] = {
     [WIRE_NAMES_GUEST] = {"guest.list", "guests", {"id", "name"}},
     [WIRE_NAMES_TASK] = {"task.list", "tasks", {"id"}},
     [WIRE_NAMES_NODE] = {"cluster.nodes", "nodes", {"name"}},
@@ -132,15 +132,15 @@ static void offer_verbs(const char *prefix, const char *noun)
             offer(prefix, c->verb);
 }
 
-static void offer_options(const char *prefix, const WireMethod *method)
+static void offer_options(const char *prefix, const Command *command)
 {
-    for (const WireParameter *p = method->parameters; p && p->name; p++) {
+    for (const WireParameter *p = command->parameters; p && p->name; p++) {
         if (arguments_is_positional(p))
             continue;
         g_autofree char *option = g_strconcat("--", p->name, NULL);
         offer(prefix, g_strdelimit(option, "_", '-'));
     }
-    if (method->task)
+    if (command->method && command_method(command)->task && !command->attended)
         offer(prefix, "--no-wait");
     offer(prefix, "--help");
 }
@@ -161,10 +161,9 @@ static void offer_values(const CommandOptions *options, const char *prefix,
 }
 
 /* The parameter that the word after these would be, or NULL. */
-static const WireParameter *next_parameter(const WireMethod *method, GPtrArray *words,
-                                           guint from)
+static const WireParameter *next_parameter(const Command *command, GPtrArray *words, guint from)
 {
-    const WireParameter *p = method->parameters;
+    const WireParameter *p = command->parameters;
     for (guint i = from; p && p->name; i++) {
         while (p->name && !arguments_is_positional(p))
             p++;
@@ -180,11 +179,10 @@ static void complete_command(const CommandOptions *options, GPtrArray *words)
 {
     const char *prefix = words->pdata[words->len - 1];
     const Command *command = command_find(words->pdata[0], words->pdata[1]);
-    const WireMethod *method = command ? command_method(command) : NULL;
-    if (!method)
+    if (!command)
         return;
     if (prefix[0] == '-') {
-        offer_options(prefix, method);
+        offer_options(prefix, command);
         return;
     }
     /* bash makes three words of --option=value, and two of --option= */
@@ -192,7 +190,7 @@ static void complete_command(const CommandOptions *options, GPtrArray *words)
     gboolean equals = g_str_equal(prefix, "=");
     const char *before =
         words->pdata[last - (g_str_equal(words->pdata[last - 1], "=") ? 2 : 1)];
-    for (const WireParameter *p = method->parameters; p && p->name; p++) {
+    for (const WireParameter *p = command->parameters; p && p->name; p++) {
         g_autofree char *option = g_strconcat("--", p->name, NULL);
         if (p->type != WIRE_TYPE_BOOLEAN &&
             strcmp(g_strdelimit(option, "_", '-'), before) == 0) {
@@ -200,7 +198,7 @@ static void complete_command(const CommandOptions *options, GPtrArray *words)
             return;
         }
     }
-    const WireParameter *p = next_parameter(method, words, 2);
+    const WireParameter *p = next_parameter(command, words, 2);
     if (p)
         offer_values(options, prefix, p);
 }

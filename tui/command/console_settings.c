@@ -1,16 +1,16 @@
 /* cluster console-settings: what the cluster says for the consoles of all its people. */
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/cluster.h"
 #include "tui/app/names.h"
 #include "tui/command/act.h"
 #include "tui/command/ask.h"
 #include "tui/command/output.h"
+#include "tui/command/own.h"
 #include "tui/screen/edit.h"
 
 #include <stdio.h>
 #include <string.h>
-
-enum { ANSWER_DEADLINE = 30000 /* ms */ };
 
 #define CALLED "console-settings.yaml"
 
@@ -29,19 +29,17 @@ static const char template[] =
 
 static json_t *ask(const Act *act, Connection *connection, GError **error)
 {
-    return client_call(act->client, connection, "cluster.console", json_object(),
-                       ANSWER_DEADLINE, error);
+    return act_call(act, connection, "cluster.console", json_object(), error);
 }
 
 /* revision below 0: whatever is there. */
 static gboolean put(const Act *act, Connection *connection, const char *text, gint64 revision,
                     GError **error)
 {
-    json_t *params = json_pack("{s:o}", "text", wire_string(text));
-    if (revision >= 0)
-        json_object_set_new(params, "revision", json_integer(revision));
-    g_autoptr(json_t) done = client_call(act->client, connection, "cluster.console_set", params,
-                                         ANSWER_DEADLINE, error);
+    ClusterConsoleSetParams params = {
+        .text = text, .revision = MAX(revision, 0), .given.revision = revision >= 0};
+    g_autoptr(json_t) done = act_call(act, connection, act->method->name,
+                                      cluster_console_set_params_json(&params), error);
     return done != NULL;
 }
 
@@ -60,9 +58,7 @@ static gboolean show(const Act *act, Connection *connection, GError **error)
         return FALSE;
     if (act->options->format != OUTPUT_TABLE)
         return act_print(act, answer);
-    if (!output_print(wire_get_string(answer, "text", "")))
-        *act->status = 1;
-    return TRUE;
+    return act_write(act, wire_get_string(answer, "text", ""));
 }
 
 static gboolean set_file(const Act *act, Connection *connection, const char *path,
@@ -108,9 +104,8 @@ static gboolean edit(const Act *act, Connection *connection, GError **error)
 
 gboolean act_console_settings(const Act *act, GError **error)
 {
-    const json_t *words = json_object_get(act->arguments->params, "act");
-    const char *verb = json_string_value(json_array_get(words, 0));
-    const char *file = json_string_value(json_array_get(words, 1));
+    WireStrings words = console_settings_arguments(act->params).act;
+    const char *verb = wire_strings_at(words, 0), *file = wire_strings_at(words, 1);
     gboolean sets = strcmp(verb, "set") == 0;
     if (sets != (file != NULL))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "act",

@@ -2,8 +2,9 @@
  * it counts, and who was slower than somebody else is told. */
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
 #include "tui/command/act.h"
-#include "tui/command/ask.h"
+
 #include "tui/screen/edit.h"
 
 #include <glib/gstdio.h>
@@ -11,7 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { ANSWER_DEADLINE = 30000 /* ms */, TEXT_MAX = 1 << 20 /* bytes */ };
+enum { TEXT_MAX = 1 << 20 /* bytes */ };
 
 /* By diff(1), which every workstation has; without it the question stands alone. */
 static void show_difference(const char *before, const char *after)
@@ -31,37 +32,25 @@ static void show_difference(const char *before, const char *after)
         (void)g_unlink(new);
 }
 
-static gboolean agree(const Act *act)
-{
-    if (wire_get_boolean(act->arguments->params, "yes", FALSE))
-        return TRUE;
-    g_autofree char *answer = ask_line("Shall it be so? [y/N] ");
-    return answer && (*answer == 'y' || *answer == 'Y');
-}
-
 static gboolean define(const Act *act, Connection *connection, const json_t *shown,
                        const char *text, GError **error)
 {
-    const json_t *given = act->arguments->params;
-    g_autoptr(json_t) begun = client_call(
-        act->client, connection, "guest.define",
-        json_pack("{s:s,s:o,s:s}", "guest", wire_get_string(given, "guest", ""), "text",
-                  wire_string(text), "digest", wire_get_string(shown, "digest", "")),
-        ANSWER_DEADLINE, error);
-    return begun &&
-           act_follow_task(act, connection, wire_get_string(begun, "task", ""), NULL, error);
+    GuestDefineParams params = guest_define_params(act->params);
+    params.text = text;
+    params.digest = wire_get_string(shown, "digest", "");
+    g_autoptr(json_t) begun =
+        act_call(act, connection, act->method->name, guest_define_params_json(&params), error);
+    return act_finish(act, connection, begun, error);
 }
 
 gboolean act_guest_edit(const Act *act, GError **error)
 {
-    const char *guest = wire_get_string(act->arguments->params, "guest", "");
+    GuestDefinitionParams asked = {.guest = guest_define_params(act->params).guest,
+                                   .saved = true};
     Connection *connection = act_find_connection(act, error);
     g_autoptr(GError) failure = NULL;
-    g_autoptr(json_t) shown =
-        connection ? client_call(act->client, connection, "guest.definition",
-                                 json_pack("{s:s,s:b}", "guest", guest, "saved", TRUE),
-                                 ANSWER_DEADLINE, error)
-                   : NULL;
+    g_autoptr(json_t) shown = act_call(act, connection, "guest.definition",
+                                       guest_definition_params_json(&asked), error);
     if (!shown)
         return FALSE;
     gboolean xml = strcmp(wire_get_string(shown, "format", ""), "libvirt-xml") == 0;
@@ -74,7 +63,7 @@ gboolean act_guest_edit(const Act *act, GError **error)
         return TRUE;
     }
     show_difference(before, text);
-    if (!agree(act))
+    if (!act_agrees(act, "Shall it be so? [y/N] "))
         wire_error_set(&failure, WIRE_ERROR_CANCELLED, "nothing was changed");
     else if (define(act, connection, shown, text, &failure))
         return TRUE;

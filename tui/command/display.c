@@ -16,8 +16,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-enum { ANSWER_DEADLINE = 30000 /* ms */ };
-
 /* How the usual viewers take a host and a port. */
 static const struct {
     const char *program, *address;
@@ -125,11 +123,8 @@ gboolean act_display(const Act *act, GError **error)
     if (viewer < 0)
         return FALSE;
     g_autoptr(json_t) answer =
-        client_call(act->client, connection, act->method->name,
-                    json_copy(act->arguments->params), ANSWER_DEADLINE, error);
-    int stream = answer ? connection_open_stream(connection,
-                                                 wire_get_string(answer, "stream", ""), error)
-                        : -1;
+        act_call(act, connection, act->method->name, act_params(act, act->method), error);
+    int stream = act_open_stream(connection, answer, error);
     gboolean good = stream >= 0 && join(act, viewer, stream, error);
     (void)close(viewer);
     if (stream >= 0)

@@ -4,12 +4,6 @@
 
 #include <string.h>
 
-const char *help_summary(const Command *command)
-{
-    const WireMethod *method = command_method(command);
-    return command->help ? command->help : method ? method->help : "";
-}
-
 static void append_name(GString *text, const WireParameter *p)
 {
     g_autofree char *name = g_strdelimit(g_strdup(p->name), "_", '-');
@@ -23,12 +17,10 @@ static char *usage(const Command *command)
     g_string_append(text, command->noun);
     if (command->verb)
         g_string_append_printf(text, " %s", command->verb);
-    if (command->kind == COMMAND_API)
-        g_string_append(text, " METHOD [JSON]");
+
     const WireMethod *method = command_method(command);
     gboolean options = FALSE;
-    for (const WireParameter *p = method ? method->parameters : NULL;
-         command->kind != COMMAND_EVENTS && p && p->name; p++) {
+    for (const WireParameter *p = command->parameters; p->name; p++) {
         if (!arguments_is_positional(p)) {
             options = TRUE;
             continue;
@@ -50,7 +42,7 @@ static void append_commands(GString *text, const char *noun)
         if (noun && strcmp(noun, c->noun) != 0)
             continue;
         g_autofree char *name = g_strjoin(" ", c->noun, c->verb, NULL);
-        g_string_append_printf(text, "  %-*s  %s\n", (int)width, name, help_summary(c));
+        g_string_append_printf(text, "  %-*s  %s\n", (int)width, name, c->help);
     }
 }
 
@@ -104,6 +96,8 @@ static void append_parameter(GString *text, const WireParameter *p)
         g_autofree char *upper = g_ascii_strup(p->name, -1);
         g_string_append(name, upper);
     } else {
+        if (arguments_letter(p))
+            g_string_append_printf(name, "-%c, ", arguments_letter(p));
         g_string_append(name, "--");
         append_name(name, p);
         if (p->type != WIRE_TYPE_BOOLEAN)
@@ -120,17 +114,12 @@ char *help_command(const Command *command)
     const WireMethod *method = command_method(command);
     g_autofree char *line = usage(command);
     GString *text = g_string_new(NULL);
-    g_string_append_printf(text, "usage: %s\n\n%s\n\n", line, help_summary(command));
-    for (const WireParameter *p = method ? method->parameters : NULL;
-         command->kind != COMMAND_EVENTS && p && p->name; p++)
+    g_string_append_printf(text, "usage: %s\n\n%s\n\n", line, command->help);
+    for (const WireParameter *p = command->parameters; p->name; p++)
         append_parameter(text, p);
-    if (method && method->task)
+    if (method && method->task && !command->attended)
         g_string_append(text,
                         "  --no-wait             print the task's identifier, don't wait\n");
-    if (command->kind == COMMAND_LOG)
-        g_string_append(text, "  -f                    follow the log until the task ends\n");
-    if (command->kind == COMMAND_EXEC)
-        g_string_append(text, "  -n                    do not read standard input\n");
     if (method)
         g_string_append_printf(text, "\nMethod %s, role %s. Result: %s.\n", method->name,
                                wire_role_name(method->role), method->result);

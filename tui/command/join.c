@@ -3,16 +3,18 @@
  * (cluster.accept); when the joiner can't, the member takes it back. */
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/cluster.h"
 #include "tui/command/act.h"
 #include "tui/command/network.h"
 #include "tui/command/numbers.h"
+#include "tui/command/own.h"
 #include "tui/command/steps.h"
 #include "tui/screen/text.h"
 
 #include <string.h>
 
 enum {
-    ANSWER_DEADLINE = 60000, /* ms, to take it back */
+
     LINKS = 2,
     SETTLE = 10000000, /* microseconds that a cluster may take to be quorate */
     ASK_AGAIN = 250000
@@ -27,6 +29,7 @@ typedef struct {
 
 typedef struct {
     const Act *act;
+    const char *given[LINKS]; /* --link0 and --link1 */
     Connection *member;
     json_t *status;      /* of the member */
     json_t *connections; /* the member's connections */
@@ -49,20 +52,15 @@ static void joiner_free(gpointer data)
 
 /* ---- addresses ---- */
 
-/* The joiner's address in the network of the member's. */
-static char *choose(const Join *join, const json_t *connections, const char *address)
-{
-    return network_choose(join->connections, address, connections);
-}
-
 static gboolean choose_all(const Join *join, Joiner *joiner, const json_t *connections,
                            GError **error)
 {
     static const char *const options[] = {"link0", "link1"};
     for (int i = 0; i < LINKS && join->addresses[i]; i++) {
-        const char *given = wire_get_string(join->act->arguments->params, options[i], NULL);
+
         joiner->addresses[i] =
-            given ? g_strdup(given) : choose(join, connections, join->addresses[i]);
+            join->given[i] ? g_strdup(join->given[i])
+                           : network_choose(join->connections, join->addresses[i], connections);
         if (joiner->addresses[i])
             continue;
         return wire_fail_field(
@@ -165,7 +163,7 @@ static gboolean take_links(Join *join, GError **error)
         join->links[count] = (int)link;
         join->addresses[count++] = g_strdup(json_string_value(address));
     }
-    if (count < LINKS && json_object_get(join->act->arguments->params, "link1"))
+    if (count < LINKS && join->given[1])
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "link1",
                                "cluster %s has only one link: give its address with --link0",
                                join->cluster);
@@ -258,21 +256,15 @@ static gboolean look_at_joiner(Join *join, const char *target, GError **error)
 
 static gboolean look(Join *join, GError **error)
 {
-    const json_t *params = join->act->arguments->params;
-    const json_t *nodes = json_object_get(params, "node");
-    size_t index;
-    const json_t *node;
-    if (json_array_size(nodes) > 1 &&
-        (json_object_get(params, "link0") || json_object_get(params, "link1")))
+    WireStrings nodes = join_arguments(join->act->params).node;
+    if (nodes.count > 1 && (join->given[0] || join->given[1]))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "link0",
                                "addresses can be given for one node at a time");
     if (!look_at_member(join, error))
         return FALSE;
-    json_array_foreach(nodes, index, node)
-    {
-        if (!look_at_joiner(join, json_string_value(node), error))
+    for (gsize i = 0; i < nodes.count; i++)
+        if (!look_at_joiner(join, wire_strings_at(nodes, i), error))
             return FALSE;
-    }
     return TRUE;
 }
 
@@ -339,20 +331,18 @@ static gboolean accept_on(const Join *join, const Joiner *joiner, const json_t *
 /* The joiner could not: the member need not wait for it. */
 static void take_back(const Join *join, const char *task)
 {
-    g_autoptr(json_t) cancelled =
-        client_call(join->act->client, join->member, "task.cancel",
-                    json_pack("{s:s}", "task", task), ANSWER_DEADLINE, NULL);
+    g_autoptr(json_t) cancelled = act_call(join->act, join->member, "task.cancel",
+                                           json_pack("{s:s}", "task", task), NULL);
     g_autoptr(json_t) ended =
         cancelled ? act_wait_task(join->act, join->member, task, NULL) : NULL;
 }
 
 static gboolean join_one(const Join *join, const Joiner *joiner, GError **error)
 {
-    json_t *params = json_pack("{s:s}", "node", joiner->name);
-    static const char *const keys[] = {"link0", "link1"};
-    for (int i = 0; i < LINKS && joiner->addresses[i]; i++)
-        json_object_set_new(params, keys[i], wire_string(joiner->addresses[i]));
-    g_autoptr(json_t) added = steps_ask(join->act, join->member, "cluster.add", params, error);
+    ClusterAddParams params = {
+        .node = joiner->name, .link0 = joiner->addresses[0], .link1 = joiner->addresses[1]};
+    g_autoptr(json_t) added = steps_ask(join->act, join->member, "cluster.add",
+                                        cluster_add_params_json(&params), error);
     if (!added)
         return FALSE;
     const char *task = wire_get_string(added, "task", NULL);
@@ -389,7 +379,10 @@ static gboolean join_all(const Join *join, GError **error)
 
 gboolean act_cluster_join(const Act *act, GError **error)
 {
-    Join join = {.act = act, .joiners = g_ptr_array_new_with_free_func(joiner_free)};
+    ClusterAddParams params = cluster_add_params(act->params);
+    Join join = {.act = act,
+                 .given = {params.link0, params.link1},
+                 .joiners = g_ptr_array_new_with_free_func(joiner_free)};
     join.taken = numbers_new();
     join.member = act_find_connection(act, error);
     gboolean good = join.member && look(&join, error);

@@ -1,5 +1,6 @@
 command_deps = [connection, model, screen, view, yaml]
 command_lib = static_library('command',
+  'act.c',
   'arguments.c',
   'ask.c', 'audit.c',
   'client.c',

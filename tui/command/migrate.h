@@ -4,7 +4,8 @@
 
 #include "tui/command/act.h"
 
-/* Shows what guest.plan said of each (an array), as the command's output. */
-gboolean move_print_plans(const Act *act, const json_t *plans);
+/* Shows what guest.plan said of each (an array), and returns the number of obstacles. If the
+ * plan is all that was asked for, it is also the JSON output, and obstacles set the status. */
+guint move_print_plans(const Act *act, const json_t *plans, gboolean only);
 /* Sets the error for so many obstacles; FALSE. */
 gboolean move_refuse(guint obstacles, GError **error);

@@ -3,16 +3,17 @@
  * node undoes it. */
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/network.h"
 #include "tui/command/act.h"
-#include "tui/command/ask.h"
+
 #include "tui/command/steps.h"
 
 #include <string.h>
 
 enum {
-    ANSWER_DEADLINE = 5000, /* ms, over a network that may be gone */
-    LOOK_EVERY = 300,       /* ms */
-    GIVE_UP = 180,          /* seconds: in force, on trial and undone by then */
+    TRIAL_DEADLINE = 5000, /* ms, over a network that may be gone */
+    LOOK_EVERY = 300,      /* ms */
+    GIVE_UP = 180,         /* seconds: in force, on trial and undone by then */
 };
 
 typedef struct {
@@ -24,25 +25,17 @@ typedef struct {
     int left; /* seconds to confirm it, when it was last asked */
 } Trial;
 
-static json_t *change_params(const Act *act)
-{
-    json_t *params = json_copy(act->arguments->params);
-    (void)json_object_del(params, "yes");
-    return params;
-}
-
 static json_t *plan_params(const Act *act)
 {
-    json_t *params = change_params(act);
-    json_object_set_new(params, "act", json_string(act->command->verb));
-    return params;
+    NetworkPlanParams params = network_plan_params(act->params);
+    params.act = act->command->verb;
+    return network_plan_params_json(&params);
 }
 
 /* A new bridge gets its name from the node. */
 static const char *network_of(const Act *act, const json_t *plan)
 {
-    return wire_get_string(plan, "network",
-                           wire_get_string(act->arguments->params, "network", ""));
+    return wire_get_string(plan, "network", network_plan_params(act->params).network);
 }
 
 static void show_plan(const Act *act, Connection *connection, const json_t *plan)
@@ -68,12 +61,10 @@ static void show_plan(const Act *act, Connection *connection, const json_t *plan
 static GPtrArray *find_addresses(const Act *act)
 {
     GPtrArray *addresses = g_ptr_array_new_with_free_func(g_free);
-    size_t index;
-    const json_t *option;
+    const char *text;
     g_ptr_array_add(addresses, NULL);
-    json_array_foreach(json_object_get(act->arguments->params, "options"), index, option)
-    {
-        const char *text = json_string_value(option);
+    for (gsize i = 0; (text = wire_strings_at(network_plan_params(act->params).options, i));
+         i++) {
         if (!g_str_has_prefix(text, "address="))
             continue;
         text += strlen("address=");
@@ -81,25 +72,6 @@ static GPtrArray *find_addresses(const Act *act)
             g_ptr_array_add(addresses, g_strndup(text, strcspn(text, "/")));
     }
     return addresses;
-}
-
-static gboolean on_rest(gpointer user)
-{
-    *(gboolean *)user = TRUE;
-    return G_SOURCE_REMOVE;
-}
-
-static gboolean rest(const Act *act, GError **error)
-{
-    gboolean over = FALSE;
-    guint timer = g_timeout_add(LOOK_EVERY, on_rest, &over);
-    while (!over) {
-        if (client_iterate(act->client, error))
-            continue;
-        g_source_remove(timer);
-        return FALSE;
-    }
-    return TRUE;
 }
 
 /* A session that began after the change: only that shows that others can come in, too. */
@@ -119,7 +91,7 @@ static TrialState look(Trial *trial)
 {
     g_autoptr(json_t) networks =
         client_call(trial->act->client, trial->connection, "network.list", json_object(),
-                    ANSWER_DEADLINE, NULL);
+                    TRIAL_DEADLINE, NULL);
     const json_t *found = json_object_get(networks, "trial");
     if (!networks)
         return TRIAL_UNKNOWN;
@@ -128,7 +100,7 @@ static TrialState look(Trial *trial)
         return TRIAL_OPEN;
     g_autoptr(json_t) task =
         client_call(trial->act->client, trial->connection, "task.show",
-                    json_pack("{s:s}", "task", trial->task), ANSWER_DEADLINE, NULL);
+                    json_pack("{s:s}", "task", trial->task), TRIAL_DEADLINE, NULL);
     return json_is_number(json_object_get(task, "ended")) ? TRIAL_OVER : TRIAL_BEGINS;
 }
 
@@ -144,7 +116,7 @@ static gboolean wait_in_force(Trial *trial, gboolean *open, GError **error)
             return TRUE;
         if (state == TRIAL_OPEN || state == TRIAL_UNKNOWN)
             fresh = reach_anew(trial) && state == TRIAL_OPEN;
-        if (!fresh && !rest(trial->act, error))
+        if (!fresh && !client_pause(trial->act->client, LOOK_EVERY, error))
             return FALSE;
     }
     return wire_fail(
@@ -156,8 +128,7 @@ static gboolean wait_in_force(Trial *trial, gboolean *open, GError **error)
 
 static gboolean is_kept(const Trial *trial)
 {
-    if (wire_get_boolean(trial->act->arguments->params, "yes", FALSE))
-        return TRUE;
+
     const char *name = connection_name(trial->connection);
     gboolean remote = connection_target(trial->connection)->host != NULL;
     g_autofree char *question = g_strdup_printf(
@@ -165,8 +136,7 @@ static gboolean is_kept(const Trial *trial)
         remote ? " answers over the new network"
                : " has the new network; whether others reach it can't be seen from here",
         trial->left);
-    g_autofree char *answer = ask_line(question);
-    return answer && (*answer == 'y' || *answer == 'Y');
+    return act_agrees(trial->act, question);
 }
 
 static gboolean decide(const Trial *trial, GError **error)
@@ -192,11 +162,7 @@ static gboolean follow(Trial *trial, GError **error)
         return FALSE;
     g_autoptr(json_t) done = json_pack("{s:s,s:s}", "node", connection_name(trial->connection),
                                        "network", trial->network);
-    if (trial->act->options->format != OUTPUT_TABLE)
-        return act_print(trial->act, done);
-    g_autofree char *line = g_strdup_printf("%s is changed, and stays so\n", trial->network);
-    steps_say(trial->act, line);
-    return TRUE;
+    return steps_end(trial->act, done, "%s is changed, and stays so\n", trial->network);
 }
 
 gboolean act_network_set(const Act *act, GError **error)
@@ -210,7 +176,7 @@ gboolean act_network_set(const Act *act, GError **error)
     if (!steps_confirm(act, "changed", error))
         return FALSE;
     g_autoptr(json_t) begun =
-        steps_ask(act, connection, act->method->name, change_params(act), error);
+        steps_ask(act, connection, act->method->name, act_params(act, act->method), error);
     if (!begun)
         return FALSE;
     Trial trial = {act,

@@ -5,8 +5,10 @@
  * corosync-qnetd is needed, and there the person is root or may become it by sudo. */
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/cluster.h"
 #include "tui/command/act.h"
 #include "tui/command/network.h"
+#include "tui/command/own.h"
 #include "tui/command/remote.h"
 #include "tui/command/steps.h"
 
@@ -46,24 +48,7 @@ typedef struct {
     char *authority; /* in base64 */
 } Device;
 
-static const char *option(const Device *device, const char *key)
-{
-    return wire_get_string(device->act->arguments->params, key, NULL);
-}
-
 /* ---- looking ---- */
-
-static const json_t *own_addresses(const Device *device)
-{
-    size_t index;
-    const json_t *node;
-    json_array_foreach(json_object_get(device->status, "nodes"), index, node)
-    {
-        if (wire_get_boolean(node, "local", FALSE))
-            return json_object_get(node, "addresses");
-    }
-    return NULL;
-}
 
 /* In the network of the first connection that it shares with this member; else its first one.
  */
@@ -76,7 +61,7 @@ static char *choose_address(const Device *device, const char *line, GError **err
     const json_t *own;
     if (!connections)
         return NULL;
-    json_array_foreach(own_addresses(device), index, own)
+    json_array_foreach(steps_own_addresses(device->status), index, own)
     {
         for (char **address = known; json_is_string(own) && *address; address++)
             if (**address && network_reaches(connections, json_string_value(own), *address))
@@ -103,7 +88,7 @@ static gboolean look_at_host(Device *device, GError **error)
                          device->host);
     *end++ = '\0';
     device->authority = g_base64_encode((const guchar *)end, strlen(end));
-    const char *given = option(device, "address");
+    const char *given = device_arguments(device->act->params).address;
     device->address = given ? g_strdup(given) : choose_address(device, said, error);
     return device->address != NULL;
 }
@@ -207,25 +192,20 @@ static gboolean take_out(const Device *device, GError **error)
 
 gboolean act_cluster_quorum_device(const Act *act, GError **error)
 {
-    Device device = {.act = act};
-    gboolean adding = g_str_equal(wire_get_string(act->arguments->params, "act", ""), "add");
-    device.host = option(&device, "host");
-    device.algorithm = option(&device, "algorithm");
-    if (!device.algorithm)
-        device.algorithm = "ffsplit";
+    DeviceArguments given = device_arguments(act->params);
+    Device device = {.act = act,
+                     .host = given.host,
+                     .algorithm =
+                         WIRE_OR(cluster_device_add_params(act->params), algorithm, "ffsplit")};
+    gboolean adding = g_str_equal(given.act, "add");
     device.status = steps_cluster(act, &device.member, error);
     device.cluster = wire_get_string(device.status, "cluster", "");
     gboolean good = device.status && (adding ? add(&device, error) : take_out(&device, error));
-    if (good && act->options->format == OUTPUT_TABLE) {
-        g_autofree char *line =
-            adding ? g_strdup_printf("%s votes in %s\n", device.address, device.cluster)
-                   : g_strdup_printf("%s has no quorum device\n", device.cluster);
-        steps_say(act, line);
-    } else if (good) {
-        g_autoptr(json_t) done = json_pack("{s:s,s:s?}", "cluster", device.cluster, "device",
-                                           adding ? device.address : NULL);
-        good = act_print(act, done);
-    }
+    g_autoptr(json_t) done =
+        json_pack("{s:s,s:s?}", "cluster", device.cluster, "device", device.address);
+    good = good &&
+           (adding ? steps_end(act, done, "%s votes in %s\n", device.address, device.cluster)
+                   : steps_end(act, done, "%s has no quorum device\n", device.cluster));
     remote_close(device.remote);
     g_clear_pointer(&device.others, g_ptr_array_unref);
     json_decref(device.status);

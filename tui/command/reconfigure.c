@@ -2,8 +2,10 @@
  * then the task of a member; a rename goes on over a session to each node. */
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/cluster.h"
 #include "tui/command/act.h"
 #include "tui/command/network.h"
+#include "tui/command/own.h"
 #include "tui/command/steps.h"
 
 #include <string.h>
@@ -18,14 +20,6 @@ static const json_t *node_of(const json_t *status, const char *name)
             return node;
     }
     return NULL;
-}
-
-static gboolean told(const Act *act, const json_t *data, const char *line)
-{
-    if (act->options->format != OUTPUT_TABLE)
-        return act_print(act, data);
-    steps_say(act, line);
-    return TRUE;
 }
 
 /* ---- address ---- */
@@ -95,19 +89,17 @@ static void plan_address(const Act *act, const json_t *node, int number, const c
 }
 
 /* NODE=ADDRESS of further nodes. */
-static gboolean have_addresses(const Act *act, const json_t *status, const json_t *words,
+static gboolean have_addresses(const Act *act, const json_t *status, WireStrings words,
                                GError **error)
 {
-    size_t index;
-    const json_t *word;
-    json_array_foreach(words, index, word)
-    {
-        g_auto(GStrv) halves = g_strsplit(json_string_value(word), "=", 2);
+    const char *word;
+    for (gsize i = 0; (word = wire_strings_at(words, i)); i++) {
+        g_auto(GStrv) halves = g_strsplit(word, "=", 2);
         const json_t *node = halves[0] ? node_of(status, halves[0]) : NULL;
         if (!node || !halves[1])
             return wire_fail_field(error, WIRE_ERROR_PARAMS, "also",
                                    "\"%s\" is not NODE=ADDRESS with a node of the cluster",
-                                   json_string_value(word));
+                                   word);
         if (!has_address(act, node, halves[1], error))
             return FALSE;
         g_autofree char *line = g_strdup_printf("%s: %s\n", halves[0], halves[1]);
@@ -119,10 +111,9 @@ static gboolean have_addresses(const Act *act, const json_t *status, const json_
 gboolean act_cluster_address(const Act *act, GError **error)
 {
     Connection *connection;
-    const json_t *params = act->arguments->params;
-    const char *name = wire_get_string(params, "node", "");
-    const char *address = wire_get_string(params, "address", "");
-    int number = (int)wire_get_integer(params, "link", 0);
+    ClusterAddressParams params = cluster_address_params(act->params);
+    const char *name = params.node, *address = params.address;
+    int number = (int)params.link;
     g_autoptr(json_t) status = steps_cluster(act, &connection, error);
     if (!status)
         return FALSE;
@@ -130,39 +121,33 @@ gboolean act_cluster_address(const Act *act, GError **error)
     if (!node)
         return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "node",
                                "the cluster has no node %s", name);
-    json_t *also = json_object_get(params, "also");
+
     if (!has_connection(node, number, error) || !has_address(act, node, address, error) ||
-        !have_addresses(act, status, also, error))
+        !have_addresses(act, status, params.also, error))
         return FALSE;
     plan_address(act, node, number, address);
-    g_autoptr(json_t) done = json_pack("{s:s,s:i,s:s,s:O*}", "node", name, "link", number,
-                                       "address", address, "also", also);
-    g_autofree char *line = g_strdup_printf("%s has %s on link %d\n", name, address, number);
+    g_autoptr(json_t) done = cluster_address_params_json(&params);
     return steps_confirm(act, "changed", error) &&
            steps_do(act, connection, "cluster.address", json_copy(done), error) &&
-           told(act, done, line);
+           steps_end(act, done, "%s has %s on link %d\n", name, address, number);
 }
 
 /* ---- connection ---- */
 
-static gboolean read_number(const json_t *words, guint64 *number, GError **error)
+static gboolean read_number(WireStrings words, guint64 *number, GError **error)
 {
-    const char *word = json_string_value(json_array_get(words, 0));
-    if (json_array_size(words) == 1 && g_ascii_string_to_unsigned(word, 10, 0, 7, number, NULL))
+    if (words.count == 1 &&
+        g_ascii_string_to_unsigned(wire_strings_at(words, 0), 10, 0, 7, number, NULL))
         return TRUE;
     return wire_fail_field(error, WIRE_ERROR_PARAMS, "what",
                            "which link is to go: a number of gantry cluster status");
 }
 
-static void plan_link(const Act *act, const json_t *words, gboolean adding)
+static void plan_link(const Act *act, WireStrings words, gboolean adding)
 {
     g_autoptr(GString) text = g_string_new(adding ? "A new link:\n\n" : "Removing link ");
-    size_t index;
-    const json_t *word;
-    json_array_foreach(words, index, word)
-    {
-        g_string_append_printf(text, adding ? "  %s\n" : "%s:", json_string_value(word));
-    }
+    for (gsize i = 0; i < words.count; i++)
+        g_string_append_printf(text, adding ? "  %s\n" : "%s:", wire_strings_at(words, i));
     g_string_append(text, adding ? "\ncorosync on all nodes reads the changed corosync.conf; "
                                    "nothing restarts. When not all members are connected over "
                                    "it then, it is taken back.\n"
@@ -173,8 +158,8 @@ static void plan_link(const Act *act, const json_t *words, gboolean adding)
 gboolean act_cluster_link(const Act *act, GError **error)
 {
     Connection *connection;
-    const json_t *words = json_object_get(act->arguments->params, "what");
-    gboolean adding = g_str_equal(wire_get_string(act->arguments->params, "act", ""), "add");
+    WireStrings words = link_arguments(act->params).what;
+    gboolean adding = g_str_equal(link_arguments(act->params).act, "add");
     guint64 number = 0;
     g_autoptr(json_t) status = steps_cluster(act, &connection, error);
     if (!status || (!adding && !read_number(words, &number, error)))
@@ -183,11 +168,11 @@ gboolean act_cluster_link(const Act *act, GError **error)
     if (!steps_confirm(act, "changed", error))
         return FALSE;
     gboolean good = adding ? steps_do(act, connection, "cluster.link_add",
-                                      json_pack("{s:O}", "addresses", words), error)
+                                      json_pack("{s:O}", "addresses", words.items), error)
                            : steps_do(act, connection, "cluster.link_remove",
                                       json_pack("{s:I}", "link", (json_int_t)number), error);
     g_autoptr(json_t) done = json_object();
-    return good && told(act, done, adding ? "the link is up\n" : "the link is gone\n");
+    return good && steps_end(act, done, "the link is %s\n", adding ? "up" : "gone");
 }
 
 /* ---- rename ---- */
@@ -235,7 +220,7 @@ static gboolean all_are_there(const json_t *status, GError **error)
 gboolean act_cluster_rename(const Act *act, GError **error)
 {
     Connection *connection;
-    const char *name = wire_get_string(act->arguments->params, "name", "");
+    const char *name = cluster_rename_params(act->params).name;
     g_autoptr(json_t) status = steps_cluster(act, &connection, error);
     if (!status || !all_are_there(status, error))
         return FALSE;
@@ -248,9 +233,10 @@ gboolean act_cluster_rename(const Act *act, GError **error)
         size < 3 ? "\nWhile it starts, for seconds, the cluster is not quorate." : "");
     steps_say(act, text);
     g_autoptr(json_t) done = json_pack("{s:s}", "cluster", name);
-    g_autofree char *line = g_strdup_printf("the cluster is called %s\n", name);
+
     return steps_confirm(act, "changed", error) &&
            steps_do(act, connection, "cluster.rename", json_pack("{s:s}", "name", name),
                     error) &&
-           restart_all(act, status, name, error) && told(act, done, line);
+           restart_all(act, status, name, error) &&
+           steps_end(act, done, "the cluster is called %s\n", name);
 }

@@ -2,8 +2,9 @@
  * person's session with it, not from node to node: who has the old key could read it there. */
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/cluster.h"
 #include "tui/command/act.h"
-#include "tui/command/ask.h"
+
 #include "tui/command/steps.h"
 
 #include <string.h>
@@ -64,25 +65,21 @@ gboolean act_cluster_rekey(const Act *act, GError **error)
     if (!steps_confirm(act, "changed", error) || !change_key(act, member, others, error))
         return FALSE;
     g_autoptr(json_t) done = json_pack("{s:s}", "cluster", cluster);
-    if (act->options->format != OUTPUT_TABLE)
-        return act_print(act, done);
-    steps_say(act, "the cluster has a new key\n");
-    return TRUE;
+    return steps_end(act, done, "the cluster has a new key\n");
 }
 
 gboolean act_cluster_remove(const Act *act, GError **error)
 {
-    const char *node = wire_get_string(act->arguments->params, "node", "");
+    const char *node = cluster_remove_params(act->params).node;
     if (!act_change(act, error))
         return FALSE;
-    if (act->arguments->no_wait || act->options->format != OUTPUT_TABLE || *act->status != 0)
+    if (act->no_wait || act->options->format != OUTPUT_TABLE || *act->status != 0)
         return TRUE;
     g_autofree char *text = g_strdup_printf(
         "%s still has the cluster's key, and so has whoever gets hold of its disk.\n", node);
     steps_say(act, text);
-    g_autofree char *answer = ask_line("Make a new key? [y/N] ");
-    if (answer && g_ascii_strncasecmp(answer, "y", 1) == 0) {
-        json_object_set_new(act->arguments->params, "yes", json_true());
+    if (act_agrees(act, "Make a new key? [y/N] ")) {
+        json_object_set_new(act->params, "yes", json_true());
         return act_cluster_rekey(act, error);
     }
     steps_say(act, "gantry cluster rekey makes a new one.\n");

@@ -1,6 +1,7 @@
 #include "tui/command/remote.h"
 
 #include "backend/wire/error.h"
+#include "backend/wire/io.h"
 #include "tui/command/ask.h"
 #include "tui/connection/tunnel.h"
 
@@ -119,16 +120,9 @@ static gboolean on_output(int fd, GIOCondition condition, gpointer user)
 /* Fits in the socket's buffer: certificates are small. */
 static gboolean write_input(const Remote *self, int fd, const char *input, GError **error)
 {
-    size_t length = input ? strlen(input) : 0, done = 0;
-    while (done < length) {
-        ssize_t size = write(fd, input + done, length - done);
-        if (size < 0 && errno == EINTR)
-            continue;
-        if (size < 0)
-            return wire_fail(error, WIRE_ERROR_FAILED, "%s: can't send: %s", self->name,
-                             g_strerror(errno));
-        done += (size_t)size;
-    }
+    if (input && !io_write_text(fd, input))
+        return wire_fail(error, WIRE_ERROR_FAILED, "%s: can't send: %s", self->name,
+                         g_strerror(errno));
     (void)shutdown(fd, SHUT_WR);
     return TRUE;
 }

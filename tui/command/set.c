@@ -3,23 +3,11 @@
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "tui/command/act.h"
-#include "tui/command/ask.h"
+
 #include "tui/screen/text.h"
 
 #include <stdio.h>
 #include <unistd.h>
-
-enum { ANSWER_DEADLINE = 30000 /* ms */ };
-
-/* Those of the arguments that the method has, a new object; the guest is among them. */
-static json_t *params_for(const Act *act, const WireMethod *method)
-{
-    json_t *params = json_object();
-    for (const WireParameter *row = method->parameters; row->name; row++)
-        (void)json_object_set(params, row->name,
-                              json_object_get(act->arguments->params, row->name));
-    return params;
-}
 
 static void show_difference(const WireMethod *method, const json_t *before,
                             const json_t *params)
@@ -34,48 +22,37 @@ static void show_difference(const WireMethod *method, const json_t *before,
     }
 }
 
-static gboolean agree(const Act *act, GError **error)
-{
-    if (wire_get_boolean(act->arguments->params, "yes", FALSE) || !isatty(STDIN_FILENO))
-        return TRUE;
-    g_autofree char *answer = ask_line("Change it? [y/N] ");
-    if (answer && g_ascii_tolower(*answer) == 'y')
-        return TRUE;
-    return wire_fail(error, WIRE_ERROR_CANCELLED, "nothing was changed");
-}
-
 /* Somebody else may change the guest while the question stands: the digest tells. */
 static gboolean configure(const Act *act, Connection *connection, const WireMethod *method,
                           json_t *params, GError **error)
 {
-    g_autoptr(json_t) shown = client_call(
-        act->client, connection, "guest.fields",
-        json_pack("{s:O}", "guest", json_object_get(params, "guest")), ANSWER_DEADLINE, error);
+    g_autoptr(json_t) shown =
+        client_call(act->client, connection, "guest.fields",
+                    act_params(act, wire_method_find("guest.fields")), ANSWER_DEADLINE, error);
     if (!shown)
         return FALSE;
     show_difference(method, json_object_get(shown, "fields"), params);
     if (!json_object_get(params, "digest") && isatty(STDIN_FILENO))
         json_object_set(params, "digest", json_object_get(shown, "digest"));
-    g_autoptr(json_t) begun = agree(act, error)
-                                  ? client_call(act->client, connection, method->name,
-                                                json_incref(params), ANSWER_DEADLINE, error)
-                                  : NULL;
-    return begun &&
-           act_follow_task(act, connection, wire_get_string(begun, "task", ""), NULL, error);
+    if (isatty(STDIN_FILENO) && !act_agrees(act, "Change it? [y/N] "))
+        return wire_fail(error, WIRE_ERROR_CANCELLED, "nothing was changed");
+    g_autoptr(json_t) begun =
+        act_call(act, connection, method->name, json_incref(params), error);
+    return act_finish(act, connection, begun, error);
 }
 
 gboolean act_guest_set(const Act *act, GError **error)
 {
-    const WireMethod *hardware = wire_method_find("guest.configure");
-    g_autoptr(json_t) words = params_for(act, wire_method_find(act->method->name));
-    g_autoptr(json_t) fields = params_for(act, hardware);
+    const WireMethod *hardware = wire_method_find(act->command->also);
+    g_autoptr(json_t) words = act_params(act, act->method);
+    g_autoptr(json_t) fields = act_params(act, hardware);
     gboolean configures = json_object_size(fields) > 1;
     Connection *connection = act_find_connection(act, error);
     if (!connection || (configures && !configure(act, connection, hardware, fields, error)))
         return FALSE;
     if (configures && json_object_size(words) == 1)
         return TRUE;
-    g_autoptr(json_t) done = client_call(act->client, connection, act->method->name,
-                                         json_incref(words), ANSWER_DEADLINE, error);
+    g_autoptr(json_t) done =
+        act_call(act, connection, act->method->name, json_incref(words), error);
     return done && (configures || act->options->format == OUTPUT_TABLE || act_print(act, done));
 }

@@ -1,45 +1,15 @@
 /* Commands that read, and finding the node that an object is on. */
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/task.h"
 #include "backend/wire/text.h"
 #include "tui/command/act.h"
 #include "tui/command/output.h"
+#include "tui/command/own.h"
 
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
-
-enum { ANSWER_DEADLINE = 30000 /* ms, for what is not a wait */ };
-
-int act_complain(const GError *error)
-{
-    g_autofree char *message = wire_text_clean(error->message, -1, FALSE);
-    fprintf(stderr, "gantry: %s\n", message);
-    return wire_error_exit_status(wire_error_code(error));
-}
-
-gboolean act_print(const Act *act, const json_t *value)
-{
-    g_autofree char *text = NULL;
-    if (act->options->format == OUTPUT_JSON)
-        text = output_json(value);
-    else if (act->options->format == OUTPUT_YAML)
-        text = output_yaml(value);
-    else if (json_is_array(value) && act->command->columns)
-        text = output_table(act->command->columns, value);
-    else if (json_is_object(value))
-        text = output_object(value, act->command->object);
-    else
-        text = output_json(value);
-    if (!output_print(text))
-        *act->status = 1;
-    return TRUE;
-}
-
-static json_t *parameters(const Act *act)
-{
-    return json_copy(act->arguments->params);
-}
 
 /* An older agent refuses the parameters that only spare it work. */
 static gboolean all_speak_minor(const Act *act, int minor)
@@ -57,12 +27,12 @@ static gboolean all_speak_minor(const Act *act, int minor)
 static const WireParameter *object_parameter(const Act *act, const char **look_up)
 {
     const WireMethod *method = act->method;
-    for (const WireParameter *p = method->parameters; p && p->name; p++) {
+    for (const WireParameter *p = method ? method->parameters : NULL; p && p->name; p++) {
         *look_up = p->type == WIRE_TYPE_GUEST  ? "guest.show"
                    : p->type == WIRE_TYPE_TASK ? "task.show"
                                                : NULL;
-        if (!*look_up && act->command->kind == COMMAND_SHOW &&
-            act->command->object == OBJECT_STORAGE && g_str_equal(p->name, "storage"))
+        if (!*look_up && act->command->object == OBJECT_STORAGE &&
+            p->names == WIRE_NAMES_STORAGE)
             *look_up = method->name;
         if (*look_up)
             return p;
@@ -75,7 +45,7 @@ static const WireParameter *object_parameter(const Act *act, const char **look_u
 static Connection *search(const Act *act, const WireParameter *parameter, const char *look_up,
                           GError **error)
 {
-    const json_t *name = json_object_get(act->arguments->params, parameter->name);
+    const json_t *name = json_object_get(act->params, parameter->name);
     g_autoptr(GError) worst = NULL;
     Connection *found = NULL;
     for (guint i = 0; i < client_count(act->client); i++) {
@@ -89,8 +59,7 @@ static Connection *search(const Act *act, const WireParameter *parameter, const 
                             (json_t *)(gintptr)name);
             if (parameter->type == WIRE_TYPE_GUEST && all_speak_minor(act, 1))
                 json_object_set_new(params, "brief", json_true());
-            result = client_call(act->client, node->connection, look_up, params,
-                                 ANSWER_DEADLINE, &failure);
+            result = act_call(act, node->connection, look_up, params, &failure);
         }
         if (result && found)
             return wire_fail_field_null(
@@ -134,10 +103,9 @@ static Connection *find_speaker(const Act *act, const char *guest)
 {
     for (guint i = 0; i < client_count(act->client); i++) {
         const ClientNode *node = client_node(act->client, i);
-        g_autoptr(json_t) known =
-            node->error ? NULL
-                        : client_call(act->client, node->connection, "cluster.guests",
-                                      json_object(), ANSWER_DEADLINE, NULL);
+        g_autoptr(json_t) known = node->error ? NULL
+                                              : act_call(act, node->connection,
+                                                         "cluster.guests", json_object(), NULL);
         size_t index;
         const json_t *one;
         json_array_foreach(json_object_get(known, "guests"), index, one)
@@ -168,8 +136,8 @@ static Connection *search_cluster(const Act *act, const WireParameter *parameter
     WireErrorCode code = found ? WIRE_ERROR_FAILED : wire_error_code(failure);
     if (!found && parameter->type == WIRE_TYPE_GUEST &&
         (code == WIRE_ERROR_NOT_FOUND || code == WIRE_ERROR_UNREACHABLE))
-        found = find_speaker(
-            act, json_string_value(json_object_get(act->arguments->params, parameter->name)));
+        found =
+            find_speaker(act, json_string_value(json_object_get(act->params, parameter->name)));
     if (!found)
         g_propagate_error(error, g_steal_pointer(&failure));
     return found;
@@ -185,14 +153,14 @@ Connection *act_find_connection(const Act *act, GError **error)
 {
     const char *look_up = NULL;
     const WireParameter *parameter = object_parameter(act, &look_up);
-    gboolean named = parameter && json_object_get(act->arguments->params, parameter->name);
+    gboolean named = parameter && json_object_get(act->params, parameter->name);
     if (named && in_cluster(act))
         return search_cluster(act, parameter, look_up, error);
     if (named && client_count(act->client) > 1)
         return search(act, parameter, look_up, error);
     if (client_count(act->client) > 1)
         return wire_fail_null(error, WIRE_ERROR_PARAMS, "%s is for one node: give -H once",
-                              act->method->name);
+                              act->method ? act->method->name : act->command->noun);
     const ClientNode *node = client_node(act->client, 0);
     if (!node->error)
         return node->connection;
@@ -243,7 +211,7 @@ static void join_rows(const Act *act, json_t *all, const json_t *result, const c
 /* Asks every node; tells of those that fail and goes on. */
 static json_t *ask_all(const Act *act)
 {
-    gboolean same = act->command->kind == COMMAND_SAME;
+    gboolean same = act->command->run == act_list_once;
     json_t *all = json_array();
     g_autoptr(GHashTable) seen = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
     for (guint i = 0; i < client_count(act->client); i++) {
@@ -253,11 +221,11 @@ static json_t *ask_all(const Act *act)
         g_autoptr(GError) error = node->error ? g_error_copy(node->error) : NULL;
         g_autoptr(json_t) result = NULL;
         if (!error)
-            result = client_call(act->client, node->connection, act->method->name,
-                                 parameters(act), ANSWER_DEADLINE, &error);
+            result = act_call(act, node->connection, act->method->name,
+                              act_params(act, act->method), &error);
         if (error)
             *act->status = act_complain(error);
-        else if (act->command->kind == COMMAND_SHARED)
+        else if (act->command->run == act_list_shared)
             join_rows(act, all, result, connection_name(node->connection), seen);
         else if (act->command->key)
             json_array_extend(all, json_object_get(result, act->command->key));
@@ -270,7 +238,7 @@ static json_t *ask_all(const Act *act)
 /* A table needs only the values of its columns: a fifth of the work for many rows. */
 static void ask_for_columns(const Act *act)
 {
-    json_t *params = act->arguments->params;
+    json_t *params = act->params;
     if (!wire_parameter_find(act->method, "rows") || act->options->format != OUTPUT_TABLE ||
         !all_speak_minor(act, WIRE_PROTOCOL_MINOR)) /* an older one refuses a later column */
         return;
@@ -285,32 +253,30 @@ static void ask_for_columns(const Act *act)
     json_object_set_new(params, "fields", fields);
 }
 
-static json_t *ask_one(const Act *act, GError **error)
-{
-    Connection *connection = act_find_connection(act, error);
-    guint deadline = act->method->waits ? 0 : ANSWER_DEADLINE;
-    return connection ? client_call(act->client, connection, act->method->name, parameters(act),
-                                    deadline, error)
-                      : NULL;
-}
-
 gboolean act_list(const Act *act, GError **error)
 {
     const WireParameter *guest = wire_parameter_find(act->method, "guest");
     if (guest && guest->required) {
-        g_autoptr(json_t) result = ask_one(act, error);
+        g_autoptr(json_t) result = act_call_method(act, NULL, error);
         return result && act_print(act, json_object_get(result, act->command->key));
     }
-    if (act->command->kind != COMMAND_SAME &&
-        !client_add_peers(act->client, act->options, error))
-        return FALSE;
+    return client_add_peers(act->client, act->options, error) && act_list_once(act, error);
+}
+
+gboolean act_list_once(const Act *act, GError **error)
+{
     ask_for_columns(act); /* only now is it known what all nodes speak */
     g_autoptr(json_t) rows = ask_all(act);
-    gboolean is_told =
-        act->command->kind == COMMAND_SHARED && act->options->format == OUTPUT_TABLE;
-    if (json_array_size(rows) > 0 || (*act->status == 0 && !is_told))
-        act_print(act, rows);
-    return TRUE;
+    return (json_array_size(rows) == 0 && *act->status != 0) || act_print(act, rows);
+}
+
+gboolean act_list_shared(const Act *act, GError **error)
+{
+    if (!client_add_peers(act->client, act->options, error))
+        return FALSE;
+    g_autoptr(json_t) rows = ask_all(act);
+    gboolean is_told = *act->status != 0 || act->options->format == OUTPUT_TABLE;
+    return (json_array_size(rows) == 0 && is_told) || act_print(act, rows);
 }
 
 gboolean act_show(const Act *act, GError **error)
@@ -331,10 +297,10 @@ gboolean act_show(const Act *act, GError **error)
         }
         return TRUE;
     }
-    g_autoptr(json_t) result = ask_one(act, error);
+    g_autoptr(json_t) result = act_call_method(act, NULL, error);
     if (!result)
         return FALSE;
-    if (act->method->waits && strcmp(wire_get_string(result, "state", ""), "done") != 0)
+    if (act->method->waits && task_state_of(result) != TASK_DONE)
         *act->status = 1;
     return act_print(act, result);
 }
@@ -342,7 +308,7 @@ gboolean act_show(const Act *act, GError **error)
 /* A text or lines: raw for people, the result itself in the other formats. */
 gboolean act_text(const Act *act, GError **error)
 {
-    g_autoptr(json_t) result = ask_one(act, error);
+    g_autoptr(json_t) result = act_call_method(act, NULL, error);
     if (!result)
         return FALSE;
     if (act->options->format != OUTPUT_TABLE)
@@ -362,21 +328,11 @@ gboolean act_text(const Act *act, GError **error)
     }
     if (text->len && text->str[text->len - 1] != '\n')
         g_string_append_c(text, '\n');
-    if (!output_print(text->str))
-        *act->status = 1;
-    return TRUE;
+    return act_write(act, text->str);
 }
 
 gboolean act_whoami(const Act *act, GError **error)
 {
-    static const CommandColumn columns[] = {
-        {"node", "NODE", AS_TEXT},         {"user", "USER", AS_TEXT},
-        {"role", "ROLE", AS_TEXT},         {"agent", "AGENT", AS_TEXT},
-        {"protocol", "PROTOCOL", AS_TEXT}, {NULL, NULL, AS_TEXT}};
-    Command command = *act->command;
-    Act printing = *act;
-    command.columns = columns;
-    printing.command = &command;
     g_autoptr(json_t) rows = json_array();
     for (guint i = 0; i < client_count(act->client); i++) {
         const ClientNode *node = client_node(act->client, i);
@@ -390,9 +346,7 @@ gboolean act_whoami(const Act *act, GError **error)
                                               "user", peer->user, "role", peer->role, "agent",
                                               peer->agent, "protocol", protocol));
     }
-    if (json_array_size(rows) > 0)
-        act_print(&printing, rows);
-    return TRUE;
+    return json_array_size(rows) == 0 || act_print(act, rows);
 }
 
 static json_t *read_parameters(const char *text, GError **error)
@@ -408,32 +362,18 @@ static json_t *read_parameters(const char *text, GError **error)
     return NULL;
 }
 
-gboolean act_api(const Act *act, char *const *words, GError **error)
+gboolean act_api(const Act *act, GError **error)
 {
-    if (!words[0] || (words[1] && words[2]))
-        return wire_fail(error, WIRE_ERROR_PARAMS,
-                         "api needs METHOD and at most one JSON object");
     /* Any name goes: the agent may know methods that this program does not. */
-    json_t *params = read_parameters(words[1], error);
-    if (!params)
-        return FALSE;
-    if (client_count(act->client) > 1) {
-        json_decref(params);
-        return wire_fail(error, WIRE_ERROR_PARAMS, "api is for one node: give -H once");
-    }
-    const ClientNode *node = client_node(act->client, 0);
-    if (node->error) {
-        json_decref(params);
-        g_propagate_error(error, g_error_copy(node->error));
-        return FALSE;
-    }
-    g_autoptr(json_t) result =
-        client_call(act->client, node->connection, words[0], params, 0, error);
+    ApiArguments given = api_arguments(act->params);
+    g_autoptr(json_t) params = read_parameters(given.params, error);
+    Connection *connection = params ? act_find_connection(act, error) : NULL;
+    g_autoptr(json_t) result = connection ? client_call(act->client, connection, given.method,
+                                                        json_incref(params), 0, error)
+                                          : NULL;
     if (!result)
         return FALSE;
     g_autofree char *text =
         act->options->format == OUTPUT_YAML ? output_yaml(result) : output_json(result);
-    if (!output_print(text))
-        *act->status = 1;
-    return TRUE;
+    return act_write(act, text);
 }

@@ -2,7 +2,9 @@
 
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/task.h"
 #include "tui/command/ask.h"
+#include "tui/command/own.h"
 #include "tui/screen/text.h"
 
 #include <stdio.h>
@@ -10,14 +12,14 @@
 #include <sys/ioctl.h>
 
 /* Making certificates takes long on a busy machine. */
-enum { ANSWER_DEADLINE = 300000 /* ms */, USUAL = 80, WIDEST = 100 /* columns */ };
+enum { STEP_DEADLINE = 300000 /* ms */, USUAL = 80, WIDEST = 100 /* columns */ };
 
 json_t *steps_ask(const Act *act, Connection *connection, const char *method, json_t *params,
                   GError **error)
 {
     g_autoptr(GError) failure = NULL;
     json_t *result =
-        client_call(act->client, connection, method, params, ANSWER_DEADLINE, &failure);
+        client_call(act->client, connection, method, params, STEP_DEADLINE, &failure);
     if (!result)
         g_propagate_prefixed_error(error, g_steal_pointer(&failure),
                                    "%s: ", connection_name(connection));
@@ -29,7 +31,7 @@ gboolean steps_finish(const Act *act, Connection *connection, const char *task, 
     g_autoptr(json_t) ended = act_wait_task(act, connection, task, error);
     if (!ended)
         return FALSE;
-    if (strcmp(wire_get_string(ended, "state", ""), "done") == 0)
+    if (task_state_of(ended) == TASK_DONE)
         return TRUE;
     return wire_fail(error, WIRE_ERROR_FAILED, "%s: %s", connection_name(connection),
                      wire_get_string(ended, "error", "see gantry task log"));
@@ -53,9 +55,21 @@ void steps_say(const Act *act, const char *text)
     (void)fflush(out);
 }
 
+gboolean steps_end(const Act *act, const json_t *result, const char *format, ...)
+{
+    if (act->options->format != OUTPUT_TABLE)
+        return act_print(act, result);
+    va_list arguments;
+    va_start(arguments, format);
+    g_autofree char *text = g_strdup_vprintf(format, arguments);
+    va_end(arguments);
+    steps_say(act, text);
+    return TRUE;
+}
+
 gboolean steps_confirm(const Act *act, const char *done, GError **error)
 {
-    if (wire_get_boolean(act->arguments->params, "yes", FALSE))
+    if (confirm_arguments(act->params).yes)
         return TRUE;
     g_autofree char *answer = ask_line("\nGo on? [y/N] ");
     if (answer &&

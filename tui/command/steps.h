@@ -15,6 +15,9 @@ gboolean steps_do(const Act *act, Connection *connection, const char *method, js
 /* For a person, and not among the data that a script reads. Wrapped to the terminal, so a
  * paragraph is one line. */
 void steps_say(const Act *act, const char *text);
+/* The last word: the text for a person, or else the result. Returns TRUE. */
+gboolean steps_end(const Act *act, const json_t *result, const char *format, ...)
+    G_GNUC_PRINTF(3, 4);
 /* Asks whether to go on, unless --yes is given. CANCELLED when not, as nothing was `done`:
  * "changed", "moved". */
 gboolean steps_confirm(const Act *act, const char *done, GError **error);

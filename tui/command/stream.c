@@ -1,13 +1,13 @@
 /* guest console and guest exec: streams on this terminal. */
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
 #include "tui/command/act.h"
+#include "tui/command/own.h"
 #include "tui/command/terminal.h"
 
 #include <stdio.h>
 #include <unistd.h>
-
-enum { ANSWER_DEADLINE = 30000 /* ms */ };
 
 typedef struct {
     Connection *connection;
@@ -25,37 +25,16 @@ static void on_resized(int rows, int columns, gpointer user)
                  ANSWER_DEADLINE, NULL, NULL);
 }
 
-/* Asks for the stream and joins it; the answer holds its name. */
-static json_t *open_stream(const Act *act, Connection *connection, json_t *params,
-                           int *descriptor, GError **error)
-{
-    g_autoptr(json_t) answer =
-        client_call(act->client, connection, act->method->name, params, ANSWER_DEADLINE, error);
-    if (!answer)
-        return NULL;
-    *descriptor =
-        connection_open_stream(connection, wire_get_string(answer, "stream", ""), error);
-    return *descriptor >= 0 ? g_steal_pointer(&answer) : NULL;
-}
-
 /* The status of the program that ended becomes this one's. A console may end without one. */
 static gboolean take_end(const Act *act, Connection *connection, const json_t *answer,
                          gboolean program, GError **error)
 {
-    g_autoptr(json_t) ended =
-        client_call(act->client, connection, "stream.wait",
-                    json_pack("{s:s}", "stream", wire_get_string(answer, "stream", "")),
-                    ANSWER_DEADLINE, error);
-    if (!ended)
-        return FALSE;
+    g_autoptr(json_t) ended = act_end_stream(act, connection, answer, error);
     const json_t *status = json_object_get(ended, "exit");
-    const char *why = wire_get_string(ended, "error", NULL);
-    if (json_is_integer(status))
-        *act->status = (int)(json_integer_value(status) & 0xff);
-    else if (why || program)
-        wire_error_set(error, wire_error_from_name(wire_get_string(ended, "code", "failed")),
-                       "%s", why ? why : "the program's end was not seen");
-    return json_is_integer(status) || !(why || program);
+    if (ended && program && !json_is_integer(status))
+        return wire_fail(error, WIRE_ERROR_FAILED, "the program's end was not seen");
+    *act->status = (int)(json_integer_value(status) & 0xff);
+    return ended != NULL;
 }
 
 gboolean act_console(const Act *act, GError **error)
@@ -65,22 +44,19 @@ gboolean act_console(const Act *act, GError **error)
                          "guest console and guest shell need a terminal; for programs there is "
                          "guest exec");
     Connection *connection = act_find_connection(act, error);
-    if (!connection)
-        return FALSE;
-    json_t *params = json_copy(act->arguments->params);
-    int rows, columns, descriptor;
+    GuestConsoleParams params = guest_console_params(act->params);
+    int rows, columns;
     terminal_size(&rows, &columns);
-    if (!json_object_get(params, "rows"))
-        json_object_set_new(params, "rows", json_integer(rows));
-    if (!json_object_get(params, "columns"))
-        json_object_set_new(params, "columns", json_integer(columns));
-    g_autoptr(json_t) answer = open_stream(act, connection, params, &descriptor, error);
-    if (!answer)
+    params.rows = WIRE_OR(params, rows, rows);
+    params.columns = WIRE_OR(params, columns, columns);
+    g_autoptr(json_t) answer =
+        act_call(act, connection, act->method->name, guest_console_params_json(&params), error);
+    int descriptor = act_open_stream(connection, answer, error);
+    if (descriptor < 0)
         return FALSE;
     Sized sized = {.connection = connection, .stream = wire_get_string(answer, "stream", "")};
     TerminalOptions options = {.raw = TRUE, .resized = on_resized, .user = &sized};
-    fprintf(stderr, "Connected to %s. Ctrl-] leaves.\r\n",
-            wire_get_string(act->arguments->params, "guest", "the guest"));
+    fprintf(stderr, "Connected to %s. Ctrl-] leaves.\r\n", params.guest);
     gboolean left = FALSE;
     gboolean good = terminal_join(act->client, descriptor, &options, &left, error);
     if (!good)
@@ -91,19 +67,12 @@ gboolean act_console(const Act *act, GError **error)
 
 gboolean act_exec(const Act *act, GError **error)
 {
-    Connection *connection = act_find_connection(act, error);
-    int descriptor;
-    g_autoptr(json_t) answer =
-        connection ? open_stream(act, connection, json_copy(act->arguments->params),
-                                 &descriptor, error)
-                   : NULL;
-    if (!answer)
-        return FALSE;
-    TerminalOptions options = {.no_input = act->arguments->no_input};
+    Connection *connection;
+    g_autoptr(json_t) answer = act_call_method(act, &connection, error);
+    int descriptor = act_open_stream(connection, answer, error);
+    TerminalOptions options = {.no_input = exec_arguments(act->params).no_input};
     gboolean unread = FALSE;
-    if (!terminal_join(act->client, descriptor, &options, &unread, error))
-        return FALSE;
-    if (unread)
-        return TRUE;
-    return take_end(act, connection, answer, TRUE, error);
+    return descriptor >= 0 &&
+           terminal_join(act->client, descriptor, &options, &unread, error) &&
+           (unread || take_end(act, connection, answer, TRUE, error));
 }

@@ -1,9 +1,12 @@
 /* Commands that change, tasks and their logs, and the stream of events. */
+#include "backend/wire/task.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
 #include "tui/command/act.h"
 #include "tui/command/ask.h"
 #include "tui/command/output.h"
+#include "tui/command/own.h"
 #include "tui/screen/text.h"
 
 #include <stdio.h>
@@ -12,7 +15,6 @@
 #include <unistd.h>
 
 enum {
-    ANSWER_DEADLINE = 30000,
     REMOVAL_DEADLINE = 150000,
     LOOK_INTERVAL = 200,
     LOG_INTERVAL = 250 /* ms */
@@ -121,8 +123,7 @@ static gboolean ask_interrupted(const Act *act, Connection *connection, const ch
         return answer && (*answer == 'w' || *answer == 'W');
     g_autoptr(GError) failure = NULL;
     g_autoptr(json_t) done =
-        client_call(act->client, connection, "task.cancel", json_pack("{s:s}", "task", task),
-                    ANSWER_DEADLINE, &failure);
+        act_call(act, connection, "task.cancel", json_pack("{s:s}", "task", task), &failure);
     if (!done)
         (void)act_complain(failure);
     return TRUE; /* for what was begun to be finished or undone */
@@ -180,19 +181,18 @@ gboolean act_follow_task(const Act *act, Connection *connection, const char *tas
     } while (again);
     if (!end)
         return FALSE;
-    const char *state = wire_get_string(end, "state", "?");
+    TaskState state = task_state_of(end);
     if (ended)
         *ended = json_incref(end);
     else if (act->options->format != OUTPUT_TABLE)
         act_print(act, end);
-    if (strcmp(state, "done") == 0) {
+    if (state == TASK_DONE) {
         act_tell_kept(json_object_get(end, "result"));
         return TRUE;
     }
-    WireErrorCode code =
-        strcmp(state, "cancelled") == 0 ? WIRE_ERROR_CANCELLED : WIRE_ERROR_FAILED;
+    WireErrorCode code = state == TASK_CANCELLED ? WIRE_ERROR_CANCELLED : WIRE_ERROR_FAILED;
     return wire_fail(error, code, "%s: %s %s: %s", connection_name(connection),
-                     wire_get_string(end, "method", act->method->name), state,
+                     wire_get_string(end, "method", act->method->name), task_state_name(state),
                      wire_get_string(end, "error", "see gantry task log"));
 }
 
@@ -204,13 +204,12 @@ static gboolean tell_removal(const Act *act, GError **error)
 {
     size_t index;
     const json_t *entry;
-    if (!act->method->removal || !isatty(STDIN_FILENO))
-        return TRUE;
+
     Connection *connection = act_find_connection(act, error);
-    g_autoptr(json_t) plan =
-        connection ? client_call(act->client, connection, act->method->removal,
-                                 json_copy(act->arguments->params), REMOVAL_DEADLINE, error)
-                   : NULL;
+    g_autoptr(json_t) plan = connection
+                                 ? client_call(act->client, connection, "guest.removal",
+                                               json_copy(act->params), REMOVAL_DEADLINE, error)
+                                 : NULL;
     json_array_foreach(json_object_get(plan, "files"), index, entry)
     {
         gint64 bytes = wire_get_integer(entry, "bytes", -1);
@@ -226,17 +225,14 @@ static gboolean tell_removal(const Act *act, GError **error)
 /* A name, typed once more: asked for where there is a terminal. */
 gboolean act_confirm(const Act *act, GError **error)
 {
-    json_t *params = act->arguments->params;
-    const WireParameter *p = act->method->parameters;
-    while (p && p->name && strcmp(p->name, "confirm") != 0)
-        p++;
-    if (!p || !p->name || json_object_get(params, "confirm"))
+    json_t *params = act->params;
+    const WireParameter *p = wire_parameter_find(act->method, "confirm");
+    if (!p || json_object_get(params, "confirm"))
         return TRUE;
-    if (!tell_removal(act, error))
-        return FALSE;
-    g_autofree char *question = g_strdup_printf(
-        "%s %s can't be undone. Type %s: ", act->method->name,
-        wire_get_string(params, "guest", wire_get_string(params, "node", "")), p->help);
+
+    g_autofree char *question =
+        g_strdup_printf("%s %s can't be undone. Type %s: ", act->method->name,
+                        wire_get_string(params, act->command->parameters->name, ""), p->help);
     g_autofree char *typed = ask_line(question);
     if (typed && *typed) {
         json_t *value = wire_parameter_from_text(p, typed, error);
@@ -247,75 +243,60 @@ gboolean act_confirm(const Act *act, GError **error)
                            p->help);
 }
 
-gboolean act_change(const Act *act, GError **error)
+gboolean act_finish(const Act *act, Connection *connection, const json_t *answer,
+                    GError **error)
 {
-    if (!act_confirm(act, error))
+    const char *task = wire_get_string(answer, "task", NULL);
+    if (!answer)
         return FALSE;
-    Connection *connection = act_find_connection(act, error);
-    g_autoptr(json_t) result =
-        connection ? client_call(act->client, connection, act->method->name,
-                                 json_copy(act->arguments->params), ANSWER_DEADLINE, error)
-                   : NULL;
-    if (!result)
-        return FALSE;
-    const char *task = wire_get_string(result, "task", NULL);
-    if (act->method->task && task && !act->arguments->no_wait)
+    if (task && !act->no_wait)
         return act_follow_task(act, connection, task, NULL, error);
     if (act->options->format != OUTPUT_TABLE)
-        return act_print(act, result);
+        return act_print(act, answer);
     /* A task that goes on, or the one thing that was asked for, as a token. */
-    void *only = json_object_size(result) == 1 ? json_object_iter(result) : NULL;
+    void *only =
+        json_object_size(answer) == 1 ? json_object_iter((json_t *)(gintptr)answer) : NULL;
     const char *text = task ? task : json_string_value(json_object_iter_value(only));
-    if (text) {
-        g_autofree char *clean = text_clean(text);
-        g_autofree char *line = g_strconcat(clean, "\n", NULL);
-        if (!output_print(line))
-            *act->status = 1;
-    }
-    return TRUE;
+    return !text || act_line(act, "%s", text);
+}
+
+gboolean act_change(const Act *act, GError **error)
+{
+    Connection *connection = NULL;
+    g_autoptr(json_t) answer =
+        act_confirm(act, error) ? act_call_method(act, &connection, error) : NULL;
+    return act_finish(act, connection, answer, error);
+}
+
+gboolean act_guest_delete(const Act *act, GError **error)
+{
+    gboolean asks = !guest_delete_params(act->params).confirm && isatty(STDIN_FILENO);
+    return (!asks || tell_removal(act, error)) && act_change(act, error);
 }
 
 /* ---- logs ---- */
 
-static gboolean on_pause_over(gpointer done)
-{
-    *(gboolean *)done = TRUE;
-    return G_SOURCE_REMOVE;
-}
-
-static gboolean pause_for(const Act *act, guint milliseconds, GError **error)
-{
-    gboolean done = FALSE;
-    guint timer = g_timeout_add(milliseconds, on_pause_over, &done);
-    while (!done) {
-        if (!client_iterate(act->client, error)) {
-            g_source_remove(timer);
-            return FALSE;
-        }
-    }
-    return TRUE;
-}
-
 gboolean act_log(const Act *act, GError **error)
 {
     Connection *connection = act_find_connection(act, error);
-    json_t *params = act->arguments->params;
+    gboolean follow = log_arguments(act->params).follow;
+    g_autoptr(json_t) params = act_params(act, act->method);
     while (connection) {
-        g_autoptr(json_t) piece = client_call(act->client, connection, "task.log",
-                                              json_copy(params), ANSWER_DEADLINE, error);
+        g_autoptr(json_t) piece =
+            act_call(act, connection, "task.log", json_copy(params), error);
         if (!piece)
             return FALSE;
         const char *text = wire_get_string(piece, "text", "");
-        if (act->options->format != OUTPUT_TABLE && !act->arguments->follow)
+        if (act->options->format != OUTPUT_TABLE && !follow)
             return act_print(act, piece);
         if (!output_print(text)) {
             *act->status = 1;
             return TRUE;
         }
         json_object_set(params, "offset", json_object_get(piece, "offset"));
-        if (wire_get_boolean(piece, "end", FALSE) || (!*text && !act->arguments->follow))
+        if (wire_get_boolean(piece, "end", FALSE) || (!*text && !follow))
             return TRUE;
-        if (!*text && !pause_for(act, LOG_INTERVAL, error))
+        if (!*text && !client_pause(act->client, LOG_INTERVAL, error))
             return FALSE;
     }
     return FALSE;
@@ -374,9 +355,8 @@ gboolean act_events(const Act *act, GError **error)
         g_autoptr(GError) failure = node->error ? g_error_copy(node->error) : NULL;
         g_autoptr(json_t) watch = NULL;
         if (!failure)
-            watch =
-                client_call(act->client, node->connection, "watch.open",
-                            json_pack("{s:[s]}", "kinds", "event"), ANSWER_DEADLINE, &failure);
+            watch = act_call(act, node->connection, "watch.open",
+                             json_pack("{s:[s]}", "kinds", "event"), &failure);
         if (watch)
             watching++;
         else

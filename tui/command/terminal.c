@@ -1,11 +1,12 @@
 #include "tui/command/terminal.h"
 
 #include "backend/wire/error.h"
+#include "backend/wire/io.h"
 #include "tui/screen/stop.h"
 
 #include <errno.h>
 #include <glib-unix.h>
-#include <poll.h>
+
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
@@ -33,26 +34,6 @@ void terminal_size(int *rows, int *columns)
     *columns = size.ws_col > 0 ? MIN(size.ws_col, 1000) : 80;
 }
 
-/* Writes all of it, waiting for a peer that is slow: a command has nothing else
- * to do. */
-static gboolean put(int descriptor, const char *bytes, size_t length)
-{
-    while (length > 0) {
-        ssize_t done = write(descriptor, bytes, length);
-        if (done > 0) {
-            bytes += done;
-            length -= (size_t)done;
-        } else if (done < 0 && errno == EAGAIN) {
-            struct pollfd wait = {.fd = descriptor, .events = POLLOUT};
-            if (poll(&wait, 1, -1) < 0 && errno != EINTR)
-                return FALSE;
-        } else if (done == 0 || errno != EINTR) {
-            return FALSE;
-        }
-    }
-    return TRUE;
-}
-
 static gboolean on_input(int descriptor, GIOCondition condition, gpointer user)
 {
     Joined *joined = user;
@@ -70,7 +51,7 @@ static gboolean on_input(int descriptor, GIOCondition condition, gpointer user)
     }
     const char *leave = joined->options->raw ? memchr(bytes, LEAVE, (size_t)got) : NULL;
     size_t length = leave ? (size_t)(leave - bytes) : (size_t)got;
-    if (!put(joined->stream, bytes, length)) {
+    if (!io_write_all(joined->stream, bytes, length)) {
         joined->input = 0;
         return G_SOURCE_REMOVE; /* the end is to be read from the stream */
     }
@@ -86,7 +67,7 @@ static gboolean on_output(int descriptor, GIOCondition condition, gpointer user)
     ssize_t got = read(descriptor, bytes, sizeof bytes);
     if (got < 0 && (errno == EINTR || errno == EAGAIN))
         return G_SOURCE_CONTINUE;
-    if (got > 0 && put(STDOUT_FILENO, bytes, (size_t)got))
+    if (got > 0 && io_write_all(STDOUT_FILENO, bytes, (size_t)got))
         return G_SOURCE_CONTINUE;
     /* As in `... | head`. */
     joined->left = got > 0 && errno == EPIPE;
@@ -123,7 +104,7 @@ static void put_back(Joined *joined)
     if (!joined->changed)
         return;
     if (term && !g_str_equal(term, "dumb"))
-        (void)put(STDOUT_FILENO, modes, sizeof modes - 1);
+        (void)io_write_all(STDOUT_FILENO, modes, sizeof modes - 1);
     (void)tcsetattr(STDIN_FILENO, TCSADRAIN, &joined->before);
     joined->changed = FALSE;
 }

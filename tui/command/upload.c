@@ -1,22 +1,20 @@
 /* image put: a file of this machine becomes an image in a storage. */
 #include "backend/wire/error.h"
+#include "backend/wire/io.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/image.h"
 #include "tui/command/act.h"
+#include "tui/command/own.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
+
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum {
-    PIECE = 1 << 18,
-    ANSWER_DEADLINE = 30000,  /* ms */
-    CHECK_DEADLINE = 3600000, /* the node reads all of it once more */
-    LINE_MAX_LENGTH = 24
-};
+enum { PIECE = 1 << 18, LINE_MAX_LENGTH = 24 };
 
 static gboolean fail(GError **error, const char *path, const char *why)
 {
@@ -47,26 +45,11 @@ static char *read_sum(int file, const char *path, gint64 size, GError **error)
     return g_strdup(g_checksum_get_string(sum));
 }
 
-static gboolean wait_for(int stream, short events)
-{
-    struct pollfd ready = {.fd = stream, .events = events};
-    return poll(&ready, 1, -1) >= 0 || errno == EINTR;
-}
-
 /* What the node has already, from its first line; -1: it ended before that. */
 static gint64 read_offset(int stream)
 {
-    char line[LINE_MAX_LENGTH + 1] = "";
-    for (size_t length = 0; length < LINE_MAX_LENGTH;) {
-        ssize_t got = read(stream, line + length, 1);
-        if (got < 0 && errno == EAGAIN && wait_for(stream, POLLIN))
-            continue;
-        if (got <= 0)
-            return -1;
-        if (line[length++] == '\n')
-            return (gint64)g_ascii_strtoll(line, NULL, 10);
-    }
-    return -1;
+    g_autofree char *line = io_read_line(stream, LINE_MAX_LENGTH);
+    return line ? g_ascii_strtoll(line, NULL, 10) : -1;
 }
 
 /* Until all is sent or the node takes no more: why, stream.wait tells. */
@@ -75,13 +58,7 @@ static void send_file(int file, int stream, gint64 at, gint64 size)
     g_autofree char *piece = g_malloc(PIECE);
     while (at >= 0 && at < size) {
         ssize_t got = pread(file, piece, PIECE, (off_t)at);
-        for (ssize_t sent = 0; sent < got;) {
-            ssize_t done = write(stream, piece + sent, (size_t)(got - sent));
-            if (done < 0 && (errno != EAGAIN || !wait_for(stream, POLLOUT)))
-                return;
-            sent += MAX(done, 0);
-        }
-        if (got <= 0)
+        if (got <= 0 || !io_write_all(stream, piece, (size_t)got))
             return;
         at += got;
         show_progress("sending", at, size);
@@ -94,33 +71,24 @@ static gboolean send_image(const Act *act, int file, const char *path, gint64 si
     g_autofree char *name = g_path_get_basename(path);
     g_autofree char *sum = read_sum(file, path, size, error);
     Connection *connection = sum ? act_find_connection(act, error) : NULL;
-    if (!connection)
-        return FALSE;
+    ImagePutParams params = {.image = name,
+                             .storage = upload_arguments(act->params).storage,
+                             .size = size,
+                             .checksum = sum};
     g_autoptr(json_t) answer =
-        client_call(act->client, connection, "image.put",
-                    json_pack("{s:o,s:s,s:I,s:s}", "image", wire_string(name), "storage",
-                              wire_get_string(act->arguments->params, "storage", ""), "size",
-                              (json_int_t)size, "checksum", sum),
-                    ANSWER_DEADLINE, error);
-    const char *stream = wire_get_string(answer, "stream", "");
-    int descriptor = answer ? connection_open_stream(connection, stream, error) : -1;
+        act_call(act, connection, act->method->name, image_put_params_json(&params), error);
+    int descriptor = act_open_stream(connection, answer, error);
     if (descriptor < 0)
         return FALSE;
     send_file(file, descriptor, read_offset(descriptor), size);
-    g_autoptr(json_t) ended =
-        client_call(act->client, connection, "stream.wait",
-                    json_pack("{s:s}", "stream", stream), CHECK_DEADLINE, error);
+    g_autoptr(json_t) ended = act_end_stream(act, connection, answer, error);
     (void)close(descriptor);
-    const char *why = wire_get_string(ended, "error", NULL);
-    if (why)
-        wire_error_set(error, wire_error_from_name(wire_get_string(ended, "code", "failed")),
-                       "%s", why);
-    return ended && !why;
+    return ended != NULL;
 }
 
 gboolean act_image_put(const Act *act, GError **error)
 {
-    const char *path = wire_get_string(act->arguments->params, "file", "");
+    const char *path = upload_arguments(act->params).file;
     struct stat status;
     int file = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     gboolean good = file >= 0 && fstat(file, &status) == 0;

@@ -12,8 +12,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-enum { ANSWER_DEADLINE = 30000 /* ms */ };
-
 typedef struct {
     int screen, terminal;
     RfbSize size;
@@ -69,14 +67,9 @@ gboolean act_view(const Act *act, GError **error)
     if (!isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO))
         return wire_fail(error, WIRE_ERROR_PARAMS,
                          "guest view needs a terminal; 'gantry guest screenshot' makes a file");
-    Connection *connection = act_find_connection(act, error);
-    g_autoptr(json_t) answer =
-        connection ? client_call(act->client, connection, act->method->name,
-                                 json_copy(act->arguments->params), ANSWER_DEADLINE, error)
-                   : NULL;
-    int screen = answer ? connection_open_stream(connection,
-                                                 wire_get_string(answer, "stream", ""), error)
-                        : -1;
+    Connection *connection;
+    g_autoptr(json_t) answer = act_call_method(act, &connection, error);
+    int screen = act_open_stream(connection, answer, error);
     if (screen < 0)
         return FALSE;
     gboolean good = show(act, screen, error);

@@ -40,11 +40,11 @@ static void add_words(GPtrArray *words, const WireParameter *row, const char *te
                 add_option(words, row, *value, assigns);
 }
 
-GPtrArray *parameter_words(const WireMethod *method, const json_t *params, bool assigns)
+GPtrArray *parameter_words(const WireParameter *rows, const json_t *params, bool assigns)
 {
     GPtrArray *words = g_ptr_array_new_with_free_func(g_free);
     for (int needed = 1; needed >= 0; needed--)
-        for (const WireParameter *row = method->parameters; row->name; row++) {
+        for (const WireParameter *row = rows; row->name; row++) {
             g_autofree char *text =
                 wire_parameter_to_text(row, json_object_get(params, row->name));
             if (text && row->required == (needed == 1))
@@ -53,11 +53,11 @@ GPtrArray *parameter_words(const WireMethod *method, const json_t *params, bool 
     return words;
 }
 
-char *parameter_command_line(const char *command, const WireMethod *method,
+char *parameter_command_line(const char *command, const WireParameter *rows,
                              const json_t *params, bool assigns)
 {
     static const char plain[] = G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "-_=./:,@+";
-    g_autoptr(GPtrArray) words = parameter_words(method, params, assigns);
+    g_autoptr(GPtrArray) words = parameter_words(rows, params, assigns);
     GString *line = g_string_new(command);
     for (guint i = 0; i < words->len; i++) {
         const char *word = words->pdata[i];
@@ -66,6 +66,13 @@ char *parameter_command_line(const char *command, const WireMethod *method,
                                *word && !word[strspn(word, plain)] ? word : quoted);
     }
     return g_string_free(line, FALSE);
+}
+
+void parameter_offer(json_t *offers, const char *parameter, const char *word)
+{
+    if (!json_object_get(offers, parameter))
+        json_object_set_new(offers, parameter, json_array());
+    json_array_append_new(json_object_get(offers, parameter), wire_string(word));
 }
 
 /* ---- files on this machine ---- */
@@ -87,6 +94,31 @@ static const char *check_secrecy(const char *text)
                : NULL;
 }
 
+/* In UTF-8, as it is or from what Windows saves; NULL when it is no text. */
+static char *decode(const char *bytes, gsize size)
+{
+    if (g_str_has_prefix(bytes, "\xff\xfe") || g_str_has_prefix(bytes, "\xfe\xff"))
+        return g_convert(bytes, (gssize)size, "UTF-8", "UTF-16", NULL, NULL, NULL);
+    if (strlen(bytes) != size)
+        return NULL;
+    if (g_utf8_validate(bytes, -1, NULL))
+        return g_strdup(bytes + (g_str_has_prefix(bytes, "\xef\xbb\xbf") ? 3 : 0));
+    return g_convert(bytes, (gssize)size, "UTF-8", "ISO-8859-1", NULL, NULL, NULL);
+}
+
+/* A key in the form of RFC 4716, which PuTTY saves, as a line of OpenSSH's. The key begins with
+ * the length of its type, in four bytes, and the type. */
+static gboolean unwrap_key(const GMatchInfo *match, GString *text, gpointer unused)
+{
+    g_autofree char *body = g_match_info_fetch(match, 1);
+    gsize size = 0;
+    g_autofree guchar *key = g_base64_decode(body, &size);
+    g_autofree char *line = g_base64_encode(key, size);
+    if (size > 4 && size > 4u + key[3])
+        g_string_append_printf(text, "%.*s %s", key[3], (const char *)key + 4, line);
+    return FALSE;
+}
+
 /* Returns what is wrong with the file, or NULL. */
 static const char *read_text(const char *path, char **text)
 {
@@ -97,11 +129,17 @@ static const char *read_text(const char *path, char **text)
         return g_strerror(errno);
     if (!S_ISREG(status.st_mode) || status.st_size > WIRE_STRING_MAX)
         return "it is not a small text file";
-    if (!g_file_get_contents(whole, text, &size, NULL))
+    g_autofree char *bytes = NULL;
+    if (!g_file_get_contents(whole, &bytes, &size, NULL))
         return "it can't be read";
-    if (!g_utf8_validate(*text, (gssize)size, NULL))
+    g_autofree char *decoded = decode(bytes, size);
+    if (!decoded)
         return "it is not a text file";
-    return check_secrecy(*text);
+    g_autoptr(GRegex) wrapped =
+        g_regex_new("-+ BEGIN SSH2 PUBLIC KEY.*?^(AAAA[\\w+/=\\s]+)-+ END SSH2 PUBLIC KEY -+",
+                    G_REGEX_DOTALL | G_REGEX_MULTILINE, 0, NULL);
+    *text = g_regex_replace_eval(wrapped, decoded, -1, 0, 0, unwrap_key, NULL, NULL);
+    return check_secrecy(decoded);
 }
 
 static gboolean add_lines(json_t *lines, const WireParameter *row, const char *word,
@@ -136,11 +174,11 @@ static json_t *join_lines(const json_t *lines)
     return wire_string(text->str);
 }
 
-gboolean parameter_read_files(const WireMethod *method, json_t *params, GError **error)
+gboolean parameter_read_files(const WireParameter *rows, json_t *params, GError **error)
 {
-    for (const WireParameter *row = method->parameters; row && row->name; row++) {
+    for (const WireParameter *row = rows; row && row->name; row++) {
         json_t *value = json_object_get(params, row->name);
-        if (row->names != WIRE_NAMES_FILE || !value)
+        if (row->names != WIRE_NAMES_FILE || !value || json_is_object(value))
             continue;
         g_autoptr(json_t) words =
             json_is_array(value) ? json_incref(value) : json_pack("[O]", value);
@@ -171,9 +209,9 @@ json_t *parameter_find_files(const char *typed)
     return paths;
 }
 
-bool parameter_lacks_login(const WireMethod *method, const json_t *params)
+bool parameter_lacks_login(const WireParameter *rows, const json_t *params)
 {
-    return wire_parameter_find(method, "sshkeys") &&
+    return wire_parameters_find(rows, "sshkeys") &&
            (json_object_get(params, "image") || json_object_get(params, "template")) &&
            !json_object_get(params, "sshkeys") && !json_object_get(params, "password");
 }

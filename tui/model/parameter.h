@@ -9,22 +9,25 @@
 /* The words of the command that gives these params, after its verb: the required ones, then the
  * options. With assigns, the options are NAME=VALUE. No secret is among the words. The caller
  * unrefs the array. */
-GPtrArray *parameter_words(const WireMethod *method, const json_t *params, bool assigns);
+GPtrArray *parameter_words(const WireParameter *rows, const json_t *params, bool assigns);
 /* The same words behind `command`, quoted for a shell. The caller frees the text. */
-char *parameter_command_line(const char *command, const WireMethod *method,
+char *parameter_command_line(const char *command, const WireParameter *rows,
                              const json_t *params, bool assigns);
+
+/* Adds a choice for the parameter to an object of choices by parameter. */
+void parameter_offer(json_t *offers, const char *parameter, const char *word);
 
 /* For parameters that name a file (WIRE_NAMES_FILE): replaces each value that begins with "/",
  * "./" or "~/" with the lines of that file on this machine. The error names the parameter. A
  * private key is refused, since the lines go to the node and into its audit log. */
-gboolean parameter_read_files(const WireMethod *method, json_t *params, GError **error);
+gboolean parameter_read_files(const WireParameter *rows, json_t *params, GError **error);
 /* The paths on this machine that begin as `typed` does, sorted; directories end with "/". With
  * nothing typed, they are the person's public SSH keys. A new array. */
 json_t *parameter_find_files(const char *typed);
 
 /* Whether these params create a guest from an image or a template with neither keys nor a
  * password. */
-bool parameter_lacks_login(const WireMethod *method, const json_t *params);
+bool parameter_lacks_login(const WireParameter *rows, const json_t *params);
 /* The files with the person's own public keys, as "~/.ssh/id_ed25519.pub": a new array.
  * Somebody who came to this machine by SSH, or has no key pair on it, has them in
  * authorized_keys. */

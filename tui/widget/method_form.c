@@ -65,7 +65,8 @@ static bool is_switch(const WireParameter *row)
 /* An empty label keeps a parameter out of all forms. */
 static bool applies(const MethodForm *form, const Field *field)
 {
-    return *label_of(field) && wire_parameter_applies(field->row, form->chosen);
+    return *label_of(field) && field->row->type != WIRE_TYPE_OBJECT &&
+           wire_parameter_applies(field->row, form->chosen);
 }
 
 /* The initial text may depend on other fields: on the device that the form is about, or on the
@@ -140,7 +141,7 @@ static json_t *value_of(const Field *field)
 static bool is_unset(const MethodForm *form, const Field *field)
 {
     return !*text_of(field) && !field->row->required &&
-           wire_parameter_find(form->setup.method, "unset");
+           wire_parameters_find(form->setup.parameters, "unset");
 }
 
 /* The values that fit their rows; a new object. */
@@ -175,7 +176,7 @@ static void suggest_keys(const MethodForm *form)
         input_set(&field->input, "");
         g_autoptr(json_t) params = read_fields(form, true);
         g_autoptr(json_t) files =
-            parameter_lacks_login(form->setup.method, params) ? parameter_own_keys() : NULL;
+            parameter_lacks_login(form->setup.parameters, params) ? parameter_own_keys() : NULL;
         g_autofree char *text = wire_parameter_to_text(field->row, files);
         input_set(&field->input, text ? text : "");
     }
@@ -449,8 +450,8 @@ static char *list_changes(const MethodForm *form)
 static void draw_summary(const MethodForm *form, Screen *screen, Box box)
 {
     g_autoptr(json_t) params = read_fields(form, false);
-    g_autofree char *line =
-        parameter_command_line(form->command, form->setup.method, params, form->setup.assigns);
+    g_autofree char *line = parameter_command_line(form->command, form->setup.parameters,
+                                                   params, form->setup.assigns);
     g_autofree char *changes = form->now ? list_changes(form) : NULL;
     int row = 0;
     for (guint i = 0; i < form->fields->len; i++) {
@@ -549,7 +550,7 @@ static bool submit(MethodForm *form)
             return false;
         }
     g_autoptr(json_t) params = read_fields(form, true);
-    if (!parameter_read_files(form->setup.method, params, &error)) {
+    if (!parameter_read_files(form->setup.parameters, params, &error)) {
         show_problem(form, error);
         return false;
     }
@@ -728,7 +729,7 @@ Overlay *method_form_new(const MethodFormSetup *setup)
     form->known = json_deep_copy(setup->known);
     form->chosen = setup->facts ? json_deep_copy(setup->facts) : json_object();
     (void)json_object_set(form->chosen, "type", json_object_get(form->now, "type"));
-    for (const WireParameter *row = setup->method->parameters; row && row->name; row++) {
+    for (const WireParameter *row = setup->parameters; row && row->name; row++) {
         bool turns = !form->page_count ||
                      (row->page && strcmp(row->page, form->pages[form->page_count - 1]) != 0);
         if (turns && form->page_count < PAGES_MAX)

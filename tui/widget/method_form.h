@@ -24,7 +24,7 @@ typedef void (*MethodFormAnswer)(json_t *params, json_t *typed, gpointer user);
 
 /* Every json_t here is an object by parameter, and may be NULL. */
 typedef struct {
-    const WireMethod *method;
+    const WireParameter *parameters;
     const char *title;
     const char *command;   /* the words before the parameters: "gantry -H node1 guest create" */
     const json_t *given;   /* values to begin with; the form hides those without a label */
@@ -53,7 +53,7 @@ typedef struct {
     GDestroyNotify free_user;
 } MethodFormSetup;
 
-/* The form copies what it needs of the setup, except the method and the chooser. */
+/* The form copies what it needs of the setup, except the parameters and the chooser. */
 Overlay *method_form_new(const MethodFormSetup *setup);
 /* Gives fields new choices. Does nothing to an overlay of another kind. */
 void method_form_offer(Overlay *form, const json_t *offers);

@@ -38,16 +38,16 @@ static const WireParameter add_parameters[] = {
     {"options", WIRE_TYPE_STRINGS, true, 1, 64,
      .help = "OPTION=VALUE as in interfaces(5): bridge-ports=none, bond-slaves=\"eno2 eno3\", "
              "vlan-raw-device=vmbr0, address=192.0.2.1/24; also method=dhcp"},
-    FAMILY,
+    {"family", WIRE_TYPE_STRING, false, .choices = "inet|inet6",
+     .help = "the address family; default: inet6 for an IPv6 address"},
     END_OF_PARAMETERS};
 
 static const WireParameter change_parameters[] = {
-    {"network", WIRE_TYPE_STRING, true, 1, 64, .help = "the network's name, e.g. vmbr0"},
+    NETWORK,
     {"options", WIRE_TYPE_STRINGS, true, 1, 64,
      .help = "OPTION=VALUE as in interfaces(5); OPTION= removes an option; a repeated option "
              "gets one line per value"},
-    {"family", WIRE_TYPE_STRING, false, .choices = "inet|inet6",
-     .help = "which iface stanza, if the network has two"},
+    FAMILY,
     END_OF_PARAMETERS};
 
 static const WireParameter confirm_parameters[] = {

@@ -31,7 +31,7 @@ const WireMethod wire_methods_task[] = {
          "the task's fields, its parameters and result; field, the parameter that its error is "
          "about"),
     READ("task.log", task_log_parameters, "a piece of a task's log",
-         "text, offset of the next piece, end when there will be no more", .switches = "f"),
+         "text, offset of the next piece, end when there will be no more"),
     {"task.cancel", OPERATOR, false, true, task_parameters,
      "cancels a task; requires the role needed to start it", "an empty object", .command = true,
      VERB("cancel", "Cancelling", "cancelled")},

@@ -1,0 +1,104 @@
+#include "tui/command/act.h"
+
+#include "backend/wire/error.h"
+#include "backend/wire/message.h"
+#include "backend/wire/text.h"
+#include "tui/command/ask.h"
+#include "tui/command/output.h"
+#include "tui/command/own.h"
+#include "tui/screen/text.h"
+
+#include <stdio.h>
+
+int act_complain(const GError *error)
+{
+    g_autofree char *message = wire_text_clean(error->message, -1, FALSE);
+    fprintf(stderr, "gantry: %s\n", message);
+    return wire_error_exit_status(wire_error_code(error));
+}
+
+gboolean act_write(const Act *act, const char *text)
+{
+    if (!output_print(text))
+        *act->status = 1;
+    return TRUE;
+}
+
+gboolean act_line(const Act *act, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    g_autofree char *raw = g_strdup_vprintf(format, arguments);
+    va_end(arguments);
+    g_autofree char *clean = text_clean(raw), *line = g_strconcat(clean, "\n", NULL);
+    return act_write(act, line);
+}
+
+gboolean act_print(const Act *act, const json_t *value)
+{
+    gboolean table = act->options->format == OUTPUT_TABLE;
+    g_autofree char *text = NULL;
+    if (act->options->format == OUTPUT_YAML)
+        text = output_yaml(value);
+    else if (table && json_is_array(value) && act->command->columns)
+        text = output_table(act->command->columns, value);
+    else if (table && json_is_object(value))
+        text = output_object(value, act->command->object);
+    else
+        text = output_json(value);
+    return act_write(act, text);
+}
+
+gboolean act_agrees(const Act *act, const char *question)
+{
+    if (confirm_arguments(act->params).yes)
+        return TRUE;
+    g_autofree char *answer = ask_line(question);
+    return answer && g_ascii_tolower(*answer) == 'y';
+}
+
+json_t *act_params(const Act *act, const WireMethod *method)
+{
+    json_t *params = json_object();
+    for (const WireParameter *row = method->parameters; row && row->name; row++)
+        (void)json_object_set(params, row->name, json_object_get(act->params, row->name));
+    return params;
+}
+
+json_t *act_call(const Act *act, Connection *connection, const char *method, json_t *params,
+                 GError **error)
+{
+    if (connection)
+        return client_call(act->client, connection, method, params,
+                           wire_method_find(method)->waits ? 0 : ANSWER_DEADLINE, error);
+    json_decref(params);
+    return NULL;
+}
+
+json_t *act_call_method(const Act *act, Connection **connection, GError **error)
+{
+    Connection *found = act_find_connection(act, error);
+    if (connection)
+        *connection = found;
+    return act_call(act, found, act->method->name, act_params(act, act->method), error);
+}
+
+int act_open_stream(Connection *connection, const json_t *answer, GError **error)
+{
+    return answer ? connection_open_stream(connection, wire_get_string(answer, "stream", ""),
+                                           error)
+                  : -1;
+}
+
+json_t *act_end_stream(const Act *act, Connection *connection, const json_t *answer,
+                       GError **error)
+{
+    g_autoptr(json_t) ended =
+        act_call(act, connection, "stream.wait",
+                 json_pack("{s:s}", "stream", wire_get_string(answer, "stream", "")), error);
+    const char *why = wire_get_string(ended, "error", NULL);
+    if (!why || json_is_integer(json_object_get(ended, "exit")))
+        return g_steal_pointer(&ended);
+    return wire_fail_null(error, wire_error_from_name(wire_get_string(ended, "code", "failed")),
+                          "%s", why);
+}

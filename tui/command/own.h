@@ -1,0 +1,67 @@
+/* command/own - the parameters that commands have beside their methods'. Each list is both rows
+ * of WireParameter (table.c) and the struct through which the command reads them. */
+#pragma once
+
+#include "backend/wire/method.h"
+#include "backend/wire/struct.h"
+
+/* clang-format off */
+#define CONFIRM(X) X(BOOLEAN, yes, .help = "do not ask for confirmation")
+WIRE_STRUCT(ConfirmArguments, confirm_arguments, CONFIRM)
+
+#define API(X) \
+    X(STRING, method, true, .help = "a method of gantry-protocol(7)") \
+    X(STRING, params, false, 0, 1 << 24, .help = "its parameters, as a JSON object")
+WIRE_STRUCT(ApiArguments, api_arguments, API)
+
+#define CONSOLE_SETTINGS(X) X(STRINGS, act, true, 1, 2, .help = "show, edit, set FILE, or remove")
+WIRE_STRUCT(ConsoleSettingsArguments, console_settings_arguments, CONSOLE_SETTINGS)
+
+#define DEVICE(X) \
+    X(STRING, act, true, .choices = "add|remove", .help = "what to do") \
+    X(STRING, host, true, 1, 253, .help = "the machine with corosync-qnetd, as an SSH target") \
+    X(STRING, address, false, 1, 253, \
+      .help = "the device's address; default: its address in the nodes' networks")
+WIRE_STRUCT(DeviceArguments, device_arguments, DEVICE)
+
+#define DRAIN(X) \
+    X(STRING, node, true, 1, 63, .names = WIRE_NAMES_NODE, .help = "a node of the cluster")
+WIRE_STRUCT(DrainArguments, drain_arguments, DRAIN)
+
+#define EXEC(X) X(BOOLEAN, no_input, .help = "do not read standard input")
+WIRE_STRUCT(ExecArguments, exec_arguments, EXEC)
+
+#define JOIN(X) X(STRINGS, node, true, 1, 31, .help = "the joining nodes, as SSH targets")
+WIRE_STRUCT(JoinArguments, join_arguments, JOIN)
+
+#define LINK(X) \
+    X(STRING, act, true, .choices = "add|remove", .help = "what to do") \
+    X(STRINGS, what, true, 1, 32, \
+      .help = "to add: NODE=ADDRESS of every node; to remove: the number of the link")
+WIRE_STRUCT(LinkArguments, link_arguments, LINK)
+
+#define LOG(X) X(BOOLEAN, follow, .help = "follow the log until the task ends")
+WIRE_STRUCT(LogArguments, log_arguments, LOG)
+
+#define MIGRATE(X) \
+    X(STRINGS, guests, true, 2, 256, .names = WIRE_NAMES_GUEST, \
+      .help = "the guests to migrate, followed by the target node") \
+    X(BOOLEAN, live, .help = "migrate running VMs without stopping them") \
+    X(BOOLEAN, offline, .help = "migrate stopped guests") \
+    X(BOOLEAN, restart, .help = "stop the guests and start them on the target") \
+    X(BOOLEAN, plan, .help = "only show the plan: targets, modes, data to copy and obstacles")
+WIRE_STRUCT(MigrateArguments, migrate_arguments, MIGRATE)
+
+#define NOTES(X) X(GUEST, guest, true, .help = "vm/100, 100 or the guest's name")
+
+#define SCREENSHOT(X) X(STRING, file, true, 1, 4096, .help = "the local file to write")
+WIRE_STRUCT(ScreenshotArguments, screenshot_arguments, SCREENSHOT)
+
+#define UPLOAD(X) \
+    X(STRING, file, true, 1, 4096, \
+      .help = "a local file whose extension matches its format: .qcow2, .img, .raw, .iso, " \
+              ".tar.xz, .tar.gz or .tar.zst") \
+    X(STRING, storage, true, 1, 64, .names = WIRE_NAMES_STORAGE, \
+      .help = "the storage for the image")
+WIRE_STRUCT(UploadArguments, upload_arguments, UPLOAD)
+/* clang-format on */
