@@ -66,9 +66,9 @@ json_t *wire_struct_write(const WireMember *members, const void *value);
 #define WIRE_C_JSON    const json_t *
 
 /* NOLINTBEGIN(bugprone-macro-parentheses): the arguments are types and members */
-#define WIRE_STRUCT_VALUE(type, member) WIRE_C_##type member;
-#define WIRE_STRUCT_GIVEN(type, member) bool member;
-#define WIRE_STRUCT_ROW(type, member)                                                          \
+#define WIRE_STRUCT_VALUE(type, member, ...) WIRE_C_##type member;
+#define WIRE_STRUCT_GIVEN(type, member, ...) bool member;
+#define WIRE_STRUCT_ROW(type, member, ...)                                                     \
     {#member, WIRE_MEMBER_##type, offsetof(Self, member), offsetof(Self, given.member)},
 
 #define WIRE_STRUCT(Type, prefix, MEMBERS)                                                     \

@@ -50,16 +50,14 @@ static void print_commands(void)
 {
     for (const Command *command = command_table(); command->noun; command++) {
         g_autofree char *name = g_strjoin(" ", "command", command->noun, command->verb, NULL);
-        const WireMethod *method = command_method(command);
         int position = 0;
         puts(name);
-        for (const WireParameter *p = method ? method->parameters : NULL; p && p->name; p++) {
+        for (const WireParameter *p = command->parameters; p->name; p++) {
             g_autofree char *subject = arguments_is_positional(p)
                                            ? g_strdup_printf("%s #%d", name, ++position)
                                            : g_strdup_printf("%s --%s", name, p->name);
             printf("%s gives %s\n", subject, p->name);
-            if (command->own) /* else the method's lines say it */
-                print_parameter(subject, p);
+            print_parameter(subject, p);
             if (p->required)
                 printf("%s requires #%d\n", name, position);
         }

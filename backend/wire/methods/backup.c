@@ -10,7 +10,8 @@
 #define BACKUP                                                                                 \
     {                                                                                          \
         "backup", WIRE_TYPE_STRING, true, 1, 512,                                              \
-            .label = "Backup", .help = "the backup, e.g. vm/100/2026-12-17T20:00:00Z"          \
+            .label = "Backup", .names = WIRE_NAMES_BACKUP,                                     \
+            .help = "the backup, e.g. vm/100/2026-12-17T20:00:00Z"                             \
     }
 
 #define NAMESPACE                                                                              \

@@ -23,6 +23,7 @@
 #define NIC                                                                                    \
     {                                                                                          \
         "nic", WIRE_TYPE_STRING, true, 4, 5, .page = "Network", .label = "Card",               \
+                                             .names = WIRE_NAMES_NIC,                          \
                                              .help = "which network card: net0, net1"          \
     }
 #define UNSET                                                                                  \
@@ -69,7 +70,7 @@ static const WireParameter create_parameters[] = {
 
 static const WireParameter configure_parameters[] = {
     GUEST,
-    {"digest", WIRE_TYPE_STRING, false, 1, 32,
+    {"digest", WIRE_TYPE_STRING, false, 1, 32, .names = WIRE_NAMES_DIGEST,
      .help = "apply only if the definition still has this digest from 'gantry guest fields'"},
 #include "backend/wire/methods/guest_fields.inc"
     {"seed", WIRE_TYPE_STRING, false, 1, 64, .label = "Cloud-init storage", .when = "type=vm",
@@ -99,7 +100,7 @@ static const WireParameter nic_remove_parameters[] = {GUEST, NIC, END_OF_PARAMET
 static const WireParameter disk_set_parameters[] = {
     GUEST,
     {"disk", WIRE_TYPE_STRING, true, 1, 64, .page = "Disks", .label = "Disk",
-     .help = "the disk, as 'gantry guest disks' lists it: sda"},
+     .names = WIRE_NAMES_VM_DISK, .help = "the disk, as 'gantry guest disks' lists it: sda"},
 #include "backend/wire/methods/disk_fields.inc"
     END_OF_PARAMETERS};
 
@@ -125,8 +126,10 @@ static const WireParameter clone_parameters[] = {
      .help = "start the guest once it is created"},
     NUMBER,
     {"address", WIRE_TYPE_STRING, false, 1, 49, .label = "IPv4 address",
+     .names = WIRE_NAMES_ADDRESS,
      .help = "e.g. 192.0.2.5/24, or dhcp; default: the same as the original"},
     {"address6", WIRE_TYPE_STRING, false, 1, 49, .label = "IPv6 address",
+     .names = WIRE_NAMES_ADDRESS,
      .help = "e.g. 2001:db8::5/64, auto or dhcp; default: the same as the original"},
     END_OF_PARAMETERS};
 

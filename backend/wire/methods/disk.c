@@ -6,7 +6,7 @@
 #define DISK                                                                                   \
     {                                                                                          \
         "disk", WIRE_TYPE_STRING, true, 1, 1024,                                               \
-            .label = "Disk",                                                                   \
+            .label = "Disk", .names = WIRE_NAMES_DISK,                                         \
             .help = "the disk, as 'gantry guest disks' lists it: sda, or / in a container"     \
     }
 #define BUS                                                                                    \
@@ -36,7 +36,7 @@
 #define DRIVE                                                                                  \
     {                                                                                          \
         "drive", WIRE_TYPE_STRING, false, 1, 64,                                               \
-            .label = "Drive",                                                                  \
+            .label = "Drive", .names = WIRE_NAMES_DRIVE,                                       \
             .help = "the drive, as 'gantry guest disks' lists it; default: the first"          \
     }
 
@@ -74,7 +74,7 @@ static const WireParameter drive_parameters[] = {
 
 static const WireParameter attach_parameters[] = {
     GUEST,
-    {"volume", WIRE_TYPE_STRING, true, 3, 1024, .label = "Volume",
+    {"volume", WIRE_TYPE_STRING, true, 3, 1024, .label = "Volume", .names = WIRE_NAMES_UNUSED,
      .help = "STORAGE:VOLUME, one that no guest uses; or an unused disk, e.g. unused0"},
     BUS,
     PATH,

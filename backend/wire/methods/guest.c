@@ -101,8 +101,8 @@ static const WireParameter snapshot_parameters[] = {
 
 #define SNAPSHOT                                                                               \
     {                                                                                          \
-        "snapshot", WIRE_TYPE_STRING, true, 1, 128, .label = "Snapshot",                       \
-                                                    .help = "the snapshot's name"              \
+        "snapshot", WIRE_TYPE_STRING, true, 1, 128,                                            \
+            .label = "Snapshot", .names = WIRE_NAMES_SNAPSHOT, .help = "the snapshot's name"   \
     }
 static const WireParameter one_snapshot_parameters[] = {GUEST, SNAPSHOT, END_OF_PARAMETERS};
 
@@ -213,7 +213,7 @@ const WireMethod wire_methods_guest[] = {
     TASK_COMMAND("guest.discard", OPERATOR, guest_parameters, "removes a VM's saved memory",
                  VERB("discard the memory of", "Discarding the memory of", "discarded")),
     TASK_COMMAND("guest.delete", ADMIN, delete_parameters, "deletes a guest",
-                 .removal = "guest.removal", VERB("delete", "Deleting", "deleted")),
+                 VERB("delete", "Deleting", "deleted")),
     TASK_COMMAND("guest.take", ADMIN, take_parameters,
                  "takes over a guest whose node is down or has left the cluster; this node "
                  "needs access to its disks"),
@@ -245,8 +245,7 @@ const WireMethod wire_methods_guest[] = {
     /* These are root in the guest without being asked: one privilege. */
     CHANGE("guest.shell", ADMIN, shell_parameters, "opens a root shell in a container",
            "stream"),
-    CHANGE("guest.exec", ADMIN, exec_parameters, "runs a program in a guest", "stream",
-           .switches = "n"),
+    CHANGE("guest.exec", ADMIN, exec_parameters, "runs a program in a guest", "stream"),
     CHANGE("guest.agent", ADMIN, agent_parameters,
            "runs a guest agent command in a VM, as root", "result, the guest agent's reply"),
     READ("guest.agent_info", agent_info_parameters,

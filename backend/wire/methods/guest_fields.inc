@@ -51,7 +51,7 @@
      .initial = "true", .help = "allow containers inside this one; systemd needs this too"},
 
 #include "backend/wire/methods/card_fields.inc"
-    {"nameserver", WIRE_TYPE_STRING, false, 1, 255, .label = "DNS servers",
+    {"nameserver", WIRE_TYPE_STRING, false, 1, 255, .label = "DNS servers", .names = WIRE_NAMES_SERVERS,
      .help = "DNS server addresses, separated by spaces"},
     {"searchdomain", WIRE_TYPE_STRING, false, 1, 255, .label = "DNS domain",
      .help = "the search domain for short host names"},

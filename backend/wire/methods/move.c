@@ -49,6 +49,13 @@ static const WireParameter send_parameters[] = {
     {"parallel", WIRE_TYPE_INTEGER,                                                            \
      false,      1,                                                                            \
      8,          .help = "how many guests migrate at once; default: the cluster setting"},     \
+        {"order",                                                                              \
+         WIRE_TYPE_STRING,                                                                     \
+         false,                                                                                \
+         .choices = "as-listed|small-first|large-first",                                       \
+         .since = "0.2.0",                                                                     \
+         .help = "which guests go first, by memory and disks to copy; default: the cluster "   \
+                 "setting"},                                                                   \
         {"with_disks", WIRE_TYPE_BOOLEAN, false,                                               \
          .help = "copy the disks that only one node has"},                                     \
         {"storage",                                                                            \

@@ -15,6 +15,8 @@ static const char *member_type(WireType type)
         return "BOOLEAN";
     case WIRE_TYPE_STRINGS:
         return "STRINGS";
+    case WIRE_TYPE_OBJECT:
+        return "JSON";
     case WIRE_TYPE_STRING:
     case WIRE_TYPE_GUEST:
     case WIRE_TYPE_TASK:
