@@ -30,6 +30,8 @@
 #include <glib.h>
 #include <jansson.h>
 
+typedef struct GuestSpec GuestSpec; /* spec.h */
+
 /* Where the guests are; shared by all drivers. Owned by the caller, and must
  * live as long as the driver is in use. */
 typedef struct GuestSettings {
@@ -76,7 +78,9 @@ typedef struct {
     double disk_operations;         /* a second */
     double net_in, net_out;         /* bytes a second */
     int vcpu_count;
-    const double *vcpu; /* percent each, borrowed; NULL when not known */
+    const double *vcpu;                       /* percent each, borrowed; NULL when not known */
+    double disk_read_total, disk_write_total; /* bytes since it started */
+    double net_in_total, net_out_total;
 } GuestFigures;
 
 typedef enum {
@@ -178,6 +182,16 @@ typedef struct {
      * from the next start on; else as it runs now. */
     json_t *(*fields)(const GuestSettings *settings, const char *native, gboolean saved,
                       GError **error);
+    /* Its spec, with name and onboot. saved: as from the next start on; else as it runs now. */
+    GuestSpec *(*spec)(const GuestSettings *settings, const char *native, gboolean saved,
+                       GError **error);
+    /* What a definition says, which may be another node's or a backup's. Does not block. */
+    GuestSpec *(*read_spec)(const char *definition, GError **error);
+    /* The definition that a new guest with this spec would have here, to be freed with
+     * g_free(). The spec is complete (spec_check.h) and has its disks' addresses; it gets their
+     * names. */
+    char *(*spec_definition)(const GuestSettings *settings, GuestSpec *spec, const Job *job,
+                             GError **error);
     /* Its definition in its native format, to be freed with g_free(). */
     char *(*definition)(const GuestSettings *settings, const char *native, gboolean saved,
                         GError **error);

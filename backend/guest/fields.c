@@ -209,3 +209,184 @@ char *guest_mac_new(void)
     return g_strdup_printf("52:54:00:%02x:%02x:%02x", random & 0xff, random >> 8 & 0xff,
                            random >> 16 & 0xff);
 }
+
+gboolean guest_fields_check(const json_t *fields, GError **error)
+{
+    return guest_fields_check_addresses(fields, error);
+}
+
+/* ---- from a spec ---- */
+
+/* only: the method whose parameters are wanted, or NULL. A VM's switches are always there. */
+static void add_part(json_t *fields, const GuestSpec *spec, const GuestSpecPart *part,
+                     const void *object, const char *prefix, const char *only)
+{
+    const WireMethod *method = only ? wire_method_find(only) : NULL;
+    for (const WireMember *field = part->fields; field->name; field++) {
+        if (method && !wire_parameter_find(method, field->name))
+            continue;
+        g_autofree char *name = g_strconcat(prefix, field->name, NULL);
+        json_t *value = guest_field_get(field, object);
+        if (!value && field->type == WIRE_MEMBER_BOOLEAN && spec->kind == GUEST_KIND_VM &&
+            object != spec)
+            value = json_false();
+        (void)json_object_set_new(fields, name, value);
+    }
+}
+
+static gboolean is_written(const GuestDiskSpec *disk)
+{
+    return !disk->path && !disk->cdrom && !disk->seed && !disk->readonly &&
+           g_strcmp0(disk->device, "lun") != 0;
+}
+
+json_t *guest_fields_of(const GuestSpec *spec, gboolean all)
+{
+    json_t *fields = json_object();
+    add_part(fields, spec, &guest_spec_part_guest, spec, "", all ? NULL : "guest.configure");
+    if (!all && (spec->given.millicpus || spec->millicpus))
+        json_object_set_new(fields, "cpulimit", json_integer(spec->millicpus / 1000));
+    if (spec->kind == GUEST_KIND_CT && spec->given.onboot)
+        json_object_set_new(fields, "onboot", json_boolean(spec->onboot));
+    if (!guest_spec_nic(spec, 0))
+        json_object_set_new(fields, "bridge", json_string("none"));
+    for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
+        add_part(fields, spec, &guest_spec_part_nic, nic,
+                 guest_field_of_card((int)nic->index, ""), all ? NULL : "guest.nic_set");
+    gboolean first = !all;
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        if (!disk->name || !(all || is_written(disk)))
+            continue;
+        g_autofree char *prefix = g_strconcat(disk->name, ".", NULL);
+        if (first)
+            add_part(fields, spec, &guest_spec_part_disk, disk, "", "guest.disk_set");
+        add_part(fields, spec, &guest_spec_part_disk, disk, prefix,
+                 all ? NULL : "guest.disk_set");
+        first = FALSE;
+    }
+    return fields;
+}
+
+/* ---- into a spec ---- */
+
+static gboolean set_field(GuestSpec *spec, const char *name, json_t *value, GError **error)
+{
+    const char *base = guest_field_base(name);
+    g_autofree char *device = guest_field_device(name);
+    const GuestSpecPart *part = &guest_spec_part_disk;
+    void *object = guest_spec_disk(spec, device);
+    if (strcmp(name, "cpulimit") == 0) {
+        GUEST_SET(spec, millicpus, CLAMP(json_integer_value(value), 0, G_MAXINT32) * 1000);
+        return TRUE;
+    }
+    if (!device && guest_spec_field(&guest_spec_part_guest, base)) {
+        part = &guest_spec_part_guest;
+        object = spec;
+    } else if (guest_field_card(name) >= 0 && guest_spec_field(&guest_spec_part_nic, base)) {
+        part = &guest_spec_part_nic;
+        object = guest_spec_nic(spec, guest_field_card(name));
+    }
+    const WireMember *field = guest_spec_field(part, base);
+    if (!field || !guest_field_applies(part, field, spec->kind))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, name, "%s has no field '%s'",
+                               spec->name, name);
+    if (object)
+        (void)guest_field_set(spec, field, object, json_incref(value));
+    else if (device || part == &guest_spec_part_nic)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, name,
+                               "%s has no %s: 'gantry guest fields' shows what it has",
+                               spec->name, device ? device : "net0");
+    for (GuestDiskSpec *disk = object ? NULL : spec->disks; disk; disk = disk->next)
+        if (is_written(disk))
+            (void)guest_field_set(spec, field, disk, json_incref(value));
+    return TRUE;
+}
+
+void guest_fields_overlay(GuestSpec *spec, const json_t *fields)
+{
+    const char *name;
+    json_t *value;
+    json_object_foreach((json_t *)(gintptr)fields, name, value)(void)
+        set_field(spec, name, value, NULL);
+}
+
+static void remove_nic(GuestSpec *spec, int index)
+{
+    const GuestNicSpec *removed = guest_spec_nic(spec, index);
+    guest_spec_remove(spec, removed);
+    for (GuestNicSpec *nic = spec->nics; removed && nic; nic = nic->next)
+        if (spec->kind == GUEST_KIND_VM && nic->index > index)
+            nic->index--;
+}
+
+/* The fields that guest.configure lacks go with those that it has. */
+static void follow(GuestSpec *spec, const GuestSpec *before, const json_t *changes)
+{
+    if (spec->memory != before->memory && !json_object_get(changes, "balloon"))
+        GUEST_UNSET(spec, balloon);
+    if (spec->sockets != before->sockets || spec->cores != before->cores) {
+        GUEST_UNSET(spec, vcpus);
+        GUEST_UNSET(spec, threads);
+    }
+    if (g_strcmp0(spec->machine, before->machine) != 0)
+        GUEST_UNSET(spec, machine_type);
+    if (g_strcmp0(spec->ostype, before->ostype) != 0)
+        GUEST_UNSET(spec, localtime);
+}
+
+gboolean guest_fields_apply(GuestSpec *spec, const json_t *changes, GError **error)
+{
+    const GuestSpec before = *spec;
+    const char *name;
+    json_t *value;
+    for (int index = 0; index < GUEST_NICS_MAX; index++)
+        if (json_object_get(changes, guest_field_of_card(index, "bridge")) &&
+            !guest_spec_nic(spec, index) &&
+            (index == 0 || (!guest_fields_remove_card(changes, index) &&
+                            (spec->kind == GUEST_KIND_CT || guest_spec_nic(spec, index - 1)))))
+            (void)guest_spec_add_nic(spec, index);
+    json_object_foreach((json_t *)(gintptr)changes, name, value)
+    {
+        if (!set_field(spec, name, value, error))
+            return FALSE;
+    }
+    for (int index = GUEST_NICS_MAX - 1; index >= 0; index--)
+        if (guest_fields_remove_card(changes, index))
+            remove_nic(spec, index);
+    follow(spec, &before, changes);
+    return TRUE;
+}
+
+/* ---- kept in a definition ---- */
+
+/* Those of the fields, which are taken over, that are kept or are not. A new object. */
+static json_t *filter(json_t *fields, GuestFieldFilter is_kept, gboolean kept)
+{
+    json_t *chosen = json_object(), *value;
+    const char *name;
+    json_object_foreach(fields, name, value)
+    {
+        if (!is_kept(name) == !kept)
+            json_object_set(chosen, name, value);
+    }
+    json_decref(fields);
+    return chosen;
+}
+
+static json_t *parse(const char *text)
+{
+    return text ? json_loads(text, JSON_DISABLE_EOF_CHECK, NULL) : NULL;
+}
+
+void guest_fields_unpack(GuestSpec *spec, const char *text, GuestFieldFilter is_kept)
+{
+    g_autoptr(json_t) fields = filter(parse(text), is_kept, TRUE);
+    guest_fields_overlay(spec, fields);
+}
+
+char *guest_fields_pack(const GuestSpec *spec, const char *text, GuestFieldFilter is_kept)
+{
+    g_autoptr(json_t) fields = filter(parse(text), is_kept, FALSE);
+    (void)json_object_update_new(fields, filter(guest_fields_of(spec, TRUE), is_kept, TRUE));
+    return json_object_size(fields) > 0 ? json_dumps(fields, JSON_SORT_KEYS) : NULL;
+}

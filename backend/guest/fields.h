@@ -10,8 +10,7 @@
  */
 #pragma once
 
-#include <glib.h>
-#include <jansson.h>
+#include "backend/guest/spec.h"
 
 #define GUEST_CARDS_MAX 32
 
@@ -53,3 +52,23 @@ gboolean guest_fields_default_to_dhcp(const json_t *fields);
 
 /* A random address with QEMU's prefix. The caller frees it. */
 char *guest_mac_new(void);
+
+/* The fields that guest.fields shows: a new object. With all, every field of the spec. */
+json_t *guest_fields_of(const GuestSpec *spec, gboolean all);
+/* Changes the spec as guest.configure's parameters say. A bridge makes a NIC, and the bridge
+ * "none" removes it; a VM's later NICs move up. A disk's field without a disk is for all that
+ * the guest writes to. WIRE_ERROR_PARAMS for a field or a device that the guest does not have.
+ */
+gboolean guest_fields_apply(GuestSpec *spec, const json_t *changes, GError **error);
+/* Only sets the values, and passes over those that have no place. */
+void guest_fields_overlay(GuestSpec *spec, const json_t *fields);
+/* Checks the form of addresses, SSH keys and names. WIRE_ERROR_PARAMS names the field. */
+gboolean guest_fields_check(const json_t *fields, GError **error);
+
+/* A definition keeps the fields that it has no place for as one line of JSON. */
+typedef gboolean (*GuestFieldFilter)(const char *name);
+/* text may be NULL. */
+void guest_fields_unpack(GuestSpec *spec, const char *text, GuestFieldFilter is_kept);
+/* The new text, with the keys of the old one that this version does not know; NULL: it would
+ * say nothing. The caller frees it. */
+char *guest_fields_pack(const GuestSpec *spec, const char *text, GuestFieldFilter is_kept);

@@ -26,6 +26,35 @@ json_t *kvm_fields(const GuestSettings *settings, const char *native, gboolean s
     return xml ? kvm_fields_read(xml) : NULL;
 }
 
+static GuestSpec *read_domain(KvmDomain *domain, gboolean saved, GError **error)
+{
+    g_autofree char *text = virDomainGetXMLDesc(domain, saved ? VIR_DOMAIN_XML_INACTIVE : 0);
+    if (!text)
+        kvm_domain_error_set(error, domain, "the definition of ", "can't be read");
+    return text ? kvm_spec_parse(text, error) : NULL;
+}
+
+GuestSpec *kvm_spec(const GuestSettings *settings, const char *native, gboolean saved,
+                    GError **error)
+{
+    g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
+    g_autoptr(KvmDomain) domain =
+        connection ? kvm_domain_find(connection, native, error) : NULL;
+    GuestSpec *spec = domain ? read_domain(domain, saved, error) : NULL;
+    int autostart = 0;
+    if (spec && virDomainGetAutostart(domain, &autostart) == 0)
+        GUEST_SET(spec, onboot, autostart != 0);
+    /* The aliases that keep a gap between NICs open are only in the saved definition. */
+    g_autoptr(GuestSpec) next = spec && !saved ? read_domain(domain, TRUE, NULL) : NULL;
+    for (int index = GUEST_NICS_MAX - 1; next && index >= 0; index--) {
+        const GuestNicSpec *nic = guest_spec_nic(next, index);
+        GuestNicSpec *same = nic ? guest_spec_nic_by_mac(spec, nic->mac) : NULL;
+        if (same && !guest_spec_nic(spec, index))
+            same->index = index;
+    }
+    return spec;
+}
+
 /* ---- what a VM that runs is given at once ---- */
 
 static gboolean set_scheduler(KvmDomain *domain, const char *field, guint64 quota,

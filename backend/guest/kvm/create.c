@@ -110,3 +110,19 @@ gboolean kvm_create(const GuestSettings *settings, const GuestWish *wish, const 
     kvm_domain_error_set(error, domain, "", "is made, but can't be set to start with the node");
     return FALSE;
 }
+
+char *kvm_spec_definition(const GuestSettings *settings, GuestSpec *spec, const Job *job,
+                          GError **error)
+{
+    g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
+    if (!connection)
+        return NULL;
+    char *abilities = virConnectGetDomainCapabilities(connection, NULL, NULL, NULL, "kvm", 0);
+    if (!abilities && !spec->emulated) {
+        job_log(job, "the node has no KVM: the VM's processor is emulated, which is slow");
+        GUEST_SET(spec, emulated, true);
+    }
+    free(abilities);
+    g_autoptr(KvmXml) xml = kvm_spec_write_new(spec);
+    return kvm_edit_print(xml);
+}

@@ -3,6 +3,7 @@
 #include "backend/guest/disks.h"
 #include "backend/guest/kvm/kvm.h"
 #include "backend/guest/kvm/needs.h"
+#include "backend/guest/kvm/spec.h"
 
 static char *native_new(const GuestSettings *settings, const char *name, GError **error)
 {
@@ -23,6 +24,9 @@ const GuestDriver guest_driver_kvm = {
     .observe_stop = kvm_observe_stop,
     .observe_look = kvm_observe_look,
     .describe = kvm_describe,
+    .spec = kvm_spec,
+    .read_spec = kvm_spec_parse,
+    .spec_definition = kvm_spec_definition,
     .fields = kvm_fields,
     .definition = kvm_definition,
     .public_definition = kvm_public_definition,

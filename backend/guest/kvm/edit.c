@@ -18,13 +18,27 @@ static xmlNode *child_of(xmlNode *node, const char *name)
     return (xmlNode *)(gintptr)kvm_xml_child(node, name);
 }
 
+/* One step of a path: NAME, or NAME[CHILD@ATTRIBUTE=VALUE] where CHILD may be empty. */
+static xmlNode *step(xmlNode *node, const char *text, gboolean make)
+{
+    g_auto(GStrv) part = g_strsplit_set(text, "[@=]", 5);
+    xmlNode *child = child_of(node, part[0]);
+    while (child && part[1] &&
+           g_strcmp0(kvm_xml_attribute(kvm_edit_find(child, part[1]), part[2]), part[3]) != 0)
+        child = kvm_edit_next(child);
+    if (child || !make)
+        return child;
+    child = xmlNewChild(node, NULL, as_xml(part[0]), NULL);
+    if (part[1])
+        kvm_edit_attribute(kvm_edit_element(child, part[1]), part[2], part[3]);
+    return child;
+}
+
 static xmlNode *walk(xmlNode *node, const char *path, gboolean make)
 {
-    g_auto(GStrv) names = g_strsplit(path, "/", -1);
-    for (char **name = names; node && *name; name++) {
-        xmlNode *child = child_of(node, *name);
-        node = child || !make ? child : xmlNewChild(node, NULL, as_xml(*name), NULL);
-    }
+    g_auto(GStrv) steps = g_strsplit(path, "/", -1);
+    for (char **text = steps; node && *text; text++)
+        node = step(node, *text, make);
     return node;
 }
 

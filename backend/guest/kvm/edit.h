@@ -2,7 +2,8 @@
  * named stays as it is, also what Gantry does not know.
  *
  * A path leads down from an element by the names of children, "cputune/shares", the first of
- * each name. Texts are escaped by libxml2.
+ * each name; "input[@type=tablet]" and "disk[target@dev=sda]" choose by an attribute. Paths are
+ * the program's own, never from outside. Texts are escaped by libxml2.
  */
 #pragma once
 

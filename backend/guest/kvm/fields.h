@@ -8,9 +8,7 @@
  */
 #pragma once
 
-#include "backend/guest/kvm/edit.h"
-
-#define KVM_CPU_PERIOD 100000 /* microseconds, of a limit of processors */
+#include "backend/guest/kvm/spec.h"
 
 /* Puts those of the fields that are a VM's definition into it, in the order of the rows. */
 void kvm_fields_put(KvmXml *xml, const json_t *fields);

@@ -73,6 +73,10 @@ gboolean lxc_volumes(const GuestSettings *settings, const char *native, GuestVol
                      gpointer user, GError **error);
 gboolean lxc_clone(const GuestSettings *settings, const char *source, const GuestWish *wish,
                    const Job *job, GError **error);
+GuestSpec *lxc_spec(const GuestSettings *settings, const char *native, gboolean saved,
+                    GError **error);
+char *lxc_spec_definition(const GuestSettings *settings, GuestSpec *spec, const Job *job,
+                          GError **error);
 json_t *lxc_fields(const GuestSettings *settings, const char *native, gboolean saved,
                    GError **error);
 gboolean lxc_configure(const char *path, const char *name, const json_t *params, const Job *job,

@@ -5,10 +5,12 @@
 #include "backend/guest/lxc/fields.h"
 
 #include "backend/guest/fields.h"
+#include "backend/guest/lxc/describe.h"
 #include "backend/guest/lxc/identity.h"
 #include "backend/guest/lxc/mounts.h"
 #include "backend/guest/lxc/network.h"
 #include "backend/guest/lxc/process.h"
+#include "backend/guest/lxc/spec.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -101,6 +103,29 @@ json_t *lxc_fields(const GuestSettings *settings, const char *native, gboolean s
         guest_fields_merge(fields, running);
     }
     return fields;
+}
+
+static char *ask_monitor(const char *key, gconstpointer user)
+{
+    LxcHandle *handle = (LxcHandle *)(gintptr)user;
+    return handle->get_running_config_item(handle, key);
+}
+
+GuestSpec *lxc_spec(const GuestSettings *settings, const char *native, gboolean saved,
+                    GError **error)
+{
+    g_autofree char *text = lxc_definition(settings, native, saved, error);
+    g_autofree char *path = g_path_get_dirname(native), *name = g_path_get_basename(native);
+    if (!text)
+        return NULL;
+    g_autoptr(LxcHandle) handle =
+        !saved && lxc_monitor_listens(path, name) ? lxc_handle_open(path, name, NULL) : NULL;
+    GuestSpec *spec =
+        handle ? lxc_spec_read_with(text, ask_monitor, handle) : lxc_spec_read(text);
+    g_autoptr(json_t) running = handle ? read_running(text) : NULL;
+    guest_fields_overlay(spec, running);
+    spec->name = guest_spec_keep(spec, name);
+    return spec;
 }
 
 /* A bridge makes the card. */

@@ -7,7 +7,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#define COMMENT "gantry.cores"
 #define PAYLOAD "lxc.payload."
 #define ALL     "all"
 
@@ -100,7 +99,7 @@ static void choose(int cores, const LxcCpus *cpus, cpu_set_t *chosen)
 /* The number in the comment, if the list is still the one that it names; else 0. */
 static int recorded_cores(const char *config, const char *list)
 {
-    g_autofree char *comment = lxc_comment_find(config, COMMENT);
+    g_autofree char *comment = lxc_comment_find(config, LXC_CORES_COMMENT);
     g_auto(GStrv) halves = g_strsplit(comment ? comment : "", " on ", 2);
     guint64 cores = 0;
     if (g_strv_length(halves) == 2 && strcmp(halves[1], list ? list : ALL) == 0)
@@ -114,7 +113,7 @@ static gboolean is_legacy(const char *config, const char *list, const LxcCpus *c
 {
     cpu_set_t set;
     g_autofree char *uuid = lxc_config_uuid(config);
-    g_autofree char *comment = lxc_comment_find(config, COMMENT);
+    g_autofree char *comment = lxc_comment_find(config, LXC_CORES_COMMENT);
     if (!list || !uuid || comment || list[strspn(list, "0123456789,")])
         return FALSE;
     parse_list(list, &set);
@@ -156,7 +155,7 @@ void lxc_cpuset_assign(GString *config, int cores, const LxcCpus *cpus)
         g_string_assign(config, text);
     }
     g_autofree char *comment = g_strdup_printf("%d on %s", cores, list->len ? list->str : ALL);
-    lxc_comment_set(config, COMMENT, comment);
+    lxc_comment_set(config, LXC_CORES_COMMENT, comment);
 }
 
 gboolean lxc_cpuset_rebalance(GString *config, const LxcCpus *cpus)

@@ -14,6 +14,8 @@
 
 #include <sched.h>
 
+#define LXC_CORES_COMMENT "gantry.cores"
+
 typedef struct {
     cpu_set_t available;
     guint users[CPU_SETSIZE]; /* running containers on each CPU */

@@ -4,6 +4,7 @@
 #include "backend/guest/lxc/identity.h"
 #include "backend/guest/lxc/network.h"
 #include "backend/guest/lxc/root.h"
+#include "backend/guest/lxc/spec.h"
 
 #include "backend/guest/fields.h"
 #include "backend/guest/lxc/config.h"
@@ -159,4 +160,13 @@ gboolean lxc_create(const GuestSettings *settings, const GuestWish *wish, const 
                      "memory and uptime: apt install lxcfs");
     g_autoptr(LxcHandle) tried = lxc_handle_try(config->str, error);
     return tried && lxc_config_create(wish->native, config->str, error);
+}
+
+char *lxc_spec_definition(const GuestSettings *settings, GuestSpec *spec, const Job *job,
+                          GError **error)
+{
+    LxcMapping mapping = {0};
+    if (spec->unprivileged && !lxc_mapping_find(&mapping, job, error))
+        return NULL;
+    return g_string_free(lxc_spec_write_new(spec, mapping.first, mapping.count), FALSE);
 }

@@ -7,6 +7,7 @@
 #include "backend/guest/lxc/needs.h"
 #include "backend/guest/lxc/observe.h"
 #include "backend/guest/lxc/root.h"
+#include "backend/guest/lxc/spec.h"
 #include "backend/guest/lxc/stream.h"
 #include "backend/wire/error.h"
 
@@ -25,6 +26,11 @@ static char *native_renamed(const char *native, const char *name)
     return g_build_filename(directory, name, NULL);
 }
 
+static GuestSpec *read_spec(const char *definition, GError **error)
+{
+    return lxc_spec_read(definition);
+}
+
 const GuestDriver guest_driver_lxc = {
     .name = "lxc",
     .kind = GUEST_KIND_CT,
@@ -39,6 +45,9 @@ const GuestDriver guest_driver_lxc = {
     .observe_stop = lxc_observe_stop,
     .observe_look = lxc_observe_look,
     .describe = lxc_describe,
+    .spec = lxc_spec,
+    .read_spec = read_spec,
+    .spec_definition = lxc_spec_definition,
     .fields = lxc_fields,
     .definition = lxc_definition,
     .public_definition = lxc_public_definition,

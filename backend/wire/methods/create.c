@@ -1,7 +1,8 @@
 /* Methods: making guests. The fields of a guest stand here once, in the words of Proxmox VE:
- * the form, the command line, the checks and the defaults come from these rows, and the drivers
- * of guests have a row for each that a definition shows. */
+ * the form, the command line, the checks, the defaults and the members of GuestSpec come from
+ * these rows. */
 #include "backend/wire/methods/table.h"
+#include "backend/wire/spec_rows.h"
 
 #define MIB (G_GINT64_CONSTANT(1) << 20)
 #define TIB (G_GINT64_CONSTANT(1) << 40)
@@ -162,3 +163,103 @@ const WireMethod wire_methods_create[] = {
         VERB("create", "Creating", "created")),
     {.name = NULL},
 };
+
+/* ---- a spec ---- */
+
+#define VM .when = "type=vm"
+#define CT .when = "type=ct"
+
+const WireParameter wire_spec_guest[] = {
+    {"name", WIRE_TYPE_STRING, false, 1, 128, .help = "the guest's name"},
+    {"uuid", WIRE_TYPE_STRING, false, 36, 36, .help = "set when the guest is created"},
+#define SPEC
+#include "backend/wire/methods/guest_fields.inc"
+    OSTYPE,
+    {"boot", WIRE_TYPE_STRINGS, false, 0, 32, VM, .help = "names or labels of disks, and net0"},
+    {"millicpus", WIRE_TYPE_INTEGER, false, 0, 512000,
+     .help = "the CPU limit in thousandths of a node's CPU; 0: none"},
+    {"threads", WIRE_TYPE_INTEGER, false, 1, 8, VM,
+     .help = "threads per core; absent where the definition has no topology"},
+    {"vcpus", WIRE_TYPE_INTEGER, false, 1, 4096, VM, .help = "plugged-in CPUs; default: all"},
+    {"machine_type", WIRE_TYPE_STRING, false, 1, 64, VM,
+     .help = "the chipset with its version: pc-q35-7.2"},
+    {"scsi_controller", WIRE_TYPE_STRING, false, VM,
+     .choices = "virtio-scsi|lsilogic|lsisas1068|lsisas1078|vmpvscsi",
+     .help = "the SCSI controller's model; default: virtio-scsi"},
+    {"emulated", WIRE_TYPE_BOOLEAN, false, VM, .help = "the CPU is emulated, without KVM"},
+    {"acpi", WIRE_TYPE_BOOLEAN, false, VM, .help = "ACPI; a new VM has it"},
+    {"tablet", WIRE_TYPE_BOOLEAN, false, VM, .help = "a USB tablet; a new VM has one"},
+    {"localtime", WIRE_TYPE_BOOLEAN, false, VM,
+     .help = "the clock shows local time; default: for Windows"},
+    {"keyboard", WIRE_TYPE_STRING, false, 2, 16, VM, .help = "the screen's key map: de"},
+    {"genid", WIRE_TYPE_STRING, false, 36, 36, VM, .help = "the VM generation ID, a UUID"},
+    {"hostname", WIRE_TYPE_STRING, false, 1, 64, CT, .help = "default: the guest's name"},
+    {"unprivileged", WIRE_TYPE_BOOLEAN, false, CT, .initial = "true",
+     .help = "set when the container is created"},
+    {"remembered", WIRE_TYPE_STRING, false, 0, WIRE_STRING_MAX,
+     .help = "a client's own text, kept in the definition and visible to viewers"},
+    {"onboot", WIRE_TYPE_BOOLEAN, false, .help = "start the guest when the node boots"},
+    /* These are in the guest's document in the cluster's store. */
+    {"start_order", WIRE_TYPE_INTEGER, false, 0, 100000, .help = "with onboot; lowest first"},
+    {"start_delay", WIRE_TYPE_INTEGER, false, 0, SECONDS_MAX, .unit = "s",
+     .help = "with onboot: the wait before the next guest starts"},
+    {"tags", WIRE_TYPE_STRINGS, false, 0, 64, .help = "the guest's tags"},
+    {"notes", WIRE_TYPE_STRING, false, 0, WIRE_STRING_MAX, .help = "free text"},
+    {"description", WIRE_TYPE_STRING, false, 0, 256, .help = "a one-line description"},
+    {"pool", WIRE_TYPE_STRING, false, 0, 64, .help = "the guest's pool"},
+    {"is_template", WIRE_TYPE_BOOLEAN, false, .help = "it can be cloned but not started"},
+    /* These are only read. */
+    {"arch", WIRE_TYPE_STRING, false, .help = "the architecture: x86_64"},
+    {"nvram", WIRE_TYPE_STRING, false, VM, .help = "the file of the UEFI variables"},
+    {"numa", WIRE_TYPE_BOOLEAN, false, VM, .help = "it has NUMA cells"},
+    {"osinfo", WIRE_TYPE_STRING, false, VM, .help = "libosinfo's identifier of the system"},
+    {"unknown", WIRE_TYPE_STRINGS, false, CT,
+     .help = "the configuration's lines that no field stands for, as 'key = value'"},
+    END_OF_PARAMETERS};
+
+const WireParameter wire_spec_disk[] = {
+    {"name", WIRE_TYPE_STRING, false, 1, 1024,
+     .help = "sda, or a container's mount point; default: the first free one"},
+    {"label", WIRE_TYPE_STRING, false, 1, 32, .help = "your own name for it"},
+    {"cdrom", WIRE_TYPE_BOOLEAN, false, VM, .help = "a CD drive, empty without a volume"},
+    {"seed", WIRE_TYPE_BOOLEAN, false, VM,
+     .help = "cloud-init's seed, which is written anew without a volume"},
+    {"volume", WIRE_TYPE_STRING, false, 1, 1024,
+     .help = "STORAGE:VOLUME, or a path that is in no storage; absent: a new one"},
+    {"storage", WIRE_TYPE_STRING, false, 1, 64, .help = "where a new volume is created"},
+    {"size", WIRE_TYPE_BYTES, false, 0, 64 * TIB, .help = "default: the image's size"},
+    {"format", WIRE_TYPE_STRING, false, .choices = "qcow2|raw", VM,
+     .help = "default: what suits the storage"},
+    {"image", WIRE_TYPE_STRING, false, 1, 1024,
+     .help = "the disk image or container template that a new volume is filled from"},
+    {"path", WIRE_TYPE_STRING, false, 1, 1024, CT, .help = "the mount point; / for the root"},
+    {"bus", WIRE_TYPE_STRING, false, .choices = "scsi|virtio|sata|ide", VM,
+     .help = "default: the first disk's"},
+    {"readonly", WIRE_TYPE_BOOLEAN, false, .help = "the guest cannot write to it"},
+#include "backend/wire/methods/disk_fields.inc"
+    {"aio", WIRE_TYPE_STRING, false, .choices = "threads|native|io_uring", VM,
+     .help = "how QEMU reads and writes it"},
+    {"serial", WIRE_TYPE_STRING, false, 1, 36, VM, .help = "its serial number"},
+    {"read_bps", WIRE_TYPE_BYTES, false, 1, TIB, VM, .help = "a limit, per second"},
+    {"write_bps", WIRE_TYPE_BYTES, false, 1, TIB, VM, .help = "a limit, per second"},
+    {"read_iops", WIRE_TYPE_INTEGER, false, 1, G_MAXINT32, VM, .help = "a limit, per second"},
+    {"write_iops", WIRE_TYPE_INTEGER, false, 1, G_MAXINT32, VM, .help = "a limit, per second"},
+    {"shareable", WIRE_TYPE_BOOLEAN, false, VM, .help = "other VMs use it too; only read"},
+    END_OF_PARAMETERS};
+
+const WireParameter wire_spec_nic[] = {
+    {"index", WIRE_TYPE_INTEGER, false, 0, 31, .help = "1 for net1; there may be gaps"},
+#include "backend/wire/methods/card_fields.inc"
+    {"queues", WIRE_TYPE_INTEGER, false, 1, 64, VM, .help = "of a virtio NIC"},
+    {"ifname", WIRE_TYPE_STRING, false, 1, 15, CT, .help = "its name inside; default: eth1"},
+    {"connection", WIRE_TYPE_STRING, false, .help = "bridge, network, veth, ...; only read"},
+    {"network", WIRE_TYPE_STRING, false, VM, .help = "libvirt's network; only read"},
+    END_OF_PARAMETERS};
+
+/* All are only read. */
+const WireParameter wire_spec_device[] = {
+    {"kind", WIRE_TYPE_STRING, false, .help = "pci, usb, mdev, scsi or filesystem"},
+    {"source", WIRE_TYPE_STRING, false, .help = "its address or path on the node"},
+    {"target", WIRE_TYPE_STRING, false, .help = "a file system's tag"},
+    {"managed", WIRE_TYPE_BOOLEAN, false, .help = "libvirt takes it from the node's driver"},
+    END_OF_PARAMETERS};

@@ -1,5 +1,6 @@
-/* The fields that guest.create and guest.configure have in common: rows of WireParameter. The drivers
- * of guests have a row for each that a definition shows (backend/guest/kvm/fields.c, lxc/fields.c). */
+/* The fields that guest.create, guest.configure and a spec have in common: rows of WireParameter.
+ * Each has a line in backend/guest/kvm/spec.c and lxc/spec.c. With SPEC, those are left out that a
+ * spec has in another form. */
     {"sockets", WIRE_TYPE_INTEGER, false, 1, 8, .page = "CPU and memory", .label = "Sockets",
      .when = "type=vm", .initial = "1", .help = "the number of CPU sockets"},
     {"cores", WIRE_TYPE_INTEGER, false, 1, 512, .label = "Cores", .initial = "1",
@@ -10,8 +11,10 @@
      .initial = "x86-64-v2-AES",
      .help =
          "x86-64-v2-AES (can migrate to nearly any node), host, or a libvirt CPU model"},
+#ifndef SPEC
     {"cpulimit", WIRE_TYPE_INTEGER, false, 0, 512, .label = "CPU limit", .initial = "0",
      .unit = "CPUs", .help = "the most CPU time the guest may use, in node CPUs; 0: no limit"},
+#endif
     {"cpuunits", WIRE_TYPE_INTEGER, false, 1, 10000, .label = "CPU units", .initial = "100",
      .help = "the guest's relative weight when CPU time is scarce"},
     {"memory", WIRE_TYPE_BYTES, false, 16 * MIB, 16 * TIB, .label = "Memory", .initial = "2G",
@@ -50,7 +53,9 @@
     {"nesting", WIRE_TYPE_BOOLEAN, false, .label = "Nesting", .when = "type=ct",
      .initial = "true", .help = "allow containers inside this one; systemd needs this too"},
 
+#ifndef SPEC
 #include "backend/wire/methods/card_fields.inc"
+#endif
     {"nameserver", WIRE_TYPE_STRING, false, 1, 255, .label = "DNS servers", .names = WIRE_NAMES_SERVERS,
      .help = "DNS server addresses, separated by spaces"},
     {"searchdomain", WIRE_TYPE_STRING, false, 1, 255, .label = "DNS domain",

@@ -1,0 +1,423 @@
+/* Disks, NICs, the node's devices and the boot order in libvirt's XML: see spec.h. */
+#include "backend/guest/kvm/disk.h"
+#include "backend/guest/kvm/spec_row.h"
+#include "backend/storage/credentials.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+
+enum { DISKS_PER_CONTROLLER = 7 /* as libvirt places SCSI disks */ };
+
+#define DISK(member) GUEST_FIELD(GuestDiskSpec, member)
+static const KvmRow disk_rows[] = {
+    {DISK(name), "target", "dev"},
+    {DISK(bus), "target", "bus"},
+    {DISK(readonly), "readonly", .form = KVM_PRESENT},
+    {DISK(shareable), "shareable", .form = KVM_PRESENT},
+    {DISK(cache), "driver", "cache"},
+    {DISK(discard), "driver", "discard", .yes = "unmap", .no = "ignore"},
+    {DISK(aio), "driver", "io"},
+    {DISK(ssd), "target", "rotation_rate", .yes = "1"},
+    {DISK(serial), "serial"},
+    {DISK(read_bps), "iotune/read_bytes_sec"},
+    {DISK(write_bps), "iotune/write_bytes_sec"},
+    {DISK(read_iops), "iotune/read_iops_sec"},
+    {DISK(write_iops), "iotune/write_iops_sec"},
+    {{NULL}},
+};
+
+#define NIC(member) GUEST_FIELD(GuestNicSpec, member)
+static const KvmRow nic_rows[] = {
+    {NIC(connection), "", "type"},
+    {NIC(network), "source", "network"},
+    {NIC(bridge), "source", "bridge"},
+    {NIC(model), "model", "type"},
+    {NIC(mac), "mac", "address"},
+    {NIC(vlan), "vlan/tag", "id"},
+    {NIC(mtu), "mtu", "size"},
+    {NIC(queues), "driver", "queues"},
+    {NIC(rate), "bandwidth/inbound", "average", KVM_MEGABYTES},
+    {NIC(rate), "bandwidth/outbound", "average", KVM_MEGABYTES},
+    {NIC(disconnect), "link", "state", .yes = "down", .no = "up"},
+    {{NULL}},
+};
+
+static const char *attribute_at(xmlNode *node, const char *path, const char *name)
+{
+    return kvm_xml_attribute(kvm_edit_find(node, path), name);
+}
+
+/* What follows ua- in its alias, or NULL. */
+static const char *label_of(xmlNode *device)
+{
+    const char *alias = attribute_at(device, "alias", "name");
+    return alias && g_str_has_prefix(alias, KVM_ALIAS_PREFIX) ? alias + strlen(KVM_ALIAS_PREFIX)
+                                                              : NULL;
+}
+
+static void write_label(xmlNode *device, const char *label)
+{
+    g_autofree char *alias = g_strconcat(KVM_ALIAS_PREFIX, label, NULL);
+    kvm_edit_remove(device, "alias", NULL, NULL);
+    if (label)
+        (void)kvm_edit_add(device, "alias", "name", alias, NULL);
+}
+
+/* The elements by their NICs' indexes. */
+static void find_nics(xmlNode *domain, xmlNode *nics[GUEST_NICS_MAX])
+{
+    xmlNode *first = kvm_edit_find(domain, "devices/interface");
+    memset(nics, 0, sizeof(xmlNode *[GUEST_NICS_MAX]));
+    for (xmlNode *nic = first; nic; nic = kvm_edit_next(nic)) {
+        int index = guest_nic_index(label_of(nic));
+        if (index >= 0 && !nics[index])
+            nics[index] = nic;
+    }
+    int place = 0;
+    for (xmlNode *nic = first; nic; nic = kvm_edit_next(nic), place++) {
+        int index = guest_nic_index(label_of(nic));
+        if (index >= 0 && nics[index] == nic)
+            continue;
+        for (index = place; index < GUEST_NICS_MAX && nics[index];)
+            index++;
+        if (index < GUEST_NICS_MAX)
+            nics[index] = nic;
+    }
+}
+
+/* ---- reading ---- */
+
+/* The first of these attributes that its <source> has. */
+static const char *source_of(xmlNode *device, const char *const *names)
+{
+    while (*names && !attribute_at(device, "source", *names))
+        names++;
+    return *names ? attribute_at(device, "source", *names) : NULL;
+}
+
+static gint64 boot_order_of(xmlNode *device)
+{
+    guint64 order = 0;
+    (void)kvm_xml_number(attribute_at(device, "boot", "order"), &order);
+    return (gint64)MIN(order, G_MAXINT32);
+}
+
+/* As the RBD driver tells it. libvirt takes <auth> in either place. */
+static json_t *network_of(xmlNode *disk)
+{
+    const char *usage = kvm_disk_secret(disk),
+               *user = attribute_at(disk, "source/auth", "username");
+    gboolean ours = usage && g_str_has_prefix(usage, STORAGE_CREDENTIAL_USAGE);
+    return json_pack("{s:s,s:s*,s:s*,s:s*,s:s*}", "protocol",
+                     attribute_at(disk, "source", "protocol"), "name",
+                     attribute_at(disk, "source", "name"), "config",
+                     attribute_at(disk, "source/config", "file"), "user",
+                     user ? user : attribute_at(disk, "auth", "username"), "credential",
+                     ours ? usage + strlen(STORAGE_CREDENTIAL_USAGE) : NULL);
+}
+
+/* Of a <disk> or a <backingStore>. */
+static void read_source(xmlNode *element, const char *format, GuestSpec *spec,
+                        GuestDiskSpec *disk)
+{
+    static const char *const paths[] = {"file", "dev", "dir", NULL};
+    g_auto(StorageAddress)
+        address = {.path = g_strdup(source_of(element, paths)),
+                   .format = g_strcmp0(format, "qcow2") == 0 ? STORAGE_QCOW2 : STORAGE_RAW};
+    disk->format = guest_spec_keep(spec, format);
+    disk->type = guest_spec_keep(spec, kvm_xml_attribute(element, "type"));
+    disk->pool = guest_spec_keep(spec, attribute_at(element, "source", "pool"));
+    if (attribute_at(element, "source", "protocol")) {
+        address.kind = STORAGE_AT_NETWORK;
+        address.network = network_of(element);
+    } else if (g_strcmp0(disk->type, "block") == 0) {
+        address.kind = STORAGE_AT_BLOCK;
+    }
+    guest_spec_set_address(spec, disk, &address);
+    if (!disk->source)
+        disk->volume = disk->source =
+            guest_spec_keep(spec, attribute_at(element, "source", "volume"));
+    /* An empty element ends the chain. */
+    xmlNode *below = kvm_edit_find(element, "backingStore");
+    if (!kvm_xml_child(below, "source"))
+        return;
+    disk->backing = guest_spec_take(spec, g_new0(GuestDiskSpec, 1));
+    read_source(below, attribute_at(below, "format", "type"), spec, disk->backing);
+}
+
+static void read_disk(xmlNode *element, GuestSpec *spec)
+{
+    GuestDiskSpec *disk = guest_spec_add_disk(spec);
+    const char *device = kvm_xml_attribute(element, "device");
+    kvm_rows_read(disk_rows, element, spec, disk);
+    read_source(element, attribute_at(element, "driver", "type"), spec, disk);
+    disk->device = guest_spec_keep(spec, device ? device : "disk");
+    disk->seed = g_strcmp0(attribute_at(element, "alias", "name"), KVM_SEED_ALIAS) == 0;
+    disk->cdrom = !disk->seed &&
+                  (g_str_equal(disk->device, "cdrom") || g_str_equal(disk->device, "floppy"));
+    disk->own = disk->seed || (!disk->readonly && g_str_equal(disk->device, "disk"));
+    disk->label = disk->seed ? NULL : guest_spec_keep(spec, label_of(element));
+    disk->boot_order = boot_order_of(element);
+}
+
+static void read_nic(xmlNode *element, int index, GuestSpec *spec)
+{
+    static const char *const sources[] = {"dev", "name", "path", "network", "bridge", NULL};
+    GuestNicSpec *nic = guest_spec_add_nic(spec, index);
+    kvm_rows_read(nic_rows, element, spec, nic);
+    nic->source = guest_spec_keep(spec, source_of(element, sources));
+    nic->tap = guest_spec_keep(spec, attribute_at(element, "target", "dev"));
+    nic->boot_order = boot_order_of(element);
+}
+
+/* 0000:01:00.0 of a PCI device, vendor:product of a USB device, or a mediated one's UUID. */
+static char *host_address(xmlNode *hostdev)
+{
+    static const char *const names[] = {"domain", "bus", "slot", "function"};
+    guint numbers[G_N_ELEMENTS(names)], count = 0;
+    for (const char *text; count < G_N_ELEMENTS(names) &&
+                           (text = attribute_at(hostdev, "source/address", names[count]));)
+        numbers[count++] = (guint)g_ascii_strtoull(text, NULL, 0);
+    if (count == G_N_ELEMENTS(names))
+        return g_strdup_printf("%04x:%02x:%02x.%x", numbers[0], numbers[1], numbers[2],
+                               numbers[3]);
+    if (attribute_at(hostdev, "source/vendor", "id"))
+        return g_strconcat(attribute_at(hostdev, "source/vendor", "id"), ":",
+                           attribute_at(hostdev, "source/product", "id"), NULL);
+    return g_strdup(attribute_at(hostdev, "source/address", "uuid"));
+}
+
+static void read_device(xmlNode *element, GuestSpec *spec)
+{
+    static const char *const sources[] = {"file", "dev", "dir", "name", "volume", NULL};
+    GuestDeviceSpec *device = guest_spec_add_device(spec);
+    gboolean shared = xmlStrEqual(element->name, BAD_CAST "filesystem");
+    device->kind =
+        shared ? "filesystem" : guest_spec_keep(spec, kvm_xml_attribute(element, "type"));
+    device->source = guest_spec_take(spec, shared ? g_strdup(source_of(element, sources))
+                                                  : host_address(element));
+    device->target = guest_spec_keep(spec, attribute_at(element, "target", "dir"));
+    device->managed = g_strcmp0(kvm_xml_attribute(element, "managed"), "yes") == 0;
+}
+
+void kvm_devices_read_spec(xmlNode *domain, GuestSpec *spec)
+{
+    xmlNode *nics[GUEST_NICS_MAX];
+    xmlNode *one = xmlFirstElementChild(kvm_edit_find(domain, "devices"));
+    for (; one; one = xmlNextElementSibling(one))
+        if (xmlStrEqual(one->name, BAD_CAST "disk"))
+            read_disk(one, spec);
+        else if (xmlStrEqual(one->name, BAD_CAST "hostdev") ||
+                 xmlStrEqual(one->name, BAD_CAST "filesystem"))
+            read_device(one, spec);
+    find_nics(domain, nics);
+    for (int index = 0; index < GUEST_NICS_MAX; index++)
+        if (nics[index])
+            read_nic(nics[index], index, spec);
+}
+
+/* ---- disks ---- */
+
+/* sda is 0, sdz 25, sdaa 26. */
+static int place_of(const char *name)
+{
+    int place = 0;
+    for (size_t i = 2; i < MIN(strlen(name), 4); i++)
+        place = place * 26 + CLAMP(name[i], 'a', 'z') - 'a' + 1;
+    return place - 1;
+}
+
+/* That of the first disk, for which the system inside has a driver. Every installer knows a
+ * drive on SATA, which cannot be plugged in; Debian's kernel for clouds does not. */
+static const char *usual_bus(const GuestSpec *spec, const GuestDiskSpec *disk, gboolean runs)
+{
+    if (disk->cdrom || disk->seed)
+        return disk->cdrom && !runs ? "sata" : "scsi";
+    const GuestDiskSpec *first = spec->disks;
+    while (first && (first->readonly || !first->bus))
+        first = first->next;
+    return first ? first->bus : "scsi";
+}
+
+void kvm_spec_name_disks(GuestSpec *spec, const GuestSpec *old, const GuestSpec *running)
+{
+    for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        if (!disk->bus && !guest_spec_disk(old, disk->name))
+            disk->bus = usual_bus(spec, disk, running != NULL);
+        for (int place = 0; !disk->name; place++) {
+            const char *prefix = g_str_equal(disk->bus, "virtio") ? "vd"
+                                 : g_str_equal(disk->bus, "ide")  ? "hd"
+                                                                  : "sd";
+            g_autofree char *name =
+                place < 26
+                    ? g_strdup_printf("%s%c", prefix, 'a' + place)
+                    : g_strdup_printf("%s%c%c", prefix, 'a' + place / 26 - 1, 'a' + place % 26);
+            if (!guest_spec_disk(spec, name) && !guest_spec_disk(old, name) &&
+                !guest_spec_disk(running, name))
+                disk->name = guest_spec_keep(spec, name);
+        }
+    }
+}
+
+/* By itself libvirt would add controllers for which cloud images have no driver. */
+static void add_controllers(xmlNode *devices, const GuestSpec *spec, const char *name)
+{
+    int count = 0;
+    for (xmlNode *one = kvm_edit_find(devices, "controller"); one; one = kvm_edit_next(one))
+        count += g_strcmp0(kvm_xml_attribute(one, "type"), "scsi") == 0;
+    const char *model = spec->scsi_controller ? spec->scsi_controller : "virtio-scsi";
+    for (; count <= place_of(name) / DISKS_PER_CONTROLLER; count++) {
+        xmlNode *added =
+            kvm_edit_add(devices, "controller", "type", "scsi", "model", model, NULL);
+        if (spec->iothread && g_str_equal(model, "virtio-scsi"))
+            (void)kvm_edit_add(added, "driver", "iothread", "1", NULL);
+    }
+}
+
+static xmlNode *add_disk(xmlNode *devices, const GuestSpec *spec, const GuestDiskSpec *disk)
+{
+    gboolean threaded = spec->iothread && g_str_equal(disk->bus, "virtio");
+    xmlNode *element = kvm_edit_add(devices, "disk", "device",
+                                    disk->cdrom || disk->seed ? "cdrom" : "disk", NULL);
+    (void)kvm_edit_add(element, "driver", "name", "qemu", "iothread", threaded ? "1" : NULL,
+                       NULL);
+    if (disk->seed)
+        (void)kvm_edit_add(element, "alias", "name", KVM_SEED_ALIAS, NULL);
+    if (g_str_equal(disk->bus, "scsi"))
+        add_controllers(devices, spec, disk->name);
+    return element;
+}
+
+static void write_disks(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec)
+{
+    const GuestDiskSpec none = {0};
+    for (const GuestDiskSpec *disk = old->disks; disk; disk = disk->next) {
+        const GuestDiskSpec *after = guest_spec_disk(spec, disk->name);
+        if (disk->name && (!after || !g_str_equal(after->name, disk->name)))
+            kvm_edit_drop(kvm_disk_find(domain->doc, disk->name));
+    }
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        xmlNode *element = kvm_disk_find(domain->doc, disk->name);
+        const GuestDiskSpec *before = element ? guest_spec_disk(old, disk->name) : &none;
+        if (!element)
+            element = add_disk(kvm_edit_element(domain, "devices"), spec, disk);
+        if (before == &none || g_strcmp0(before->source, disk->source) != 0)
+            kvm_disk_replace_source(element, disk->source ? &disk->address : NULL);
+        if (g_strcmp0(before->label, disk->label) != 0)
+            write_label(element, disk->label);
+        kvm_rows_write(disk_rows, &guest_spec_part_disk, element, before, disk);
+    }
+}
+
+/* ---- NICs ---- */
+
+void kvm_spec_write_nic(xmlNode *element, const GuestNicSpec *old, const GuestNicSpec *nic)
+{
+    if (g_strcmp0(old->bridge, nic->bridge) != 0) {
+        kvm_edit_attribute(element, "type", "bridge");
+        kvm_edit_remove(element, "source", NULL, NULL);
+    }
+    kvm_rows_write(nic_rows, &guest_spec_part_nic, element, old, nic);
+}
+
+static void write_nics(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec)
+{
+    xmlNode *left[GUEST_NICS_MAX], *nics[GUEST_NICS_MAX] = {0};
+    find_nics(domain, left);
+    for (int index = 0; index < GUEST_NICS_MAX; index++) {
+        const GuestNicSpec *nic = guest_spec_nic(spec, index);
+        const GuestNicSpec *before = nic ? guest_spec_nic_before(old, spec, nic) : NULL;
+        if (before && left[before->index]) {
+            nics[index] = g_steal_pointer(&left[before->index]);
+            kvm_spec_write_nic(nics[index], before, nic);
+        } else if (nic) {
+            nics[index] = kvm_edit_add(kvm_edit_element(domain, "devices"), "interface", NULL);
+            kvm_spec_write_nic(nics[index], &(const GuestNicSpec){0}, nic);
+        }
+    }
+    for (int index = 0; index < GUEST_NICS_MAX; index++)
+        kvm_edit_drop(left[index]);
+    for (int index = 0; index < GUEST_NICS_MAX; index++) {
+        int place = 0, named = guest_nic_index(label_of(nics[index]));
+        for (xmlNode *one = kvm_edit_find(domain, "devices/interface");
+             one && one != nics[index]; one = kvm_edit_next(one))
+            place++;
+        g_autofree char *label = g_strdup_printf("net%d", index);
+        if (nics[index] && (named >= 0 ? named : place) != index)
+            write_label(nics[index], place == index ? NULL : label);
+    }
+}
+
+void kvm_devices_write_spec(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec)
+{
+    write_disks(domain, old, spec);
+    write_nics(domain, old, spec);
+}
+
+/* ---- the boot order ---- */
+
+/* Adds the device with the lowest order above this one, and returns its order; 0: none. */
+static gint64 add_next(const GuestSpec *spec, gint64 above, json_t *names)
+{
+    const GuestDiskSpec *first = NULL;
+    const GuestNicSpec *nic = NULL;
+    for (const GuestDiskSpec *one = spec->disks; one; one = one->next)
+        if (one->name && one->boot_order > above &&
+            (!first || one->boot_order < first->boot_order))
+            first = one;
+    for (const GuestNicSpec *one = spec->nics; one; one = one->next)
+        if (one->boot_order > above && (!nic || one->boot_order < nic->boot_order))
+            nic = one;
+    if (nic && (!first || nic->boot_order < first->boot_order)) {
+        json_array_append_new(names, json_sprintf("net%d", (int)nic->index));
+        return nic->boot_order;
+    }
+    if (first)
+        json_array_append_new(names, wire_string(first->name));
+    return first ? first->boot_order : 0;
+}
+
+/* <os><boot dev='hd'/> means the first device of that kind. */
+static void add_first(const GuestSpec *spec, const char *kind, json_t *names)
+{
+    const GuestDiskSpec *disk = spec->disks;
+    const char *device = g_strcmp0(kind, "hd") == 0 ? "disk" : kind;
+    while (disk && (!disk->name || g_strcmp0(disk->device, device) != 0))
+        disk = disk->next;
+    if (disk)
+        json_array_append_new(names, wire_string(disk->name));
+    else if (spec->nics && g_strcmp0(kind, "network") == 0)
+        json_array_append_new(names, json_sprintf("net%d", (int)spec->nics->index));
+}
+
+void kvm_boot_read(xmlNode *domain, GuestSpec *spec)
+{
+    json_t *names = guest_spec_take_json(spec, json_array());
+    for (gint64 order = add_next(spec, 0, names); order > 0;)
+        order = add_next(spec, order, names);
+    for (xmlNode *kind = kvm_edit_find(domain, "os/boot"); kind; kind = kvm_edit_next(kind))
+        add_first(spec, kvm_xml_attribute(kind, "dev"), names);
+    GUEST_SET(spec, boot, wire_strings(names));
+}
+
+/* libvirt takes an order of devices or one of kinds of devices, and not both. */
+void kvm_boot_write(xmlNode *domain, const GuestSpec *spec)
+{
+    xmlNode *nics[GUEST_NICS_MAX];
+    xmlNode *device = xmlFirstElementChild(kvm_edit_find(domain, "devices"));
+    const char *name;
+    for (; device; device = xmlNextElementSibling(device))
+        kvm_edit_remove(device, "boot", NULL, NULL);
+    kvm_edit_remove(kvm_edit_find(domain, "os"), "boot", NULL, NULL);
+    find_nics(domain, nics);
+    for (gsize i = 0; (name = wire_strings_at(spec->boot, i)); i++) {
+        g_autofree char *order = g_strdup_printf("%zu", i + 1);
+        const GuestDiskSpec *disk = guest_spec_disk(spec, name);
+        int index = guest_nic_index(name);
+        device = index >= 0 ? nics[index]
+                 : disk     ? kvm_disk_find(domain->doc, disk->name)
+                            : NULL;
+        if (device && !kvm_xml_child(device, "boot"))
+            (void)kvm_edit_add(device, "boot", "order", order, NULL);
+    }
+}

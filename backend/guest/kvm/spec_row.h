@@ -1,0 +1,33 @@
+/* guest/kvm/spec_row - where a field of a spec stands in libvirt's XML. For kvm/spec*.c only.
+ */
+#pragma once
+
+#include "backend/guest/kvm/spec.h"
+
+typedef enum {
+    KVM_PLAIN,     /* a text, a number, or a switch in the words yes and no */
+    KVM_PRESENT,   /* a switch: the element is there */
+    KVM_MEGABYTES, /* libvirt counts KiB */
+} KvmForm;
+
+typedef struct {
+    WireMember field;             /* without a name: the end of the table */
+    const char *path, *attribute; /* see edit.h; without an attribute, the element's text */
+    KvmForm form;
+    const char *yes, *no; /* NULL: no attribute */
+    /* For a field of the guest that is more than that. */
+    void (*read)(xmlNode *domain, GuestSpec *spec);
+    void (*write)(xmlNode *domain, const GuestSpec *spec);
+} KvmRow;
+
+/* object: the spec, or its disk or NIC that the element stands for. */
+void kvm_rows_read(const KvmRow *rows, xmlNode *element, GuestSpec *spec, void *object);
+/* Those that differ from old and are not only read, in the order of the rows. */
+void kvm_rows_write(const KvmRow *rows, const GuestSpecPart *part, xmlNode *element,
+                    const void *old, const void *object);
+
+/* spec_devices.c */
+void kvm_devices_read_spec(xmlNode *domain, GuestSpec *spec);
+void kvm_devices_write_spec(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec);
+void kvm_boot_read(xmlNode *domain, GuestSpec *spec);
+void kvm_boot_write(xmlNode *domain, const GuestSpec *spec);
