@@ -1,9 +1,13 @@
+# Without libvirt and LXC, for whoever only describes guests.
+spec_lib = static_library('spec', 'fields.c', 'spec.c', 'spec_check.c',
+  include_directories: root_inc, dependencies: wire)
+spec = declare_dependency(link_with: spec_lib, dependencies: wire)
+
 guest_sources = files(
   'cloud_init.c',
   'backup.c',
   'disks.c',
   'drivers.c',
-  'fields.c',
   'file.c',
   'guard.c',
   'move_offer.c',
@@ -13,7 +17,7 @@ guest_sources = files(
 )
 subdir('kvm')
 subdir('lxc')
-guest_deps = [wire, job, proc, storage, backup, threads, libm, dependency('lxc'),
+guest_deps = [wire, spec, job, proc, storage, backup, threads, libm, dependency('lxc'),
   dependency('libvirt'), dependency('libvirt-qemu'), dependency('libxml-2.0')]
 guest_lib = static_library('guest', guest_sources, include_directories: root_inc,
   dependencies: guest_deps)

@@ -32,6 +32,7 @@ if build_agent
     ['proxmox', [proxmox]],
     ['rate', [agent]],
     ['replica', [store]],
+    ['spec', [guest]],
     ['storage', [storage]],
     ['storage_dir', [storage]],
     ['store', [store]], ['store_content', [store]], ['store_group', [agent]], ['store_stream', [store]],

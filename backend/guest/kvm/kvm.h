@@ -99,6 +99,10 @@ gboolean kvm_recover(const GuestSettings *settings, const char *native, GuestAct
                      const json_t *note, const Job *job, char **outcome, GError **error);
 gboolean kvm_create(const GuestSettings *settings, const GuestWish *wish, const Job *job,
                     GError **error);
+GuestSpec *kvm_spec(const GuestSettings *settings, const char *native, gboolean saved,
+                    GError **error);
+char *kvm_spec_definition(const GuestSettings *settings, GuestSpec *spec, const Job *job,
+                          GError **error);
 json_t *kvm_fields(const GuestSettings *settings, const char *native, gboolean saved,
                    GError **error);
 gboolean kvm_volumes(const GuestSettings *settings, const char *native, GuestVolumeFound found,

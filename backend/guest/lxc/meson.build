@@ -33,6 +33,7 @@ guest_sources += files(
   'rootfs.c',
   'scan.c',
   'snapshot.c',
+  'spec.c',
   'stream.c',
   'unpack.c',
   'watched.c',

@@ -1,6 +1,7 @@
 /* generate DIRECTORY/NOUN.h... - writes the parameters of each noun's methods as structs
- * (backend/wire/struct.h). Runs when Gantry is built. */
-#include "backend/wire/method.h"
+ * (backend/wire/struct.h), and into spec.h the members of a guest's spec. Runs when Gantry is
+ * built. */
+#include "backend/wire/spec_rows.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -33,15 +34,21 @@ static gboolean is_reserved(const char *name)
     return g_strv_contains(words, name);
 }
 
+static void append_members(GString *header, const char *macro, const WireParameter *rows)
+{
+    g_string_append_printf(header, "\n#define %s(X)", macro);
+    for (const WireParameter *row = rows; row->name; row++)
+        g_string_append_printf(header, " \\\n    X(%s, %s%s)", member_type(row->type),
+                               row->name, is_reserved(row->name) ? "_" : "");
+    g_string_append_c(header, '\n');
+}
+
 static void append_struct(GString *header, const WireMethod *method)
 {
     g_autofree char *name = g_strdelimit(g_strconcat(method->name, "_params", NULL), ".", '_');
     g_autofree char *macro = g_ascii_strup(name, -1);
-    g_string_append_printf(header, "\n#define %s(X)", macro);
-    for (const WireParameter *parameter = method->parameters; parameter->name; parameter++)
-        g_string_append_printf(header, " \\\n    X(%s, %s%s)", member_type(parameter->type),
-                               parameter->name, is_reserved(parameter->name) ? "_" : "");
-    g_string_append(header, "\nWIRE_STRUCT(");
+    append_members(header, macro, method->parameters);
+    g_string_append(header, "WIRE_STRUCT(");
     for (const char *letter = name; *letter; letter++)
         if (*letter != '_')
             g_string_append_c(header, letter == name || letter[-1] == '_'
@@ -62,6 +69,12 @@ static gboolean write_header(const char *path, GError **error)
         if (strcspn(method->name, ".") == length && strncmp(method->name, file, length) == 0 &&
             method->parameters && method->parameters->name)
             append_struct(header, method);
+    if (g_str_equal(file, "spec.h")) {
+        append_members(header, "SPEC_GUEST_FIELDS", wire_spec_guest);
+        append_members(header, "SPEC_DISK_FIELDS", wire_spec_disk);
+        append_members(header, "SPEC_NIC_FIELDS", wire_spec_nic);
+        append_members(header, "SPEC_DEVICE_FIELDS", wire_spec_device);
+    }
     if (g_file_get_contents(path, &before, NULL, NULL) && g_str_equal(before, header->str))
         return TRUE;
     return g_file_set_contents(path, header->str, -1, error);
