@@ -50,13 +50,11 @@ static gboolean others_carry(const Request *request, guint link, GError **error)
     return TRUE;
 }
 
-static gboolean is_given(const json_t *words, const char *name)
+static gboolean is_given(WireStrings list, const char *name)
 {
-    size_t index, length = strlen(name);
-    const json_t *word;
-    json_array_foreach(words, index, word)
-    {
-        const char *text = json_string_value(word);
+    size_t length = strlen(name);
+    const char *text;
+    for (gsize i = 0; (text = wire_strings_at(list, i)); i++) {
         if (strncmp(text, name, length) == 0 && text[length] == '=')
             return TRUE;
     }
@@ -75,11 +73,13 @@ static gboolean is_connected(const MembershipNode *node, guint link)
 
 /* All members must be connected over the link afterwards, or it is taken back: who is not now,
  * and gets no other address, will not be then. When this node gets one, nothing can be said. */
-static gboolean connects_the_rest(const Request *request, guint link, GError **error)
+static gboolean connects_the_rest(const Request *request, const ClusterAddressParams *params,
+                                  GError **error)
 {
     const MembershipView *view = cluster_view_of(request);
-    const json_t *also = json_object_get(request->params, "also");
-    const char *name = cluster_asked(request, "node");
+    const WireStrings also = params->also;
+    const char *name = params->node;
+    guint link = (guint)params->link;
     g_autoptr(GString) missing = g_string_new(NULL);
     if (g_str_equal(name, request->agent->node) || is_given(also, request->agent->node))
         return TRUE;
@@ -99,34 +99,28 @@ static gboolean connects_the_rest(const Request *request, guint link, GError **e
 }
 
 /* Each for a node of its own. */
-static gboolean names_known_nodes(const Request *request, GError **error)
+static gboolean names_known_nodes(const Request *request, WireStrings also, GError **error)
 {
-    const json_t *also = json_object_get(request->params, "also");
-    size_t index;
-    const json_t *word;
-    json_array_foreach(also, index, word)
-    {
-        g_auto(GStrv) halves = g_strsplit(json_string_value(word), "=", 2);
+    const char *word;
+    for (gsize i = 0; (word = wire_strings_at(also, i)); i++) {
+        g_auto(GStrv) halves = g_strsplit(word, "=", 2);
         g_autoptr(CorosyncNode) node =
             halves[0] ? corosync_conf_node(cluster_conf_of(request), halves[0]) : NULL;
         if (node && halves[1] && corosync_address_is_valid(halves[1]))
             continue;
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "also",
-                               "\"%s\" is not NODE=ADDRESS with a node of this cluster",
-                               json_string_value(word));
+                               "\"%s\" is not NODE=ADDRESS with a node of this cluster", word);
     }
     return TRUE;
 }
 
 /* Of a parameter that is a list of NODE=ADDRESS. Each node judges its own interfaces when the
  * change is proposed to it. */
-static gboolean all_reachable(const Request *request, const char *key, GError **error)
+static gboolean all_reachable(WireStrings list, const char *key, GError **error)
 {
-    size_t index;
-    const json_t *word;
-    json_array_foreach(json_object_get(request->params, key), index, word)
-    {
-        g_auto(GStrv) halves = g_strsplit(json_string_value(word), "=", 2);
+    const char *word;
+    for (gsize i = 0; (word = wire_strings_at(list, i)); i++) {
+        g_auto(GStrv) halves = g_strsplit(word, "=", 2);
         if (halves[0] && halves[1] &&
             !cluster_address_check(NULL, halves[0], halves[1], key, error))
             return FALSE;
@@ -149,9 +143,9 @@ static gboolean all_can_restore_link(const Request *request, GError **error)
 static void serve_address(Request *request)
 {
     GError *error = NULL;
-    const char *name = cluster_asked(request, "node");
-    const char *address = cluster_asked(request, "address");
-    guint link = (guint)wire_get_integer(request->params, "link", 0);
+    const ClusterAddressParams params = cluster_address_params(request->params);
+    const char *name = params.node, *address = params.address;
+    guint link = (guint)params.link;
     if (cluster_needs_quorum(request, &error) && all_can_restore_link(request, &error) &&
         needs_spare_link(request, link, &error) && others_carry(request, link, &error)) {
         g_autoptr(CorosyncNode) node = corosync_conf_node(cluster_conf_of(request), name);
@@ -165,25 +159,23 @@ static void serve_address(Request *request)
             wire_error_set_field(&error, WIRE_ERROR_STATE, "address",
                                  "%s has the address %s already", name, address);
         else if (cluster_address_check(NULL, name, address, "address", &error) &&
-                 names_known_nodes(request, &error) && all_reachable(request, "also", &error))
-            (void)connects_the_rest(request, link, &error);
+                 names_known_nodes(request, params.also, &error) &&
+                 all_reachable(params.also, "also", &error))
+            (void)connects_the_rest(request, &params, &error);
     }
     cluster_submit(request, request->params, name, error, cluster_on_submitted, request);
 }
 
 /* NODE=ADDRESS for each node, once. */
-static gboolean names_all_nodes(const Request *request, GError **error)
+static gboolean names_all_nodes(const Request *request, WireStrings list, GError **error)
 {
-    const json_t *list = json_object_get(request->params, "addresses");
     g_autoptr(GPtrArray) nodes = corosync_conf_nodes(cluster_conf_of(request));
     for (guint i = 0; i < nodes->len; i++) {
         const CorosyncNode *node = nodes->pdata[i];
-        size_t length = strlen(node->name), index;
+        size_t length = strlen(node->name);
         guint found = 0;
-        const json_t *word;
-        json_array_foreach(list, index, word)
-        {
-            const char *text = json_string_value(word);
+        const char *text;
+        for (gsize j = 0; (text = wire_strings_at(list, j)); j++) {
             found += strncmp(text, node->name, length) == 0 && text[length] == '=' &&
                              corosync_address_is_valid(text + length + 1)
                          ? 1
@@ -196,25 +188,26 @@ static gboolean names_all_nodes(const Request *request, GError **error)
             "every node needs one address on the new link, %s too: %s=ADDRESS", node->name,
             node->name);
     }
-    if (json_array_size(list) == nodes->len)
+    if (list.count == nodes->len)
         return TRUE;
     return wire_fail_field(error, WIRE_ERROR_PARAMS, "addresses",
                            "the cluster has %u nodes, but %zu addresses are given", nodes->len,
-                           json_array_size(list));
+                           list.count);
 }
 
 static void serve_link_add(Request *request)
 {
     GError *error = NULL;
-    if (cluster_needs_quorum(request, &error) && names_all_nodes(request, &error))
-        (void)all_reachable(request, "addresses", &error);
+    const WireStrings addresses = cluster_link_add_params(request->params).addresses;
+    if (cluster_needs_quorum(request, &error) && names_all_nodes(request, addresses, &error))
+        (void)all_reachable(addresses, "addresses", &error);
     cluster_submit(request, request->params, "link", error, cluster_on_submitted, request);
 }
 
 static void serve_link_remove(Request *request)
 {
     GError *error = NULL;
-    guint link = (guint)wire_get_integer(request->params, "link", 0);
+    guint link = (guint)cluster_link_remove_params(request->params).link;
     if (cluster_needs_quorum(request, &error) && needs_spare_link(request, link, &error))
         (void)others_carry(request, link, &error);
     cluster_submit(request, request->params, "link", error, cluster_on_submitted, request);
@@ -225,7 +218,7 @@ static void serve_link_remove(Request *request)
 static void serve_rename(Request *request)
 {
     GError *error = NULL;
-    const char *name = cluster_asked(request, "name");
+    const char *name = cluster_rename_params(request->params).name;
     if (cluster_needs_quorum(request, &error)) {
         const CorosyncText *conf = cluster_conf_of(request);
         g_autoptr(CorosyncQuorumDevice) device = corosync_quorum_device_read(conf);

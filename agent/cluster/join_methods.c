@@ -125,10 +125,10 @@ static gboolean is_at(const CorosyncNode *node, const char *address)
 }
 
 /* A node that is in the file already may join again, another machine of its name may not. */
-static gboolean needs_own_name(const Request *request, GError **error)
+static gboolean needs_own_name(const Request *request, const ClusterAddParams *params,
+                               GError **error)
 {
-    const char *name = cluster_asked(request, "node");
-    const char *address = cluster_asked(request, "link0");
+    const char *name = params->node, *address = params->link0;
     g_autoptr(CorosyncNode) known = corosync_conf_node(cluster_conf_of(request), name);
     const MembershipNode *seen = membership_view_named(cluster_view_of(request), name);
     if (g_str_equal(name, "localhost"))
@@ -157,14 +157,14 @@ static gboolean needs_own_name(const Request *request, GError **error)
 
 /* The joiner's interfaces are judged when it accepts. This node's are in doubt only while no
  * other node has ever reached it. */
-static gboolean needs_reachable_addresses(const Request *request, GError **error)
+static gboolean needs_reachable_addresses(const Request *request,
+                                          const ClusterAddParams *params, GError **error)
 {
     static const char *const keys[] = {"link0", "link1"};
     const CorosyncText *conf = cluster_conf_of(request);
     for (guint i = 0; i < G_N_ELEMENTS(keys); i++) {
-        const char *address = cluster_asked(request, keys[i]);
-        if (address && !cluster_address_check(NULL, cluster_asked(request, "node"), address,
-                                              keys[i], error))
+        const char *address = i == 0 ? params->link0 : params->link1;
+        if (address && !cluster_address_check(NULL, params->node, address, keys[i], error))
             return FALSE;
     }
     if (corosync_text_count(conf, "nodelist.node") > 1)
@@ -184,16 +184,18 @@ static gboolean needs_reachable_addresses(const Request *request, GError **error
 void cluster_serve_add(Request *request)
 {
     GError *error = NULL;
+    const ClusterAddParams params = cluster_add_params(request->params);
     if (!cluster_needs_quorum(request, &error) ||
         !cluster_needs_no_quorum_device(request, &error) || !needs_one_file(request, &error) ||
-        !needs_reachable_addresses(request, &error) || !needs_own_name(request, &error)) {
+        !needs_reachable_addresses(request, &params, &error) ||
+        !needs_own_name(request, &params, &error)) {
         request_fail(request, error);
         return;
     }
     Adding *adding = g_new0(Adding, 1);
-    adding->node = g_strdup(cluster_asked(request, "node"));
-    adding->links[0] = g_strdup(cluster_asked(request, "link0"));
-    adding->links[1] = g_strdup(cluster_asked(request, "link1"));
+    adding->node = g_strdup(params.node);
+    adding->links[0] = g_strdup(params.link0);
+    adding->links[1] = g_strdup(params.link1);
     adding->request = request;
     worker_submit(request->agent->workers, &(WorkerJob){.key = "corosync.conf",
                                                         .deadline = FILES_DEADLINE,
@@ -282,11 +284,12 @@ static gboolean names_this_node(const Request *request, const CorosyncText *conf
 void cluster_serve_accept(Request *request)
 {
     GError *error = NULL;
-    const char *text = cluster_asked(request, "config");
+    const ClusterAcceptParams params = cluster_accept_params(request->params);
+    const char *text = params.config;
     Accepting *accepting = g_new0(Accepting, 1);
     g_autoptr(CorosyncText) conf = corosync_conf_parse(text, strlen(text), &error);
     accepting->text = g_strdup(text);
-    accepting->key = g_base64_decode(cluster_asked(request, "key"), &accepting->size);
+    accepting->key = g_base64_decode(params.key, &accepting->size);
     if (!error && (accepting->size < COROSYNC_KEY_MIN || accepting->size > COROSYNC_KEY_MAX))
         wire_error_set_field(&error, WIRE_ERROR_PARAMS, "key", "this is no key of corosync's");
     if (!error && fits_present(request, conf, &error))

@@ -42,7 +42,7 @@ static void serve_accept(Request *request)
 {
     GError *error = NULL;
     gsize size = 0;
-    guchar *bytes = g_base64_decode(cluster_asked(request, "key"), &size);
+    guchar *bytes = g_base64_decode(cluster_key_accept_params(request->params).key, &size);
     g_autoptr(GBytes) key = g_bytes_new_take(bytes, size);
     if (size < COROSYNC_KEY_MIN || size > COROSYNC_KEY_MAX)
         wire_error_set_field(&error, WIRE_ERROR_PARAMS, "key", "this is no key of corosync's");

@@ -6,15 +6,11 @@
 #include "agent/cluster/recover.h"
 #include "agent/cluster/request.h"
 #include "agent/cluster/store.h"
+#include "agent/cluster/tasks.h"
 #include "agent/rpc/handlers.h"
 #include "agent/task/board.h"
 #include "backend/net/link.h"
 #include "backend/wire/error.h"
-
-const char *cluster_asked(const Request *request, const char *key)
-{
-    return wire_get_string(request->params, key, NULL);
-}
 
 const CorosyncText *cluster_conf_of(const Request *request)
 {
@@ -92,9 +88,9 @@ gboolean cluster_needs_quorum(const Request *request, GError **error)
         request->agent->node);
 }
 
-static gboolean needs_confirm(const Request *request, const char *name, GError **error)
+static gboolean needs_confirm(const char *confirm, const char *name, GError **error)
 {
-    if (g_strcmp0(cluster_asked(request, "confirm"), name) == 0)
+    if (g_strcmp0(confirm, name) == 0)
         return TRUE;
     return wire_fail_field(error, WIRE_ERROR_PARAMS, "confirm",
                            "to be sure, repeat the node's name: --confirm %s", name);
@@ -130,11 +126,12 @@ void cluster_submit(Request *request, const json_t *params, const char *name, GE
 
 /* ---- create ---- */
 
-static gboolean check_links(const Request *request, const GPtrArray *links, GError **error)
+static gboolean check_links(const Request *request, const ClusterCreateParams *params,
+                            const GPtrArray *links, GError **error)
 {
     static const char *const keys[] = {"link0", "link1"};
     for (guint i = 0; i < G_N_ELEMENTS(keys); i++) {
-        const char *address = cluster_asked(request, keys[i]);
+        const char *address = i == 0 ? params->link0 : params->link1;
         if (address &&
             !cluster_address_check(links, request->agent->node, address, keys[i], error))
             return FALSE;
@@ -148,19 +145,19 @@ static gboolean check_links(const Request *request, const GPtrArray *links, GErr
 /* Addresses that are given must be this node's; where none is, they are chosen. */
 static gboolean choose_links(const Request *request, json_t *params, GError **error)
 {
+    const ClusterCreateParams asked = cluster_create_params(request->params);
     g_autoptr(GPtrArray) links = net_links_read(error);
-    if (!links || !check_links(request, links, error))
+    if (!links || !check_links(request, &asked, links, error))
         return FALSE;
-    if (cluster_asked(request, "link0"))
+    if (asked.link0)
         return TRUE;
     g_auto(GStrv) own = cluster_addresses_choose(links, 2);
-    if (cluster_asked(request, "link1") || !own[0])
+    if (asked.link1 || !own[0])
         return wire_fail_field(
             error, WIRE_ERROR_PARAMS, "link0", "%s: give the address with --link0",
             own[0] ? "link1 alone is no link" : "this node has no address on a network");
-    json_object_set_new(params, "link0", wire_string(own[0]));
-    if (own[1])
-        json_object_set_new(params, "link1", wire_string(own[1]));
+    json_object_update_new(params, cluster_create_params_json(&(ClusterCreateParams){
+                                       .link0 = own[0], .link1 = own[1]}));
     return TRUE;
 }
 
@@ -168,7 +165,7 @@ static void serve_create(Request *request)
 {
     GError *error = NULL;
     g_autoptr(json_t) params = json_copy(request->params);
-    const char *name = cluster_asked(request, "name");
+    const char *name = cluster_create_params(request->params).name;
     if (!corosync_name_is_valid(name))
         wire_error_set_field(&error, WIRE_ERROR_PARAMS, "name",
                              "a cluster's name is 1 to 32 letters, digits, dots, dashes and "
@@ -184,7 +181,7 @@ static void serve_create(Request *request)
         (void)choose_links(request, params, &error);
     g_autofree char *store =
         g_strdup_printf("%" G_GUINT64_FORMAT, store_cluster(request->agent->store));
-    json_object_set_new(params, "store", wire_string(store));
+    json_object_update_new(params, cluster_founding_json(&(ClusterFounding){.store = store}));
     cluster_submit(request, params, name, error, cluster_on_submitted, request);
 }
 
@@ -193,8 +190,9 @@ static void serve_create(Request *request)
 static void serve_remove(Request *request)
 {
     GError *error = NULL;
-    const char *name = cluster_asked(request, "node");
-    if (needs_confirm(request, name, &error) && cluster_needs_quorum(request, &error)) {
+    const ClusterRemoveParams params = cluster_remove_params(request->params);
+    const char *name = params.node;
+    if (needs_confirm(params.confirm, name, &error) && cluster_needs_quorum(request, &error)) {
         const MembershipNode *node = membership_view_named(cluster_view_of(request), name);
         if (!node)
             wire_error_set_field(&error, WIRE_ERROR_NOT_FOUND, "node",
@@ -253,13 +251,13 @@ static void on_let_out(guint64 revision, const GError *error, gpointer user)
 static void serve_leave(Request *request)
 {
     GError *error = NULL;
-    gboolean alone = wire_get_boolean(request->params, "alone", FALSE);
+    const ClusterLeaveParams params = cluster_leave_params(request->params);
     if (needs_cluster(request, &error) &&
-        needs_confirm(request, request->agent->node, &error) && !alone &&
+        needs_confirm(params.confirm, request->agent->node, &error) && !params.alone &&
         cluster_needs_quorum(request, &error) &&
         cluster_part_may_leave(request->agent->cluster, &error))
         (void)rest_is_quorate(request, &error);
-    if (error || alone)
+    if (error || params.alone)
         submit_leave(request, error);
     else
         cluster_store_leave(cluster_part_store(request->agent->cluster), on_let_out, request);
@@ -270,40 +268,35 @@ static void serve_leave(Request *request)
 static void serve_resync(Request *request)
 {
     GError *error = NULL;
-    if (needs_confirm(request, request->agent->node, &error))
+    if (needs_confirm(cluster_resync_params(request->params).confirm, request->agent->node,
+                      &error))
         (void)store_resync(request->agent->store, &error);
     request_finish(request, error ? NULL : json_object(), error);
 }
 
 /* All nodes that are not seen must be named, and no other. */
-static gboolean names_the_lost(const Request *request, GError **error)
+static gboolean names_the_lost(const Request *request, WireStrings confirm, GError **error)
 {
     const MembershipView *view = cluster_view_of(request);
-    const json_t *confirm = json_object_get(request->params, "confirm");
     g_autoptr(GString) lost = g_string_new(NULL);
     guint count = 0, named = 0;
     for (guint i = 0; i < view->nodes->len; i++) {
         const MembershipNode *node = view->nodes->pdata[i];
-        size_t index;
-        const json_t *name;
         if (node->member)
             continue;
         count++;
         g_string_append_printf(lost, "%s%s", lost->len ? "," : "", node->name);
-        json_array_foreach(confirm, index, name)
-        {
-            named += g_str_equal(json_string_value(name), node->name) ? 1 : 0;
-        }
+        named += wire_strings_contain(confirm, node->name) ? 1 : 0;
     }
     if (count == 0)
         wire_error_set(error, WIRE_ERROR_STATE,
                        "all nodes are seen: nothing is to be expected less");
-    else if (named != count || json_array_size(confirm) != count)
+    else if (named != count || confirm.count != count)
         wire_error_set_field(error, WIRE_ERROR_PARAMS, "confirm",
                              "to be sure that they are off, name all nodes that are not seen: "
                              "--confirm %s",
                              lost->str);
-    return count > 0 && named == count && json_array_size(confirm) == count;
+    return count > 0 && named == count && confirm.count == count;
 }
 
 /* One that was removed would make a second cluster of the same name. */
@@ -323,9 +316,10 @@ static gboolean needs_standing(const Request *request, GError **error)
 static void serve_expected(Request *request)
 {
     GError *error = NULL;
-    guint votes = (guint)wire_get_integer(request->params, "votes", 0);
+    const ClusterExpectedParams params = cluster_expected_params(request->params);
+    guint votes = (guint)params.votes;
     if (cluster_needs_view(request, &error) && needs_standing(request, &error) &&
-        names_the_lost(request, &error)) {
+        names_the_lost(request, params.confirm, &error)) {
         const MembershipView *view = cluster_view_of(request);
         if (votes / 2 + 1 > view->total || votes < view->total)
             wire_error_set_field(&error, WIRE_ERROR_PARAMS, "votes",

@@ -14,37 +14,40 @@ enum { CERTIFICATES_DEADLINE = 240000 /* ms: several programs */ };
 /* One step with certificates runs in a worker, with a copy of what it needs. It returns the
  * answer. */
 typedef struct {
-    char *authority, *cluster, *certificate, *bundle;
+    char *cluster;
+    json_t *params;
 } Step;
 
 static void step_free(gpointer data)
 {
     Step *step = data;
-    g_free(step->authority);
     g_free(step->cluster);
-    g_free(step->certificate);
-    g_free(step->bundle);
+    json_decref(step->params);
     g_free(step);
 }
 
 static gpointer run_prepare(gpointer data, GError **error)
 {
     const Step *step = data;
-    g_autofree char *made = cluster_certificates_request(step->authority, step->cluster, error);
+    g_autofree char *made = cluster_certificates_request(
+        cluster_device_prepare_params(step->params).authority, step->cluster, error);
     return made ? json_pack("{s:s}", "request", made) : NULL;
 }
 
 static gpointer run_certify(gpointer data, GError **error)
 {
-    g_autofree char *made = cluster_certificates_take(((const Step *)data)->certificate, error);
+    const Step *step = data;
+    g_autofree char *made = cluster_certificates_take(
+        cluster_device_certify_params(step->params).certificate, error);
     return made ? json_pack("{s:s}", "bundle", made) : NULL;
 }
 
 static gpointer run_accept(gpointer data, GError **error)
 {
-    const Step *step = data;
-    return cluster_certificates_accept(step->authority, step->bundle, error) ? json_object()
-                                                                             : NULL;
+    const ClusterDeviceAcceptParams params =
+        cluster_device_accept_params(((const Step *)data)->params);
+    return cluster_certificates_accept(params.authority, params.bundle, error) ? json_object()
+                                                                               : NULL;
 }
 
 static void on_step(gpointer answer, const GError *error, gpointer request)
@@ -74,10 +77,8 @@ static void serve_step(Request *request, gpointer (*run)(gpointer step, GError *
         return;
     }
     Step *step = g_new0(Step, 1);
-    step->authority = g_strdup(cluster_asked(request, "authority"));
     step->cluster = g_strdup(corosync_conf_cluster(cluster_conf_of(request)));
-    step->certificate = g_strdup(cluster_asked(request, "certificate"));
-    step->bundle = g_strdup(cluster_asked(request, "bundle"));
+    step->params = json_deep_copy(request->params);
     worker_submit(request->agent->workers, &(WorkerJob){.key = "qdevice-certutil",
                                                         .deadline = CERTIFICATES_DEADLINE,
                                                         .run = run,
@@ -106,17 +107,14 @@ static void serve_accept(Request *request)
 static void serve_add(Request *request)
 {
     GError *error = NULL;
-    g_autoptr(json_t) params = json_copy(request->params);
-    const char *algorithm = cluster_asked(request, "algorithm");
-    if (!algorithm)
-        json_object_set_new(params, "algorithm", json_string("ffsplit"));
+    ClusterDeviceAddParams params = cluster_device_add_params(request->params);
+    params.algorithm = WIRE_OR(params, algorithm, "ffsplit");
+    g_autoptr(json_t) complete = cluster_device_add_params_json(&params);
     if (cluster_needs_quorum(request, &error)) {
         g_autoptr(CorosyncText) trial = corosync_text_copy(cluster_conf_of(request));
-        (void)corosync_quorum_device_add(trial, cluster_asked(request, "host"),
-                                         algorithm ? algorithm : "ffsplit", &error);
+        (void)corosync_quorum_device_add(trial, params.host, params.algorithm, &error);
     }
-    cluster_submit(request, params, cluster_asked(request, "host"), error, cluster_on_submitted,
-                   request);
+    cluster_submit(request, complete, params.host, error, cluster_on_submitted, request);
 }
 
 /* Without it those that are seen must be a majority. */
@@ -141,7 +139,7 @@ static gboolean rest_is_quorate(const Request *request, GError **error)
 static void serve_remove(Request *request)
 {
     GError *error = NULL;
-    const char *confirm = cluster_asked(request, "confirm");
+    const char *confirm = cluster_device_remove_params(request->params).confirm;
     if (cluster_needs_quorum(request, &error)) {
         g_autoptr(CorosyncQuorumDevice) device =
             corosync_quorum_device_read(cluster_conf_of(request));

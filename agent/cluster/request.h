@@ -7,9 +7,8 @@
 #include "agent/task/engine.h"
 #include "backend/corosync/conf.h"
 #include "backend/corosync/membership.h"
+#include "backend/wire/params/cluster.h"
 
-/* A parameter that is a string, or NULL. */
-const char *cluster_asked(const Request *request, const char *key);
 /* As cluster.h has them; both may be NULL. */
 const CorosyncText *cluster_conf_of(const Request *request);
 const MembershipView *cluster_view_of(const Request *request);

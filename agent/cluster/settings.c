@@ -1,4 +1,5 @@
 #include "agent/cluster/settings.h"
+#include "backend/wire/params/cluster.h"
 
 #include "agent/store/document.h"
 #include "backend/ha/lease.h"
@@ -75,16 +76,14 @@ static gboolean is_setting(const char *name)
     return FALSE;
 }
 
-static gboolean unset(json_t *document, const json_t *names, GError **error)
+static gboolean unset(json_t *document, WireStrings names, GError **error)
 {
-    size_t index;
-    const json_t *name;
-    json_array_foreach(names, index, name)
-    {
-        if (!is_setting(json_string_value(name)))
+    const char *name;
+    for (gsize i = 0; (name = wire_strings_at(names, i)); i++) {
+        if (!is_setting(name))
             return wire_fail_field(error, WIRE_ERROR_PARAMS, "unset",
-                                   "there is no setting '%s'", json_string_value(name));
-        json_object_del(document, json_string_value(name));
+                                   "there is no setting '%s'", name);
+        json_object_del(document, name);
     }
     return TRUE;
 }
@@ -92,11 +91,11 @@ static gboolean unset(json_t *document, const json_t *names, GError **error)
 json_t *cluster_settings_change(const Store *store, const json_t *params, GError **error)
 {
     g_autoptr(json_t) document = document_read(store, CLUSTER_SETTINGS_PATH, NULL);
+    const ClusterSettingsSetParams set = cluster_settings_set_params(params);
     if (!document_check(store, CLUSTER_SETTINGS_PATH, params, "what is set", error) ||
-        !unset(document, json_object_get(params, "unset"), error))
+        !unset(document, set.unset, error))
         return NULL;
-    gint64 lease = wire_get_integer(params, "ha_lease", 0);
-    if (lease > 0 && LEASE_S(lease) < LEASE_SHORTEST)
+    if (set.ha_lease > 0 && LEASE_S(set.ha_lease) < LEASE_SHORTEST)
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "ha_lease",
                                     "a lease is 5 to 60 seconds");
     for (guint i = 0; i < G_N_ELEMENTS(defaults); i++) {

@@ -8,6 +8,7 @@
 #include "agent/rpc/handlers.h"
 #include "agent/store/document.h"
 #include "backend/wire/error.h"
+#include "backend/wire/params/cluster.h"
 #include "conf/console.h"
 
 #include <string.h>
@@ -61,7 +62,7 @@ static void serve_console(Request *request)
 static StoreTransaction *build_console(const Store *store, gpointer user, GError **error)
 {
     const Request *request = user;
-    const char *text = wire_get_string(request->params, "text", "");
+    const char *text = WIRE_OR(cluster_console_set_params(request->params), text, "");
     size_t length = strlen(text);
     if (!document_check(store, CONSOLE_SETTINGS_PATH, request->params,
                         "what is set for all consoles", error))
@@ -78,7 +79,7 @@ static StoreTransaction *build_console(const Store *store, gpointer user, GError
 static void serve_console_set(Request *request)
 {
     GError *error = NULL;
-    const char *text = wire_get_string(request->params, "text", "");
+    const char *text = WIRE_OR(cluster_console_set_params(request->params), text, "");
     g_autoptr(ConsoleConfig) parsed =
         conf_shared_parse("text", text, strlen(text), NULL, NULL, &error);
     if (!parsed)

@@ -120,14 +120,15 @@ static gboolean start_with(ClusterWork *work, guint least, guint seconds, GError
 
 static gboolean make_files(ClusterWork *work, GError **error)
 {
-    CorosyncNode node = {.id = 1,
-                         .name = (char *)(gintptr)work->node,
-                         .votes = 1,
-                         .addresses = {(char *)(gintptr)cluster_work_param(work, "link0"),
-                                       (char *)(gintptr)cluster_work_param(work, "link1")}};
-    g_autoptr(CorosyncText) conf = corosync_conf_new(cluster_work_param(work, "name"));
-    corosync_conf_set_store(conf,
-                            g_ascii_strtoull(cluster_work_param(work, "store"), NULL, 10));
+    const ClusterCreateParams params = cluster_create_params(work->request->params);
+    CorosyncNode node = {
+        .id = 1,
+        .name = (char *)(gintptr)work->node,
+        .votes = 1,
+        .addresses = {(char *)(gintptr)params.link0, (char *)(gintptr)params.link1}};
+    g_autoptr(CorosyncText) conf = corosync_conf_new(params.name);
+    corosync_conf_set_store(
+        conf, g_ascii_strtoull(cluster_founding(work->request->params).store, NULL, 10));
     job_progress(work->job, 10, "writing a key and corosync.conf");
     return corosync_conf_add_node(conf, &node, error) && keep_present(work, error) &&
            corosync_key_make(work->directory, error) &&
@@ -155,7 +156,7 @@ static gboolean run_accept(ClusterWork *work, GError **error)
 static gboolean tell_others(const ClusterWork *work, GError **error)
 {
     g_autoptr(CorosyncText) base = NULL, target = NULL;
-    if (wire_get_boolean(work->request->params, "alone", FALSE))
+    if (cluster_leave_params(work->request->params).alone)
         return TRUE;
     if (!cluster_work_load(work, &base, &target, error))
         return FALSE;
@@ -225,7 +226,7 @@ static gboolean is_commanded(gpointer user)
 static gboolean run_expected(ClusterWork *work, GError **error)
 {
     static const MembershipEvents events = {.changed = cluster_wait_nothing};
-    guint votes = (guint)wire_get_integer(work->request->params, "votes", 0);
+    guint votes = (guint)cluster_expected_params(work->request->params).votes;
     cluster_wait_begin(&work->wait, NULL, &events, work, work->job);
     gboolean good =
         cluster_wait(&work->wait, is_up, GONE_WITHIN, "corosync does not answer here", error);

@@ -12,3 +12,7 @@
 
 #define CLUSTER_CONF_ACCEPTED "corosync.conf.gantry-accepted"
 #define CLUSTER_KEY_ACCEPTED  "authkey.gantry-accepted"
+
+/* Among the parameters of cluster.create: the number of the founder's store, in decimal. */
+#define CLUSTER_FOUNDING(X) X(STRING, store)
+WIRE_STRUCT(ClusterFounding, cluster_founding, CLUSTER_FOUNDING)

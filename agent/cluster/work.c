@@ -8,11 +8,6 @@
 
 #include <string.h>
 
-const char *cluster_work_param(const ClusterWork *work, const char *key)
-{
-    return wire_get_string(work->request->params, key, NULL);
-}
-
 gboolean cluster_work_load(const ClusterWork *work, CorosyncText **base, CorosyncText **target,
                            GError **error)
 {
@@ -51,9 +46,9 @@ gboolean cluster_work_place(CorosyncText *conf, const char *name,
 gboolean cluster_work_add(ClusterWork *work, GError **error)
 {
     g_autoptr(CorosyncText) base = NULL, target = NULL;
-    const char *name = cluster_work_param(work, "node");
-    const char *const addresses[] = {cluster_work_param(work, "link0"),
-                                     cluster_work_param(work, "link1")};
+    const ClusterAddParams params = cluster_add_params(work->request->params);
+    const char *name = params.node;
+    const char *const addresses[] = {params.link0, params.link1};
     if (!cluster_work_load(work, &base, &target, error) ||
         !cluster_work_place(target, name, addresses, error))
         return FALSE;
@@ -71,7 +66,8 @@ gboolean cluster_work_remove(ClusterWork *work, GError **error)
 {
     g_autoptr(CorosyncText) base = NULL, target = NULL;
     if (!cluster_work_load(work, &base, &target, error) ||
-        !corosync_conf_remove_node(target, cluster_work_param(work, "node"), error))
+        !corosync_conf_remove_node(target, cluster_remove_params(work->request->params).node,
+                                   error))
         return FALSE;
     ClusterChange change = {.base = base, .target = target};
     return cluster_change_lead(&change, work->job, error);
@@ -92,14 +88,14 @@ static gboolean qdevice_votes(const MembershipView *view, gconstpointer user)
 gboolean cluster_work_quorum_device_add(ClusterWork *work, GError **error)
 {
     g_autoptr(CorosyncText) base = NULL, target = NULL;
-    const char *host = cluster_work_param(work, "host");
+    const ClusterDeviceAddParams params = cluster_device_add_params(work->request->params);
     if (!cluster_work_load(work, &base, &target, error) ||
-        !corosync_quorum_device_add(target, host, cluster_work_param(work, "algorithm"), error))
+        !corosync_quorum_device_add(target, params.host, params.algorithm, error))
         return FALSE;
     g_autofree char *missing = g_strdup_printf(
         "the quorum device gave no vote: does corosync-qnetd run on %s, is its TCP port 5403 "
         "open to all nodes, and does corosync-qdevice run on them?",
-        host);
+        params.host);
     ClusterChange change = {.base = base,
                             .target = target,
                             .holds = qdevice_votes,
@@ -181,25 +177,12 @@ static gboolean set_link(CorosyncText *conf, guint link, const GPtrArray *addres
     return corosync_conf_set_link(conf, link, (const char *const *)addresses->pdata, error);
 }
 
-static GStrv words_of(const json_t *list)
-{
-    GPtrArray *words = g_ptr_array_new();
-    size_t index;
-    const json_t *word;
-    json_array_foreach(list, index, word)
-    {
-        g_ptr_array_add(words, g_strdup(json_string_value(word)));
-    }
-    g_ptr_array_add(words, NULL);
-    return (GStrv)g_ptr_array_free(words, FALSE);
-}
-
 /* Brings back the link with the addresses of the journal, unless the cluster has it. */
 static gboolean restore_link(const ClusterWork *work, const json_t *journal, GError **error)
 {
     g_autoptr(CorosyncText) base = NULL, target = NULL;
-    guint link = (guint)wire_get_integer(work->request->params, "link", 0);
-    g_auto(GStrv) given = words_of(json_object_get(journal, "addresses"));
+    guint link = (guint)cluster_address_params(work->request->params).link;
+    g_auto(GStrv) given = wire_strings_dup(wire_strings(json_object_get(journal, "addresses")));
     if (!cluster_work_load(work, &base, &target, error))
         return FALSE;
     if (corosync_conf_has_link(base, link))
@@ -253,11 +236,12 @@ gboolean cluster_work_address(ClusterWork *work, GError **error)
 {
     g_autoptr(CorosyncText) base = NULL, target = NULL;
     g_autoptr(GError) failure = NULL;
-    guint link = (guint)wire_get_integer(work->request->params, "link", 0);
-    g_autoptr(json_t) all = json_pack("[s++]", cluster_work_param(work, "node"), "=",
-                                      cluster_work_param(work, "address"));
-    (void)json_array_extend(all, json_object_get(work->request->params, "also"));
-    g_auto(GStrv) given = words_of(all);
+    const ClusterAddressParams params = cluster_address_params(work->request->params);
+    guint link = (guint)params.link;
+    g_autoptr(json_t) all = json_pack("[s++]", params.node, "=", params.address);
+    for (gsize i = 0; i < params.also.count; i++)
+        json_array_append_new(all, wire_string(wire_strings_at(params.also, i)));
+    g_auto(GStrv) given = wire_strings_dup(wire_strings(all));
     if (!cluster_work_load(work, &base, &target, error))
         return FALSE;
     g_autoptr(GPtrArray) after = addresses_of(base, link, (const char *const *)given);
@@ -309,7 +293,8 @@ gboolean cluster_work_link_add(ClusterWork *work, GError **error)
     if (!cluster_work_load(work, &base, &target, error))
         return FALSE;
     guint link = corosync_conf_free_link(base);
-    g_auto(GStrv) given = words_of(json_object_get(work->request->params, "addresses"));
+    g_auto(GStrv) given =
+        wire_strings_dup(cluster_link_add_params(work->request->params).addresses);
     if (link >= COROSYNC_LINKS_MAX)
         return wire_fail(error, WIRE_ERROR_LIMIT, "there are %d links already, corosync's most",
                          COROSYNC_LINKS_MAX);
@@ -324,7 +309,7 @@ gboolean cluster_work_link_remove(ClusterWork *work, GError **error)
     if (!cluster_work_load(work, &base, &target, error))
         return FALSE;
     corosync_conf_remove_link(target,
-                              (guint)wire_get_integer(work->request->params, "link", 0));
+                              (guint)cluster_link_remove_params(work->request->params).link);
     if (!corosync_conf_check(target, error))
         return FALSE;
     ClusterChange change = {.base = base, .target = target};
@@ -338,7 +323,7 @@ gboolean cluster_work_rekey(ClusterWork *work, GError **error)
     g_autoptr(CorosyncText) base = NULL, target = NULL;
     if (!cluster_work_load(work, &base, &target, error))
         return FALSE;
-    corosync_conf_set_key(target, cluster_work_param(work, "key"));
+    corosync_conf_set_key(target, cluster_rekey_params(work->request->params).key);
     ClusterChange change = {.base = base, .target = target};
     return cluster_change_lead(&change, work->job, error);
 }
@@ -348,7 +333,7 @@ gboolean cluster_work_rename(ClusterWork *work, GError **error)
     g_autoptr(CorosyncText) base = NULL, target = NULL;
     if (!cluster_work_load(work, &base, &target, error))
         return FALSE;
-    corosync_conf_rename(target, cluster_work_param(work, "name"));
+    corosync_conf_rename(target, cluster_rename_params(work->request->params).name);
     ClusterChange change = {.base = base, .target = target};
     return cluster_change_lead(&change, work->job, error);
 }

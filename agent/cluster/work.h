@@ -5,6 +5,7 @@
 #include "agent/cluster/wait.h"
 #include "agent/task/child.h"
 #include "backend/corosync/files.h"
+#include "backend/wire/params/cluster.h"
 
 typedef struct {
     const TaskRequest *request;
@@ -18,8 +19,6 @@ typedef struct {
     GError *failure;
 } ClusterWork;
 
-/* A parameter that is a string, or NULL. */
-const char *cluster_work_param(const ClusterWork *work, const char *key);
 /* The file in force, and a copy of the next version. Both are set, or neither. */
 gboolean cluster_work_load(const ClusterWork *work, CorosyncText **base, CorosyncText **target,
                            GError **error);

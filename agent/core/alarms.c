@@ -4,15 +4,7 @@
 #include "backend/wire/message.h"
 
 /* Percent at which an alarm is raised, and below which it is cleared. */
-enum {
-    MEMORY_RAISE = 95,
-    MEMORY_CLEAR = 90,
-    SPACE_RAISE = 90,
-    SPACE_CLEAR = 88,
-    SPACE_ERROR = 97,
-    PRESSURE_RAISE = 60,
-    PRESSURE_CLEAR = 30
-};
+enum { SPACE_RAISE = 90, SPACE_CLEAR = 88, SPACE_ERROR = 97 };
 
 typedef struct {
     char *text, *first; /* now, and when it was raised */
@@ -98,22 +90,6 @@ void alarms_clear(AlarmTable *alarms, const char *key)
         event_log_add(alarms->agent->events, EVENT_INFO, NULL, NULL, "over: %s", alarm->first);
     inventory_remove(alarms->agent->inventory, OBJECT_ALARM, key);
     g_hash_table_remove(alarms->raised, key);
-}
-
-void alarms_check_node(AlarmTable *alarms, const NodeFigures *f)
-{
-    double memory = f->mem_total ? 100.0 * (double)f->mem_used / (double)f->mem_total : 0;
-    if (memory >= MEMORY_RAISE)
-        alarms_raise(alarms, EVENT_WARNING, "node/memory", alarms->agent->node,
-                     "memory of %s is nearly full: stop or move a guest", alarms->agent->node);
-    else if (memory < MEMORY_CLEAR)
-        alarms_clear(alarms, "node/memory");
-    if (f->psi_mem >= PRESSURE_RAISE)
-        alarms_raise(alarms, EVENT_WARNING, "node/pressure", alarms->agent->node,
-                     "%s waits for memory most of the time: stop or move a guest",
-                     alarms->agent->node);
-    else if (!(f->psi_mem >= PRESSURE_CLEAR))
-        alarms_clear(alarms, "node/pressure");
 }
 
 void alarms_check_space(AlarmTable *alarms, const char *name, guint64 used, guint64 total)

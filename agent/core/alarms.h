@@ -9,7 +9,6 @@
 
 #include "agent/agent.h"
 #include "agent/core/events.h"
-#include "backend/node/figures.h"
 
 typedef struct AlarmTable AlarmTable;
 
@@ -26,7 +25,5 @@ void alarms_raise_told(AlarmTable *alarms, EventSeverity severity, const char *k
     G_GNUC_PRINTF(6, 7);
 void alarms_clear(AlarmTable *alarms, const char *key);
 
-/* Memory and swap of the node. */
-void alarms_check_node(AlarmTable *alarms, const NodeFigures *figures);
 /* How full a file system or pool is; total 0: not known. */
 void alarms_check_space(AlarmTable *alarms, const char *name, guint64 used, guint64 total);

@@ -8,6 +8,9 @@
 #include "agent/storage/catalog.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/cluster.h"
+#include "backend/wire/params/guest.h"
+#include "backend/wire/params/migration.h"
 
 #include <string.h>
 
@@ -69,14 +72,13 @@ static json_t *users_json(const char *whom)
 static gpointer run_needs(gpointer data, GError **error)
 {
     const Question *question = data;
-    const json_t *given = json_object_get(question->params, "paths");
+    const ClusterNeedsParams params = cluster_needs_params(question->params);
     g_autoptr(GPtrArray) paths = g_ptr_array_new();
-    GuestNeedsQuestion about = {.paths = paths,
-                                .native = wire_get_string(question->params, "native", NULL),
-                                .beside = wire_get_string(question->params, "beside", NULL)};
-    (void)guest_kind_from_name(wire_get_string(question->params, "kind", "vm"), &about.kind);
-    for (size_t i = 0; i < json_array_size(given); i++)
-        g_ptr_array_add(paths, (gpointer)(gintptr)json_string_value(json_array_get(given, i)));
+    GuestNeedsQuestion about = {
+        .paths = paths, .native = params.native, .beside = params.beside};
+    (void)guest_kind_from_name(WIRE_OR(params, kind, "vm"), &about.kind);
+    for (size_t i = 0; i < params.paths.count; i++)
+        g_ptr_array_add(paths, (gpointer)(gintptr)wire_strings_at(params.paths, i));
     g_autoptr(GPtrArray) users =
         guest_needs_ask(cluster_needs_settings(question->needs), &about, error);
     if (!users)
@@ -110,26 +112,22 @@ static char *translate(const GuestNeeds *here, const char *path, const char *dir
 static gpointer run_here(gpointer data, GError **error)
 {
     const Question *question = data;
-    const json_t *params = question->params;
-    const json_t *paths = json_object_get(params, "paths");
-    const json_t *directories = json_object_get(params, "directories");
-    const json_t *probes = json_object_get(params, "probes");
+    const MigrationNeedsParams params = migration_needs_params(question->params);
     GuestKind kind = GUEST_KIND_VM;
-    (void)guest_kind_from_name(wire_get_string(params, "kind", "vm"), &kind);
-    if (json_array_size(paths) != json_array_size(directories) ||
-        json_array_size(paths) != json_array_size(probes))
+    (void)guest_kind_from_name(WIRE_OR(params, kind, "vm"), &kind);
+    if (params.paths.count != params.directories.count ||
+        params.paths.count != params.probes.count)
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "probes",
                                     "there is not one for each");
-    g_autoptr(GuestNeeds) here =
-        guest_needs_here(cluster_needs_settings(question->needs), question->node, kind,
-                         wire_get_string(params, "native", NULL), error);
+    g_autoptr(GuestNeeds) here = guest_needs_here(cluster_needs_settings(question->needs),
+                                                  question->node, kind, params.native, error);
     if (!here)
         return NULL;
     json_t *users = json_array();
-    for (size_t i = 0; i < json_array_size(paths); i++) {
-        g_autofree char *path = translate(here, json_string_value(json_array_get(paths, i)),
-                                          json_string_value(json_array_get(directories, i)),
-                                          json_string_value(json_array_get(probes, i)));
+    for (size_t i = 0; i < params.paths.count; i++) {
+        g_autofree char *path = translate(here, wire_strings_at(params.paths, i),
+                                          wire_strings_at(params.directories, i),
+                                          wire_strings_at(params.probes, i));
         g_autofree char *whom = path ? guest_needs_find(here, path) : NULL;
         json_array_append_new(users, users_json(whom));
     }
@@ -158,7 +156,7 @@ static void serve_removal(Request *request)
 {
     GError *error = NULL;
     const Guest *guest = guest_table_resolve(
-        request->agent->guests, wire_get_string(request->params, "guest", ""), &error);
+        request->agent->guests, guest_removal_params(request->params).guest, &error);
     if (guest)
         ask(request, guest, run_removal);
     else

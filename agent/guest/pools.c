@@ -1,4 +1,5 @@
 #include "agent/guest/pools.h"
+#include "backend/wire/params/pool.h"
 
 #include "agent/guest/guests.h"
 #include "agent/rpc/audit.h"
@@ -56,9 +57,9 @@ static StoreTransaction *build_add(const Store *store, gpointer user, GError **e
     const Request *request = user;
     g_autofree char *path = g_strconcat(FOLDER "/", request->object, NULL);
     g_autoptr(json_t) old = document_read(store, path, NULL);
-    g_autoptr(json_t) pool = json_pack(
-        "{s:s}", "comment",
-        wire_get_string(request->params, "comment", wire_get_string(old, "comment", "")));
+    g_autoptr(json_t) pool = json_pack("{s:s}", "comment",
+                                       WIRE_OR(pool_add_params(request->params), comment,
+                                               wire_get_string(old, "comment", "")));
     document_keep_unknown(store, path, pool, "");
     if (conf_check_name(request->object))
         return document_replace(store, path, pool);
@@ -89,13 +90,13 @@ static void on_written(guint64 revision, const GError *error, gpointer user)
 
 static void serve_add(Request *request)
 {
-    request->object = g_strdup(wire_get_string(request->params, "pool", ""));
+    request->object = g_strdup(pool_add_params(request->params).pool);
     audit_change(request, build_add, on_written);
 }
 
 static void serve_remove(Request *request)
 {
-    request->object = g_strdup(wire_get_string(request->params, "pool", ""));
+    request->object = g_strdup(pool_remove_params(request->params).pool);
     audit_change(request, build_remove, on_written);
 }
 

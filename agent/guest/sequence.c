@@ -11,13 +11,18 @@
 #include "agent/task/start.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/task.h"
 
 enum { STEPS_MAX = 256 };
+
+/* What a sequence knows of the parameters of a step. */
+#define STEP_PARAMS(X) X(STRING, task) X(STRING, password)
+WIRE_STRUCT(StepParams, step_params, STEP_PARAMS)
 
 static json_t *read_steps(const json_t *params, GError **error)
 {
     g_autoptr(json_t) steps =
-        json_loads(wire_get_string(params, "steps", ""), JSON_REJECT_DUPLICATES, NULL);
+        json_loads(task_sequence_params(params).steps, JSON_REJECT_DUPLICATES, NULL);
     if (json_is_array(steps) && json_array_size(steps) <= STEPS_MAX)
         return json_incref(steps);
     return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "steps",
@@ -47,7 +52,7 @@ static gboolean check_step(const Request *request, const json_t *step, GError **
                        wire_role_name(request->role));
     else /* the steps go to the disk, where a password is a hash */
         return wire_method_check(method, params, error) &&
-               (!json_object_get(params, "password") || guest_configure_prepare(params, error));
+               (!step_params(params).password || guest_configure_prepare(params, error));
     return FALSE;
 }
 
@@ -62,7 +67,8 @@ static gboolean check(TaskStart *start, GError **error)
     }
     g_autofree char *text = json_dumps(steps, JSON_COMPACT);
     json_object_set_new(start->params, "steps", wire_string(text));
-    task_start_set_object(start, "", wire_get_string(start->params, "title", ""), "");
+    task_start_set_object(start, "", WIRE_OR(task_sequence_params(start->params), title, ""),
+                          "");
     return steps != NULL;
 }
 
@@ -82,7 +88,7 @@ static gboolean run_step(const TaskRequest *request, const json_t *step, const J
 {
     const char *method = wire_get_string(step, "method", "");
     json_t *params = json_object_get(step, "params");
-    const char *awaited = wire_get_string(params, "task", NULL);
+    const char *awaited = step_params(params).task;
     g_autoptr(json_t) answer =
         awaited ? json_object() : task_ask(request, method, json_incref(params), error);
     const char *task = wire_get_string(answer, "task", awaited);

@@ -1,4 +1,5 @@
 #include "agent/guest/task_needs.h"
+#include "backend/wire/params/cluster.h"
 
 #include "agent/task/ask.h"
 #include "backend/wire/message.h"
@@ -7,17 +8,17 @@ static GPtrArray *ask_agent(const GuestNeedsQuestion *question, gconstpointer us
                             GError **error)
 {
     const TaskRequest *request = user;
-    json_t *paths = json_array();
+    g_autoptr(json_t) paths = json_array();
     for (guint i = 0; i < question->paths->len; i++)
         json_array_append_new(paths, wire_string(question->paths->pdata[i]));
-    json_t *params = json_pack("{s:o}", "paths", paths);
-    if (question->native) {
-        json_object_set_new(params, "kind", json_string(guest_kind_name(question->kind)));
-        json_object_set_new(params, "native", wire_string(question->native));
-    }
-    if (question->beside)
-        json_object_set_new(params, "beside", wire_string(question->beside));
-    g_autoptr(json_t) answer = task_ask(request, "cluster.needs", params, error);
+    const ClusterNeedsParams params = {
+        .paths = wire_strings(paths),
+        .given.paths = true,
+        .kind = question->native ? guest_kind_name(question->kind) : NULL,
+        .native = question->native,
+        .beside = question->beside};
+    g_autoptr(json_t) answer =
+        task_ask(request, "cluster.needs", cluster_needs_params_json(&params), error);
     const json_t *found = json_object_get(answer, "needs");
     if (!answer)
         return NULL;

@@ -2,11 +2,6 @@
 
 #include "backend/wire/method.h"
 
-#include <string.h>
-
-#define STAMP_LENGTH 22 /* 20261123T101500.123456 */
-#define ID_MAX       128
-
 TaskInfo *task_info_new(void)
 {
     TaskInfo *info = g_new0(TaskInfo, 1);
@@ -99,57 +94,4 @@ json_t *task_info_json(const TaskInfo *info, gboolean full)
                             info->result ? json_incref(info->result) : json_null());
     }
     return object;
-}
-
-static GDateTime *parse_stamp(const char *id)
-{
-    static const char shape[] = "00000000T000000.000000-";
-    for (size_t i = 0; i < sizeof shape - 1; i++)
-        if (shape[i] == '0' ? !g_ascii_isdigit(id[i]) : id[i] != shape[i])
-            return NULL;
-    int year, month, day, hour, minute;
-    double second;
-    g_autofree char *text =
-        g_strdup_printf("%.4s %.2s %.2s %.2s %.2s", id, id + 4, id + 6, id + 9, id + 11);
-    g_auto(GStrv) parts = g_strsplit(text, " ", 5);
-    year = (int)g_ascii_strtoll(parts[0], NULL, 10);
-    month = (int)g_ascii_strtoll(parts[1], NULL, 10);
-    day = (int)g_ascii_strtoll(parts[2], NULL, 10);
-    hour = (int)g_ascii_strtoll(parts[3], NULL, 10);
-    minute = (int)g_ascii_strtoll(parts[4], NULL, 10);
-    second = (double)g_ascii_strtoll(id + 13, NULL, 10);
-    return g_date_time_new_utc(year, month, day, hour, minute, second);
-}
-
-gboolean task_id_check(const char *id)
-{
-    if (!id || strlen(id) > ID_MAX)
-        return FALSE;
-    g_autoptr(GDateTime) time = parse_stamp(id);
-    if (!time)
-        return FALSE;
-    const char *node = id + STAMP_LENGTH + 1;
-    for (const char *p = node; *p; p++)
-        if (!g_ascii_isalnum(*p) && *p != '-' && *p != '.')
-            return FALSE;
-    return *node != '\0';
-}
-
-gint64 task_id_time(const char *id)
-{
-    g_autoptr(GDateTime) time = parse_stamp(id);
-    return time
-               ? g_date_time_to_unix(time) * G_USEC_PER_SEC + g_ascii_strtoll(id + 16, NULL, 10)
-               : 0;
-}
-
-char *task_id_make(gint64 microseconds, const char *node)
-{
-    g_autoptr(GDateTime) time = g_date_time_new_from_unix_utc(microseconds / G_USEC_PER_SEC);
-    g_autofree char *stamp = g_date_time_format(time, "%Y%m%dT%H%M%S");
-    g_autofree char *safe = g_strndup(node && *node ? node : "node", 64);
-    for (char *p = safe; *p; p++)
-        if (!g_ascii_isalnum(*p) && *p != '.')
-            *p = '-';
-    return g_strdup_printf("%s.%06d-%s", stamp, (int)(microseconds % G_USEC_PER_SEC), safe);
 }

@@ -44,10 +44,3 @@ gboolean task_info_ended(const TaskInfo *info);
 
 /* The object of the wire, without its node; full adds params, without secrets, and result. */
 json_t *task_info_json(const TaskInfo *info, gboolean full);
-
-/* Identifiers: time with microseconds, a dash, the node (letters, digits, - and
- * .). They sort by time and are safe as file names. */
-gboolean task_id_check(const char *id);
-/* Microseconds since 1970 of a checked identifier. */
-gint64 task_id_time(const char *id);
-char *task_id_make(gint64 microseconds, const char *node);

@@ -8,10 +8,13 @@
 
 #include <string.h>
 
-json_t *net_bridge_list_guests(const Agent *agent)
+#define BRIDGE_EXTRAS(X) X(JSON, guests)
+WIRE_STRUCT(BridgeExtras, bridge_extras, BRIDGE_EXTRAS)
+
+void net_bridge_add_guests(const Agent *agent, json_t *params)
 {
     g_autoptr(json_t) all = guest_table_all(agent->guests, agent->node);
-    json_t *list = json_array();
+    g_autoptr(json_t) list = json_array();
     size_t index;
     const json_t *entry;
     json_array_foreach(all, index, entry)
@@ -22,7 +25,7 @@ json_t *net_bridge_list_guests(const Agent *agent)
                                                   wire_string(guest->summary->name), "native",
                                                   wire_string(guest->summary->native)));
     }
-    return list;
+    json_object_update_new(params, bridge_extras_json(&(BridgeExtras){.guests = list}));
 }
 
 static gboolean uses_bridge(const json_t *fields, const char *bridge)
@@ -41,7 +44,7 @@ gboolean net_bridge_check_unused(const TaskRequest *request, const char *bridge,
     g_autoptr(GString) users = g_string_new(NULL);
     size_t index;
     const json_t *guest;
-    json_array_foreach(json_object_get(request->params, "guests"), index, guest)
+    json_array_foreach(bridge_extras(request->params).guests, index, guest)
     {
         const char *id = wire_get_string(guest, "id", "");
         g_autoptr(json_t) fields = guest_driver_of_id(id)->fields(

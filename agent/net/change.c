@@ -41,16 +41,14 @@ static gboolean is_harmless(const char *option)
 
 static gboolean may_set(const Request *request, GError **error)
 {
-    size_t index;
-    const json_t *option;
-    json_array_foreach(json_object_get(request->params, "options"), index, option)
-    {
-        if (request->uid == 0 || is_harmless(json_string_value(option)))
+    const WireStrings options = network_plan_params(request->params).options;
+    const char *option;
+    for (gsize i = 0; (option = wire_strings_at(options, i)); i++) {
+        if (request->uid == 0 || is_harmless(option))
             continue;
         return wire_fail_field(
             error, WIRE_ERROR_NOT_ALLOWED, "options",
-            "only root may set '%s': it could name a program for root to run",
-            json_string_value(option));
+            "only root may set '%s': it could name a program for root to run", option);
     }
     return TRUE;
 }
@@ -60,29 +58,18 @@ static gboolean check(TaskStart *start, GError **error)
     if (!may_set(start->request, error))
         return FALSE;
     if (*(const NetAction *)start->kind->variant == NET_REMOVE)
-        json_object_set_new(start->params, "guests", net_bridge_list_guests(start->agent));
-    g_free(start->object);
-    g_free(start->name);
-    start->object = g_strdup("network");
-    start->name = g_strdup(wire_get_string(start->params, "network", ""));
+        net_bridge_add_guests(start->agent, start->params);
+    task_start_set_object(start, "network", network_plan_params(start->params).network, "");
     return TRUE;
 }
 
 /* ---- the change ---- */
 
-NetPlan *net_change_plan(NetAction action, const json_t *params, GError **error)
+NetPlan *net_change_plan(NetAction action, const NetworkPlanParams *params, GError **error)
 {
-    g_autoptr(GPtrArray) options = g_ptr_array_new();
-    size_t index;
-    const json_t *option;
-    json_array_foreach(json_object_get(params, "options"), index, option)
-    {
-        g_ptr_array_add(options, (gpointer)(gintptr)json_string_value(option));
-    }
-    g_ptr_array_add(options, NULL);
-    const NetChange change = {
-        action, wire_get_string(params, "network", ""), wire_get_string(params, "name", NULL),
-        wire_get_string(params, "family", NULL), (const char *const *)options->pdata};
+    g_auto(GStrv) options = wire_strings_dup(params->options);
+    const NetChange change = {action, params->network, params->name, params->family,
+                              (const char *const *)options};
     return net_plan_new(&change, error);
 }
 
@@ -209,7 +196,8 @@ static gboolean run(const TaskRequest *request, const Job *job, json_t **result,
     gboolean undone = FALSE;
     g_autoptr(json_t) journal = json_object();
     const NetAction *action = request->variant;
-    g_autoptr(NetPlan) plan = net_change_plan(*action, request->params, error);
+    const NetworkPlanParams params = network_plan_params(request->params);
+    g_autoptr(NetPlan) plan = net_change_plan(*action, &params, error);
     if (!plan || !net_manager_check_dhcp(plan->manager, plan->after, plan->network, error) ||
         (*action == NET_REMOVE && !net_bridge_check_unused(request, plan->network, error)))
         return FALSE;
@@ -227,8 +215,13 @@ static gboolean run(const TaskRequest *request, const Job *job, json_t **result,
         return TRUE;
     }
     if (ended) {
-        wire_error_set(error, wire_error_code(failure), "%s%s", failure->message,
-                       undone ? ": the earlier network is back" : "");
+        /* The agent appends who has cancelled it. */
+        if (undone && wire_error_code(failure) == WIRE_ERROR_CANCELLED)
+            wire_error_set(error, WIRE_ERROR_CANCELLED,
+                           "the earlier network is back: the change was cancelled");
+        else
+            wire_error_set(error, wire_error_code(failure), "%s%s", failure->message,
+                           undone ? ": the earlier network is back" : "");
         (void)job_note(job, NULL, NULL);
     } else {
         wire_error_set(error, WIRE_ERROR_FAILED,

@@ -14,11 +14,13 @@
 
 #include "agent/task/kind.h"
 #include "backend/net/plan.h"
+#include "backend/wire/params/network.h"
 
 #define NET_CONFIRM 60 /* seconds */
 
-/* What the action would change with these parameters of its method. Blocks. */
-NetPlan *net_change_plan(NetAction action, const json_t *params, GError **error);
+/* What the action would change with these parameters: network.plan has those of all four
+ * tasks. Blocks. */
+NetPlan *net_change_plan(NetAction action, const NetworkPlanParams *params, GError **error);
 
 /* `gantryd restore-network`: puts back the files of a change that nobody confirmed. For a
  * machine that starts; the links are left alone. Returns the exit status. */

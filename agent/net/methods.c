@@ -123,13 +123,13 @@ static void serve_list(Request *request)
 
 static gpointer plan(gpointer data, GError **error)
 {
-    const json_t *params = ((const Ask *)data)->params;
-    const char *word = wire_get_string(params, "act", "set");
+    const NetworkPlanParams params = network_plan_params(((const Ask *)data)->params);
+    const char *word = WIRE_OR(params, act, "set");
     NetAction act = strcmp(word, "add") == 0      ? NET_ADD
                     : strcmp(word, "bridge") == 0 ? NET_BRIDGE
                     : strcmp(word, "remove") == 0 ? NET_REMOVE
                                                   : NET_SET;
-    g_autoptr(NetPlan) made = net_change_plan(act, params, error);
+    g_autoptr(NetPlan) made = net_change_plan(act, &params, error);
     if (!made)
         return NULL;
     json_t *warnings = json_array();
@@ -148,7 +148,7 @@ static void serve_plan(Request *request)
 static gpointer confirm(gpointer data, GError **error)
 {
     const Ask *ask = data;
-    return net_trial_confirm(ask->state, wire_get_string(ask->params, "task", NULL), error)
+    return net_trial_confirm(ask->state, network_confirm_params(ask->params).task, error)
                ? json_object()
                : NULL;
 }

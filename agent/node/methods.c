@@ -10,6 +10,7 @@
 #include "backend/node/upkeep.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/node.h"
 
 enum { LOG_LINES = 100, LOG_DEADLINE = 5000 };
 
@@ -42,15 +43,14 @@ static void serve_history(Request *request)
 {
     GError *error = NULL;
     const Agent *agent = request->agent;
-    const char *name = wire_get_string(request->params, "guest", NULL);
-    const Guest *guest = name ? guest_table_resolve(agent->guests, name, &error) : NULL;
+    const NodeHistoryParams params = node_history_params(request->params);
+    const Guest *guest =
+        params.guest ? guest_table_resolve(agent->guests, params.guest, &error) : NULL;
     json_t *answer = NULL;
     if (!error)
-        answer =
-            history_keeper_query(agent->history, guest ? guest->id : NULL,
-                                 wire_get_string(request->params, "span", ""),
-                                 wire_get_integer(request->params, "since", G_MININT64),
-                                 (int)wire_get_integer(request->params, "step", 1), &error);
+        answer = history_keeper_query(agent->history, guest ? guest->id : NULL, params.span,
+                                      WIRE_OR(params, since, G_MININT64),
+                                      (int)WIRE_OR(params, step, 1), &error);
     request_finish(request, answer, error);
 }
 
@@ -79,7 +79,7 @@ static void on_log(gpointer result, const GError *error, gpointer user)
 static void serve_syslog(Request *request)
 {
     LogAsk *ask = g_new(LogAsk, 1);
-    ask->lines = (guint)wire_get_integer(request->params, "lines", LOG_LINES);
+    ask->lines = (guint)WIRE_OR(node_syslog_params(request->params), lines, LOG_LINES);
     worker_submit(request->agent->workers, &(WorkerJob){.key = "the system's log",
                                                         .deadline = LOG_DEADLINE + 1000,
                                                         .run = read_log,

@@ -46,6 +46,25 @@ void node_monitor_publish(NodeMonitor *monitor)
                          figures_json(&monitor->figures));
 }
 
+/* Percent at which an alarm is raised, and below which it is cleared. */
+enum { MEMORY_RAISE = 95, MEMORY_CLEAR = 90, PRESSURE_RAISE = 60, PRESSURE_CLEAR = 30 };
+
+static void check_memory(const Agent *agent, const NodeFigures *f)
+{
+    AlarmTable *alarms = agent->alarms;
+    double memory = f->mem_total ? 100.0 * (double)f->mem_used / (double)f->mem_total : 0;
+    if (memory >= MEMORY_RAISE)
+        alarms_raise(alarms, EVENT_WARNING, "node/memory", agent->node,
+                     "memory of %s is nearly full: stop or move a guest", agent->node);
+    else if (memory < MEMORY_CLEAR)
+        alarms_clear(alarms, "node/memory");
+    if (f->psi_mem >= PRESSURE_RAISE)
+        alarms_raise(alarms, EVENT_WARNING, "node/pressure", agent->node,
+                     "%s waits for memory most of the time: stop or move a guest", agent->node);
+    else if (!(f->psi_mem >= PRESSURE_CLEAR))
+        alarms_clear(alarms, "node/pressure");
+}
+
 static gboolean on_tick(gpointer user)
 {
     NodeMonitor *monitor = user;
@@ -56,7 +75,7 @@ static gboolean on_tick(gpointer user)
     if (monitor->ticks++ % HISTORY_HOUR_EVERY == 0)
         inventory_update(monitor->agent->inventory, OBJECT_NODE, monitor->agent->node,
                          history_keeper_hour(monitor->agent->history, NULL));
-    alarms_check_node(monitor->agent->alarms, &monitor->figures);
+    check_memory(monitor->agent, &monitor->figures);
     if (inventory_watched(monitor->agent->inventory, OBJECT_NODE))
         node_monitor_publish(monitor);
     if (inventory_watched(monitor->agent->inventory, OBJECT_LINK))

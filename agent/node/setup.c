@@ -6,6 +6,7 @@
 #include "backend/proc/proc.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/node.h"
 
 #include <fcntl.h>
 
@@ -50,22 +51,16 @@ static gpointer offer_zones(gpointer data, GError **error)
 
 static gpointer rename_machine(gpointer data, GError **error)
 {
-    return node_name_set(wire_get_string(data, "name", ""), error) ? json_object() : NULL;
+    return node_name_set(node_rename_params(data).name, error) ? json_object() : NULL;
 }
 
 static gpointer set_time(gpointer data, GError **error)
 {
-    const char *zone = wire_get_string(data, "zone", NULL);
-    const json_t *list = json_object_get(data, "servers");
-    g_autoptr(GPtrArray) servers = g_ptr_array_new();
-    size_t index;
-    const json_t *server;
-    json_array_foreach(list, index, server)
-        g_ptr_array_add(servers, (gpointer)(gintptr)json_string_value(server));
-    g_ptr_array_add(servers, NULL);
-    if (zone && !node_zone_set(zone, error))
+    const NodeTimeParams params = node_time_params(data);
+    g_auto(GStrv) servers = wire_strings_dup(params.servers);
+    if (params.zone && !node_zone_set(params.zone, error))
         return NULL;
-    if (list && !node_time_servers_set((const char *const *)servers->pdata, error))
+    if (params.given.servers && !node_time_servers_set((const char *const *)servers, error))
         return NULL;
     return json_object();
 }
@@ -73,14 +68,14 @@ static gpointer set_time(gpointer data, GError **error)
 static gpointer add_key(gpointer data, GError **error)
 {
     guint added = 0;
-    return node_keys_add(NODE_ROOT_KEYS, wire_get_string(data, "key", ""), &added, error)
+    return node_keys_add(NODE_ROOT_KEYS, node_key_add_params(data).key, &added, error)
                ? json_pack("{s:i}", "added", (int)added)
                : NULL;
 }
 
 static gpointer remove_key(gpointer data, GError **error)
 {
-    return node_keys_remove(NODE_ROOT_KEYS, wire_get_string(data, "key", ""), error)
+    return node_keys_remove(NODE_ROOT_KEYS, node_key_remove_params(data).key, error)
                ? json_object()
                : NULL;
 }

@@ -6,6 +6,7 @@
 #include "agent/rpc/handlers.h"
 #include "agent/store/document.h"
 #include "backend/wire/error.h"
+#include "backend/wire/params/notify.h"
 
 #include <string.h>
 
@@ -44,9 +45,8 @@ static void serve_list(Request *request)
     request_answer(request, json_pack("{s:o}", "targets", rows));
 }
 
-static char *path_of(const Request *request, GError **error)
+static char *path_of(const char *name, GError **error)
 {
-    const char *name = wire_get_string(request->params, "name", "");
     g_autofree char *path = g_strdup_printf(NOTIFY_FOLDER "/%s", name);
     if (!strchr(name, '/') && store_path_check(path, error))
         return g_steal_pointer(&path);
@@ -68,21 +68,20 @@ static gboolean is_address(const char *to)
 static StoreTransaction *build_new(const Store *store, gpointer user, GError **error)
 {
     const Request *request = user;
-    const char *to = wire_get_string(request->params, "to", "");
-    g_autofree char *path = path_of(request, error);
+    const NotifyAddParams params = notify_add_params(request->params);
+    g_autofree char *path = path_of(params.name, error);
     if (!path)
         return NULL;
-    if (!is_address(to))
+    if (!is_address(params.to))
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "to",
                                     "say a mail address, a user of the node or a web address: "
                                     "ops@example.org, root, https://example.org/hook");
-    json_t *format = json_object_get(request->params, "format");
-    if (format && !notify_is_url(to))
+    if (params.format && !notify_is_url(params.to))
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "format",
                                     "only a webhook has a format: leave it out for mail");
     g_autoptr(json_t) content =
-        json_pack("{s:s,s:s,s:O*}", "to", to, "severity",
-                  wire_get_string(request->params, "severity", "error"), "format", format);
+        json_pack("{s:s,s:s,s:s*}", "to", params.to, "severity",
+                  WIRE_OR(params, severity, "error"), "format", params.format);
     document_keep_unknown(store, path, content, "format");
     return document_replace(store, path, content);
 }
@@ -90,14 +89,14 @@ static StoreTransaction *build_new(const Store *store, gpointer user, GError **e
 static StoreTransaction *build_removal(const Store *store, gpointer user, GError **error)
 {
     const Request *request = user;
-    g_autofree char *path = path_of(request, error);
+    const char *name = notify_remove_params(request->params).name;
+    g_autofree char *path = path_of(name, error);
     if (!path)
         return NULL;
     if (store_get(store, path))
         return document_replace(store, path, NULL);
     return wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "name",
-                                "nobody called %s is notified",
-                                wire_get_string(request->params, "name", ""));
+                                "nobody called %s is notified", name);
 }
 
 static void on_written(guint64 revision, const GError *error, gpointer user)

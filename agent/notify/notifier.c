@@ -1,4 +1,5 @@
 #include "agent/notify/notifier.h"
+#include "backend/wire/params/notify.h"
 
 #include "agent/cluster/cluster.h"
 #include "agent/cluster/store.h"
@@ -64,7 +65,7 @@ static void take_task(const Notifier *notifier, const json_t *task)
 {
     const char *method = wire_get_string(task, "method", "");
     const char *object = wire_get_string(task, "object", "");
-    if (strcmp(wire_get_string(task, "state", ""), "failed") != 0 ||
+    if (task_state_of(task) != TASK_FAILED ||
         g_str_has_prefix(wire_get_string(task, "owner", ""), "schedule ") ||
         g_str_has_prefix(method, "notify."))
         return;
@@ -85,14 +86,14 @@ static void on_line(const char *line, size_t length, gpointer user)
 {
     Notifier *notifier = user;
     g_autoptr(json_t) message = json_loadb(line, length, 0, NULL);
-    const json_t *params = json_object_get(message, "params"), *entry;
+    const json_t *delta = json_object_get(message, "params"), *entry;
     size_t index;
-    json_array_foreach(json_object_get(params, "gone"), index, entry)
+    json_array_foreach(json_object_get(delta, "gone"), index, entry)
     {
         if (strcmp(wire_get_string(entry, "kind", ""), "alarm") == 0)
             outbox_clear(notifier->outbox, wire_get_string(entry, "id", ""));
     }
-    json_array_foreach(json_object_get(params, "objects"), index, entry)
+    json_array_foreach(json_object_get(delta, "objects"), index, entry)
     {
         const char *id = wire_get_string(entry, "id", "");
         gboolean is_task = strcmp(wire_get_string(entry, "kind", ""), "task") == 0;
@@ -103,7 +104,7 @@ static void on_line(const char *line, size_t length, gpointer user)
         else if (is_task && whole && notifier->is_ready && json_object_get(entry, "state"))
             take_task(notifier, whole);
     }
-    notifier->is_ready |= wire_get_boolean(params, "ready", FALSE);
+    notifier->is_ready |= wire_get_boolean(delta, "ready", FALSE);
 }
 
 static gboolean note_one(const StoreDocument *document, gpointer user)
@@ -274,7 +275,7 @@ static void send_lines(Notifier *notifier, Target *target, const NotifyFormat *f
 
 void notifier_note_sent(Notifier *notifier, const TaskInfo *info)
 {
-    const char *name = wire_get_string(info->params, "name", "");
+    const char *name = WIRE_OR(notify_send_params(info->params), name, "");
     Target *target = notifier ? g_hash_table_lookup(notifier->targets, name) : NULL;
     if (target && g_strcmp0(target->task, info->id) == 0)
         end_sending(notifier, target,

@@ -11,6 +11,7 @@
 #include "backend/proc/program.h"
 #include "backend/wire/error.h"
 #include "backend/wire/method.h"
+#include "backend/wire/params/notify.h"
 
 #include <string.h>
 #include <sysexits.h>
@@ -18,6 +19,11 @@
 enum { SECONDS = 120 };
 
 /* ---- who: found in the store, where the process does not look ---- */
+
+/* What check() adds to the parameters: addresses, which are secret, and a {name, format} for
+ * each. */
+#define TARGETS(X) X(STRINGS, to) X(JSON, recipients)
+WIRE_STRUCT(Targets, targets, TARGETS)
 
 static gboolean add_target(const StoreDocument *document, gpointer user)
 {
@@ -32,11 +38,11 @@ static gboolean add_target(const StoreDocument *document, gpointer user)
 
 static gboolean check_send(TaskStart *start, GError **error)
 {
-    const char *name = wire_get_string(start->params, "name", NULL);
+    const char *name = notify_send_params(start->params).name;
     g_autofree char *path = g_strjoin("/", NOTIFY_FOLDER, name, NULL);
     json_object_update_new(start->params, json_pack("{s:[],s:[]}", "to", "recipients"));
     store_each(start->agent->store, path, add_target, start->params);
-    if (!json_array_size(json_object_get(start->params, "to")))
+    if (!targets(start->params).to.count)
         return wire_fail_field(
             error, WIRE_ERROR_NOT_FOUND, "name",
             name ? "nobody called %s is notified"
@@ -53,7 +59,7 @@ static void on_sent(Agent *agent, const TaskInfo *info)
 
 static gboolean check_ping(TaskStart *start, GError **error)
 {
-    const char *name = wire_get_string(start->params, "schedule", "");
+    const char *name = notify_ping_params(start->params).schedule;
     g_autofree char *path = g_strdup_printf(SCHEDULE_FOLDER "/%s", name);
     g_autoptr(json_t) schedule =
         store_path_check(path, NULL) ? document_read(start->agent->store, path, NULL) : NULL;
@@ -80,19 +86,15 @@ static void on_pinged(Agent *agent, const TaskInfo *info)
 
 static gboolean send_mail(const char *to, const NotifyMessage *message, GError **error)
 {
-    static const int final[] = {EX_DATAERR, EX_NOUSER, EX_NOHOST};
     const char *const argv[] = {"sendmail", "-i", "--", to, NULL};
     g_autofree char *mail = notify_message_mail(to, message);
     g_autoptr(GError) failure = NULL;
-    if (program_feed(argv, mail, SECONDS, NULL, &failure))
+    int status;
+    if (program_feed_status(argv, mail, SECONDS, &status, &failure))
         return TRUE;
-    const char *field = NULL;
-    for (size_t i = 0; i < G_N_ELEMENTS(final); i++) {
-        g_autofree char *status = g_strdup_printf("exited with code %d", final[i]);
-        if (strstr(failure->message, status))
-            field = NOTIFY_REFUSED;
-    }
-    return wire_fail_field(error, WIRE_ERROR_FAILED, field, "%s", failure->message);
+    gboolean final = status == EX_DATAERR || status == EX_NOUSER || status == EX_NOHOST;
+    return wire_fail_field(error, WIRE_ERROR_FAILED, final ? NOTIFY_REFUSED : NULL, "%s",
+                           failure->message);
 }
 
 static void append_quoted(GString *config, const char *key, const char *value)
@@ -159,25 +161,22 @@ static gboolean send_all(const TaskRequest *request, const char *subject, const 
                          GError **error)
 {
     const char *node = wire_get_string(request->settings, "node", "");
-    const json_t *all = json_object_get(request->params, "to"), *to;
+    const Targets all = targets(request->params);
     g_autofree char *line = notify_subject(node, subject);
     const NotifyMessage message = {node, line, text, g_str_has_prefix(subject, "error")};
     g_autoptr(GString) problems = g_string_new(NULL);
     gboolean refused = TRUE;
-    size_t index;
-    json_array_foreach(all, index, to)
-    {
-        const json_t *recipient =
-            json_array_get(json_object_get(request->params, "recipients"), index);
+    const char *to;
+    for (gsize i = 0; (to = wire_strings_at(all.to, i)); i++) {
+        const json_t *recipient = json_array_get(all.recipients, i);
         g_autoptr(GError) failure = NULL;
-        if (send_to(json_string_value(to), wire_get_string(recipient, "format", NULL), &message,
-                    &failure))
+        if (send_to(to, wire_get_string(recipient, "format", NULL), &message, &failure))
             continue;
         refused = refused && wire_error_field(failure);
-        if (json_array_size(all) > 1)
+        if (all.to.count > 1)
             g_string_append_printf(problems, "%s%s: ", problems->len ? "; " : "",
                                    wire_get_string(recipient, "name", "?"));
-        append_problem(problems, failure, json_string_value(to));
+        append_problem(problems, failure, to);
     }
     return !problems->len ||
            wire_fail_field(error, WIRE_ERROR_FAILED, refused ? NOTIFY_REFUSED : NULL, "%s",
@@ -187,9 +186,9 @@ static gboolean send_all(const TaskRequest *request, const char *subject, const 
 static gboolean run_send(const TaskRequest *request, const Job *job, json_t **result,
                          GError **error)
 {
-    return send_all(request,
-                    wire_get_string(request->params, "subject", "what needs attention"),
-                    wire_get_string(request->params, "text", ""), error);
+    const NotifySendParams params = notify_send_params(request->params);
+    return send_all(request, WIRE_OR(params, subject, "what needs attention"),
+                    WIRE_OR(params, text, ""), error);
 }
 
 static gboolean run_test(const TaskRequest *request, const Job *job, json_t **result,
@@ -203,8 +202,7 @@ static gboolean run_test(const TaskRequest *request, const Job *job, json_t **re
 static gboolean run_ping(const TaskRequest *request, const Job *job, json_t **result,
                          GError **error)
 {
-    const char *url =
-        json_string_value(json_array_get(json_object_get(request->params, "to"), 0));
+    const char *url = wire_strings_at(targets(request->params).to, 0);
     g_autoptr(GError) failure = NULL;
     g_autoptr(GString) problem = g_string_new(NULL);
     if (request_url(url, NULL, &failure))

@@ -1,4 +1,5 @@
 #include "agent/rpc/audit.h"
+#include "backend/wire/struct.h"
 
 #include "agent/agent.h"
 #include "agent/local/database.h"
@@ -6,6 +7,10 @@
 #include "backend/wire/message.h"
 
 enum { TEXT_MAX = 256 };
+
+/* Of any method: what a call is about unless its handler says so. */
+#define AUDITED_PARAMS(X) X(STRING, guest)
+WIRE_STRUCT(AuditedParams, audited_params, AUDITED_PARAMS)
 
 /* Long texts are cut and programs run in guests lose their arguments, which may
  * hold secrets. */
@@ -49,7 +54,7 @@ static json_t *entry_for_cluster(const Agent *agent, const LocalAudit *audit)
 
 static LocalAudit entry_of(const Request *request, const json_t *recorded, const char *result)
 {
-    const char *asked = wire_get_string(request->params, "guest", NULL);
+    const char *asked = audited_params(request->params).guest;
     return (LocalAudit){.who = request->user ? request->user : "?",
                         .uid = request->uid,
                         .method = request->method->name,

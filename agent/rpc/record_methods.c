@@ -3,12 +3,14 @@
 #include "agent/local/database.h"
 #include "agent/rpc/handlers.h"
 #include "agent/store/audit.h"
+#include "backend/wire/params/audit.h"
+#include "backend/wire/params/event.h"
 
 enum { ROWS_DEFAULT = 200 };
 
-static guint limit_of(const Request *request)
+static guint audit_limit(const Request *request)
 {
-    return (guint)wire_get_integer(request->params, "limit", ROWS_DEFAULT);
+    return (guint)WIRE_OR(audit_list_params(request->params), limit, ROWS_DEFAULT);
 }
 
 static void answer_rows(Request *request, const char *name, json_t *rows, const GError *error)
@@ -29,18 +31,19 @@ static void on_audit(json_t *rows, const GError *error, gpointer user)
 {
     const Request *request = user;
     g_autoptr(json_t) merged =
-        error ? NULL : cluster_audit_merge(request->agent, rows, limit_of(request));
+        error ? NULL : cluster_audit_merge(request->agent, rows, audit_limit(request));
     answer_rows(user, "entries", merged, error);
 }
 
 static void serve_events(Request *request)
 {
-    local_event_list(request->agent->local, NULL, limit_of(request), on_events, request);
+    guint limit = (guint)WIRE_OR(event_list_params(request->params), limit, ROWS_DEFAULT);
+    local_event_list(request->agent->local, NULL, limit, on_events, request);
 }
 
 static void serve_audit(Request *request)
 {
-    local_audit_list(request->agent->local, NULL, limit_of(request), on_audit, request);
+    local_audit_list(request->agent->local, NULL, audit_limit(request), on_audit, request);
 }
 
 const HandlerRow handlers_record[] = {

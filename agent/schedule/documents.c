@@ -5,6 +5,7 @@
 #include "agent/schedule/calendar.h"
 #include "agent/schedule/schedules.h"
 #include "backend/wire/error.h"
+#include "backend/wire/params/schedule.h"
 
 #include <string.h>
 
@@ -17,7 +18,7 @@ static gint64 now_seconds(void)
 
 static char *path_of(const Request *request, GError **error)
 {
-    const char *name = wire_get_string(request->params, "name", "");
+    const char *name = schedule_set_params(request->params).name;
     gboolean valid = g_ascii_isalnum(*name) && strlen(name) <= SCHEDULE_NAME_MAX;
     for (const char *p = name; *p; p++)
         valid = valid && (g_ascii_isalnum(*p) || strchr("-_.", *p));
@@ -34,36 +35,40 @@ static gboolean is_empty(const json_t *value)
            (json_is_integer(value) && !json_integer_value(value));
 }
 
+/* Steals the value. */
+static void set_or_remove(json_t *object, const char *key, json_t *value)
+{
+    if (is_empty(value))
+        json_object_del(object, key);
+    else
+        json_object_set(object, key, value);
+    json_decref(value);
+}
+
 /* What all schedules have. The time counts from now: what lies before is not made up for. */
 static void take_common(json_t *schedule, const Request *request)
 {
-    const json_t *when = json_object_get(request->params, "when");
-    const json_t *enabled = json_object_get(request->params, "enabled");
-    const char *node = wire_get_string(request->params, "node", NULL);
-    if (when) {
-        g_autofree char *spelled = calendar_to_systemd(json_string_value(when));
+    const ScheduleSetParams params = schedule_set_params(request->params);
+    if (params.when) {
+        g_autofree char *spelled = calendar_to_systemd(params.when);
         json_object_set_new(schedule, "when", wire_string(spelled));
-        json_object_set(schedule, "typed", (json_t *)(gintptr)when);
+        json_object_set_new(schedule, "typed", wire_string(params.when));
     }
-    static const char *const reporting[] = {"notify", "ping", "grace"};
-    for (size_t i = 0; i < G_N_ELEMENTS(reporting); i++) {
-        json_t *value = json_object_get(request->params, reporting[i]);
-        if (value && is_empty(value))
-            json_object_del(schedule, reporting[i]);
-        else if (value)
-            json_object_set(schedule, reporting[i], value);
-    }
-    if (enabled)
-        json_object_set_new(schedule, "off", json_boolean(json_is_false(enabled)));
-    if (when || enabled || node)
+    if (params.notify)
+        set_or_remove(schedule, "notify", wire_string(params.notify));
+    if (params.ping)
+        set_or_remove(schedule, "ping", wire_string(params.ping));
+    if (params.given.grace)
+        set_or_remove(schedule, "grace", json_integer(params.grace));
+    if (params.given.enabled)
+        json_object_set_new(schedule, "off", json_boolean(!params.enabled));
+    if (params.when || params.given.enabled || params.node)
         json_object_set_new(schedule, "since", json_integer((json_int_t)now_seconds()));
-    if (node && (!*node || strcmp(node, "all") == 0))
-        json_object_del(schedule, "node");
-    else if (node)
-        json_object_set_new(schedule, "node", json_string(node));
+    if (params.node)
+        set_or_remove(schedule, "node",
+                      wire_string(g_str_equal(params.node, "all") ? "" : params.node));
 }
 
-/* What would be called must be a task that people may start, with parameters that it takes. */
 /* Each node starts its own runs: an older one would skip them, or refuse each. */
 static gboolean all_can_run(const Store *store, const json_t *schedule,
                             const WireMethod *method, GError **error)
@@ -90,6 +95,7 @@ static gboolean all_can_run(const Store *store, const json_t *schedule,
     return TRUE;
 }
 
+/* What would be called must be a task that people may start, with parameters that it takes. */
 static gboolean check_call(const Store *store, const json_t *schedule, GError **error)
 {
     const char *name = wire_get_string(schedule, "method", "");
@@ -146,12 +152,7 @@ StoreTransaction *schedule_build_change(const Request *request, const char *meth
     take_common(schedule, request);
     json_t *own = json_object_get(schedule, "params");
     json_object_foreach((json_t *)(gintptr)params, name, value)
-    {
-        if (is_empty(value))
-            json_object_del(own, name);
-        else
-            json_object_set(own, name, value);
-    }
+        set_or_remove(own, name, json_incref(value));
     return check_call(store, schedule, error) ? document_replace(store, path, schedule) : NULL;
 }
 
@@ -198,10 +199,9 @@ static void on_checked(gpointer result, const GError *error, gpointer user)
 
 void schedule_change(Request *request, DocumentBuild build)
 {
-    const char *when = wire_get_string(request->params, "when", NULL);
-    request->object = g_strdup(wire_get_string(request->params, "name", NULL));
-    const char *ping = wire_get_string(request->params, "ping", "");
-    if (*ping && !notify_is_url(ping)) {
+    const ScheduleSetParams params = schedule_set_params(request->params);
+    request->object = g_strdup(params.name);
+    if (params.ping && *params.ping && !notify_is_url(params.ping)) {
         GError *error = NULL;
         wire_error_set_field(&error, WIRE_ERROR_PARAMS, "ping",
                              "a monitor's address begins with https:// or http:// and has no "
@@ -209,12 +209,12 @@ void schedule_change(Request *request, DocumentBuild build)
         request_fail(request, error);
         return;
     }
-    if (!when) {
+    if (!params.when) {
         audit_change(request, build, on_written);
         return;
     }
     Check *check = g_new(Check, 1);
-    *check = (Check){request, build, g_strdup(when)};
+    *check = (Check){request, build, g_strdup(params.when)};
     worker_submit(request->agent->workers, &(WorkerJob){.key = "calendar",
                                                         .deadline = DEADLINE,
                                                         .run = run_check,

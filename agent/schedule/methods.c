@@ -4,6 +4,7 @@
 #include "agent/rpc/handlers.h"
 #include "agent/schedule/schedules.h"
 #include "backend/wire/error.h"
+#include "backend/wire/params/schedule.h"
 
 #include <string.h>
 
@@ -14,22 +15,20 @@ static void serve_list(Request *request)
 }
 
 /* ["guest=web", "memory=true"] as the method's row wants them. NULL and an error. */
-static json_t *read_params(const char *name, const json_t *words, GError **error)
+static json_t *read_params(const char *name, WireStrings words, GError **error)
 {
     const WireMethod *method = wire_method_find(name);
     g_autoptr(json_t) params = json_object();
-    size_t index;
-    const json_t *word;
-    json_array_foreach(words, index, word)
-    {
-        g_auto(GStrv) halves = g_strsplit(json_string_value(word), "=", 2);
+    const char *word;
+    for (gsize i = 0; (word = wire_strings_at(words, i)); i++) {
+        g_auto(GStrv) halves = g_strsplit(word, "=", 2);
         const WireParameter *p = method ? method->parameters : NULL;
         while (p && p->name && strcmp(p->name, halves[0]) != 0)
             p++;
         if (!p || !p->name || !halves[1])
             return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "with",
-                                        "'%s' is no parameter of %s: say NAME=VALUE",
-                                        json_string_value(word), name);
+                                        "'%s' is no parameter of %s: say NAME=VALUE", word,
+                                        name);
         json_t *value = wire_parameter_from_text(p, halves[1], error);
         if (!value)
             return NULL;
@@ -41,15 +40,14 @@ static json_t *read_params(const char *name, const json_t *words, GError **error
 static StoreTransaction *build_new(const Store *store, gpointer user, GError **error)
 {
     const Request *request = user;
-    const char *method = wire_get_string(request->params, "method", "");
-    g_autoptr(json_t) params =
-        read_params(method, json_object_get(request->params, "with"), error);
+    const ScheduleAddParams add = schedule_add_params(request->params);
+    g_autoptr(json_t) params = read_params(add.method, add.with, error);
     if (!params)
         return NULL;
     /* What is about no guest is done once, not by every node. */
-    if (!json_object_get(request->params, "node") && !json_object_get(params, "guest"))
+    if (!add.node && !scheduled_params(params).guest)
         json_object_set_new(request->params, "node", json_string(request->agent->node));
-    return schedule_build_new(request, method, params, error);
+    return schedule_build_new(request, add.method, params, error);
 }
 
 static void serve_add(Request *request)
@@ -60,11 +58,11 @@ static void serve_add(Request *request)
 static StoreTransaction *build_change(const Store *store, gpointer user, GError **error)
 {
     const Request *request = user;
-    g_autofree char *path =
-        g_strdup_printf(SCHEDULE_FOLDER "/%s", wire_get_string(request->params, "name", ""));
+    const ScheduleSetParams set = schedule_set_params(request->params);
+    g_autofree char *path = g_strdup_printf(SCHEDULE_FOLDER "/%s", set.name);
     g_autoptr(json_t) schedule = document_read(store, path, NULL);
-    g_autoptr(json_t) params = read_params(wire_get_string(schedule, "method", ""),
-                                           json_object_get(request->params, "with"), error);
+    g_autoptr(json_t) params =
+        read_params(wire_get_string(schedule, "method", ""), set.with, error);
     return params ? schedule_build_change(request, NULL, params, error) : NULL;
 }
 
@@ -77,7 +75,7 @@ static void serve_set(Request *request)
 
 static char *find_path(const Store *store, const Request *request, GError **error)
 {
-    const char *name = wire_get_string(request->params, "name", "");
+    const char *name = request->object;
     g_autofree char *path = g_strdup_printf(SCHEDULE_FOLDER "/%s", name);
     if (!strchr(name, '/') && store_path_check(path, NULL) && store_get(store, path))
         return g_steal_pointer(&path);

@@ -174,7 +174,7 @@ static const char *followed_guest(const Schedule *schedule)
 {
     return json_object_get(schedule->document, "node")
                ? NULL
-               : wire_get_string(json_object_get(schedule->document, "params"), "guest", NULL);
+               : scheduled_params(json_object_get(schedule->document, "params")).guest;
 }
 
 /* The nodes that must run it: new strings. None when it runs wherever its guest is. */
@@ -209,7 +209,7 @@ static void ping_if_all_done(const Schedule *schedule)
     g_autoptr(GPtrArray) nodes = nodes_of(schedule);
     for (guint i = 0; i < nodes->len; i++) {
         const json_t *run = json_object_get(runs, nodes->pdata[i]);
-        if (strcmp(wire_get_string(run, "state", ""), "done") != 0 ||
+        if (task_state_of(run) != TASK_DONE ||
             wire_get_integer(run, "began", 0) < wire_get_integer(schedule->run, "due", 0) ||
             wire_get_integer(run, "asked", 0) < wire_get_integer(schedule->run, "asked", 0))
             return;
@@ -316,7 +316,7 @@ static void watch_progress(Schedule *schedule, const TaskInfo *task)
 /* Whether its last run goes on; takes note of an end. */
 static gboolean is_running(Schedule *schedule)
 {
-    if (strcmp(wire_get_string(schedule->run, "state", ""), "running") != 0)
+    if (task_state_of(schedule->run) != TASK_RUNNING)
         return FALSE;
     const TaskEngine *engine = task_board_engine(schedule->table->agent->tasks);
     if (!engine)
@@ -405,7 +405,7 @@ static gint64 counts_from(const Schedule *schedule)
     gint64 from = wire_get_integer(schedule->document, "since", 0);
     const json_t *params = json_object_get(schedule->document, "params");
     from = MAX(from, wire_get_integer(schedule->run, "began", 0));
-    if (json_object_get(params, "guest")) {
+    if (scheduled_params(params).guest) {
         g_autoptr(json_t) runs = runs_of(schedule);
         const char *node;
         const json_t *run;
@@ -515,7 +515,7 @@ static gboolean has_begun(const Schedule *schedule, const char *node, const json
         membership_view(cluster_part_membership(schedule->table->agent->cluster));
     const MembershipNode *seen = view ? membership_view_named(view, node) : NULL;
     return wire_get_integer(run, "began", 0) >= schedule->others.due ||
-           (seen && seen->member && strcmp(wire_get_string(run, "state", ""), "running") == 0);
+           (seen && seen->member && task_state_of(run) == TASK_RUNNING);
 }
 
 /* Where else the awaited run has not begun, as a clause; NULL: nowhere. */

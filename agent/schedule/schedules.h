@@ -35,8 +35,13 @@
 #include "agent/rpc/request.h"
 #include "agent/store/document.h"
 #include "agent/store/paths.h"
+#include "backend/wire/struct.h"
 
 #define SCHEDULE_NAME_MAX 64
+
+/* What a schedule knows of the parameters of its method. */
+#define SCHEDULED_PARAMS(X) X(STRING, guest)
+WIRE_STRUCT(ScheduledParams, scheduled_params, SCHEDULED_PARAMS)
 
 typedef struct ScheduleTable ScheduleTable;
 
@@ -49,7 +54,7 @@ void schedule_table_free(ScheduleTable *table);
  */
 json_t *schedule_table_list(const ScheduleTable *table, const char *method);
 
-/* ---- for the methods that change them ---- */
+/* ---- for the methods that change them: their parameters are named as schedule.set's ---- */
 
 /* Checks the parameter "when" of the request, if it has one, has build make the change, and
  * answers. build's user is the request. */

@@ -1,4 +1,5 @@
 /* The beginning of a session: who it is, and for whom it speaks. */
+#include "backend/wire/params/hello.h"
 #include "agent/api/login.h"
 #include "agent/peer/peers.h"
 #include "agent/session/session_private.h"
@@ -11,9 +12,9 @@
 
 enum { IDENTITY_DEADLINE = 5000, LOGIN_DEADLINE = 20000 /* ms */ };
 
-static gboolean version_is_served(const json_t *params, GError **error)
+static gboolean version_is_served(const HelloParams *params, GError **error)
 {
-    gint64 major = wire_get_integer(params, "major", 0);
+    gint64 major = params->major;
     if (major == WIRE_PROTOCOL_MAJOR)
         return TRUE;
     return wire_fail_field(error, WIRE_ERROR_VERSION, "major",
@@ -111,11 +112,9 @@ void session_expect_hello(Session *session)
  * root may; nobody else's word is worth anything. With a role it is that person who asks, and
  * the identity is theirs already. */
 static gboolean speak_for_peer(Identity *identity, uid_t connected, const char *own,
-                               const json_t *params, GError **error)
+                               const HelloParams *params, GError **error)
 {
-    const char *peer = wire_get_string(params, "peer", NULL);
-    const char *person = wire_get_string(params, "person", NULL);
-    const char *role = wire_get_string(params, "role", NULL);
+    const char *peer = params->peer, *person = params->person, *role = params->role;
     if ((!peer && !person && !role) || login_is_wanted(params))
         return TRUE;
     if (connected != 0 || !peer || !person)
@@ -135,9 +134,9 @@ static gboolean speak_for_peer(Identity *identity, uid_t connected, const char *
 
 /* What a task has others do stands in the audit under the name of who began it. */
 static gboolean speak_for_task(Identity *identity, uid_t connected, const Agent *agent,
-                               const json_t *params, GError **error)
+                               const HelloParams *params, GError **error)
 {
-    const char *id = wire_get_string(params, "task", NULL);
+    const char *id = params->task;
     const TaskEngine *engine = task_board_engine(agent->tasks);
     const TaskInfo *task = id && engine && connected == 0 ? task_engine_find(engine, id) : NULL;
     if (!id)
@@ -151,9 +150,9 @@ static gboolean speak_for_task(Identity *identity, uid_t connected, const Agent 
 }
 
 /* What only root may do, as naming a file of the node, a task may do only if root began it. */
-static uid_t uid_of(const Session *session, const json_t *params)
+static uid_t uid_of(const Session *session, const HelloParams *params)
 {
-    const char *id = wire_get_string(params, "task", NULL);
+    const char *id = params->task;
     return id ? task_engine_find(task_board_engine(session->table->agent->tasks), id)->uid
               : session->identity->uid;
 }
@@ -180,8 +179,9 @@ static void on_identity(gpointer result, const GError *failure, gpointer user)
         return;
     }
     const char *own = session->table->agent->node;
-    if (!speak_for_peer(identity, session->uid, own, hello->params, &error) ||
-        !speak_for_task(identity, session->uid, session->table->agent, hello->params, &error)) {
+    const HelloParams params = hello_params(hello->params);
+    if (!speak_for_peer(identity, session->uid, own, &params, &error) ||
+        !speak_for_task(identity, session->uid, session->table->agent, &params, &error)) {
         refuse_hello(hello, error);
         return;
     }
@@ -195,11 +195,11 @@ static void on_identity(gpointer result, const GError *failure, gpointer user)
         return;
     }
     session->identity = g_steal_pointer(&identity);
-    session->uid = uid_of(session, hello->params);
+    session->uid = uid_of(session, &params);
     g_clear_handle_id(&session->hello_deadline, g_source_remove);
     wire_channel_limit(session->channel, WIRE_MESSAGE_MAX);
-    const char *stream = wire_get_string(hello->params, "stream", NULL);
-    const char *node = wire_get_string(hello->params, "node", own);
+    const char *stream = params.stream;
+    const char *node = WIRE_OR(params, node, own);
     if (strcmp(node, own) != 0) {
         g_autofree char *name = g_strdup(node), *its_stream = g_strdup(stream);
         gint64 id = hello->id;
@@ -218,14 +218,14 @@ static void on_identity(gpointer result, const GError *failure, gpointer user)
 }
 
 /* Passwords are tried seldom: by the same user, and from the same address. */
-static Login *make_login(Session *session, const json_t *params, GError **error)
+static Login *make_login(Session *session, const HelloParams *params, GError **error)
 {
     static const RateLimit limit = {.rate = 1, .burst = 20};
-    static const char *const slowed[] = {"person", "address"};
+    const char *const slowed[] = {params->person, params->address};
     const Agent *agent = session->table->agent;
-    for (size_t i = 0; json_object_get(params, "password") && i < G_N_ELEMENTS(slowed); i++) {
+    for (size_t i = 0; params->password && i < G_N_ELEMENTS(slowed); i++) {
         gint64 wait;
-        const char *who = wire_get_string(params, slowed[i], NULL);
+        const char *who = slowed[i];
         if (who && !rate_take(session->table->logins, g_str_hash(who), &limit,
                               g_get_monotonic_time(), &wait))
             return wire_fail_null(
@@ -239,11 +239,12 @@ void session_greet(Session *session, const WireMessage *message)
 {
     GError *error = NULL;
     const WireMethod *hello = wire_method_find("hello");
+    const HelloParams params = hello_params(message->params);
     if (g_strcmp0(message->method, "hello") != 0)
         wire_error_set(&error, WIRE_ERROR_PARSE, "the first request must be hello");
     else if (session->greeted)
         wire_error_set(&error, WIRE_ERROR_PARSE, "hello is still being answered");
-    else if (version_is_served(message->params, &error))
+    else if (version_is_served(&params, &error))
         (void)wire_method_check(hello, message->params, &error);
     if (error) {
         session_refuse(session, message->id, error);
@@ -252,17 +253,16 @@ void session_greet(Session *session, const WireMessage *message)
     session->greeted = TRUE;
     Peer *peer = g_new(Peer, 1);
     *peer = (Peer){.uid = session->uid, .pid = session->pid};
-    if (login_is_wanted(message->params)) {
-        peer->login = make_login(session, message->params, &error);
+    if (login_is_wanted(&params)) {
+        peer->login = make_login(session, &params, &error);
         if (!peer->login) {
             peer_free(peer);
             session_expect_hello(session);
             session_refuse(session, message->id, error);
             return;
         }
-    } else if (session->uid == 0 &&
-               wire_role_from_name(wire_get_string(message->params, "role", NULL), &peer->most))
-        peer->person = g_strdup(wire_get_string(message->params, "person", NULL));
+    } else if (session->uid == 0 && wire_role_from_name(params.role, &peer->most))
+        peer->person = g_strdup(params.person);
     worker_submit(session->table->agent->workers,
                   &(WorkerJob){.key = peer->login ? "passwords" : "user database",
                                .deadline = peer->login ? LOGIN_DEADLINE : IDENTITY_DEADLINE,

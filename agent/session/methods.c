@@ -3,6 +3,7 @@
 #include "agent/rpc/handlers.h"
 #include "agent/session/session.h"
 #include "backend/wire/error.h"
+#include "backend/wire/params/watch.h"
 
 static void serve_hello(Request *request)
 {
@@ -39,17 +40,15 @@ static void serve_methods(Request *request)
     request_answer(request, json_pack("{s:o}", "methods", list));
 }
 
-static gboolean read_kinds(const json_t *names, unsigned *kinds, GError **error)
+static gboolean read_kinds(WireStrings names, unsigned *kinds, GError **error)
 {
     unsigned found = 0;
-    size_t index;
-    json_t *name;
-    json_array_foreach(names, index, name)
-    {
+    const char *name;
+    for (gsize i = 0; (name = wire_strings_at(names, i)); i++) {
         ObjectKind kind;
-        if (!object_kind_from_name(json_string_value(name), &kind))
+        if (!object_kind_from_name(name, &kind))
             return wire_fail_field(error, WIRE_ERROR_PARAMS, "kinds",
-                                   "there is no kind of object '%s'", json_string_value(name));
+                                   "there is no kind of object '%s'", name);
         found |= 1u << kind;
     }
     *kinds = found ? found : (1u << OBJECT_KIND_COUNT) - 1;
@@ -62,7 +61,7 @@ static void serve_watch_open(Request *request)
     unsigned kinds;
     Session *session = session_of(request);
     int number = 0;
-    if (read_kinds(json_object_get(request->params, "kinds"), &kinds, &error))
+    if (read_kinds(watch_open_params(request->params).kinds, &kinds, &error))
         number = session_reserve_watch(session, &error);
     if (!number) {
         request_fail(request, error);
@@ -75,7 +74,7 @@ static void serve_watch_open(Request *request)
 static void serve_watch_close(Request *request)
 {
     GError *error = NULL;
-    int number = (int)wire_get_integer(request->params, "watch", 0);
+    int number = (int)watch_close_params(request->params).watch;
     if (!session_unwatch(session_of(request), number))
         wire_error_set_field(&error, WIRE_ERROR_NOT_FOUND, "watch", "there is no watch %d",
                              number);

@@ -6,6 +6,7 @@
 #include "agent/session/session.h"
 #include "agent/store/document.h"
 #include "backend/wire/error.h"
+#include "backend/wire/params/role.h"
 
 #include <string.h>
 
@@ -33,15 +34,14 @@ static gboolean stays_admin(const Request *request, const char *path, WireRole r
 static gboolean is_as_read(const Store *store, const Request *request, const char *path,
                            GError **error)
 {
-    g_autofree char *what =
-        g_strdup_printf("the role of %s", wire_get_string(request->params, "who", ""));
+    g_autofree char *what = g_strdup_printf("the role of %s", request->object);
     return document_check(store, path, request->params, what, error);
 }
 
 static StoreTransaction *build_set(const Store *store, gpointer user, GError **error)
 {
     const Request *request = user;
-    const char *name = wire_get_string(request->params, "role", "");
+    const char *name = role_set_params(request->params).role;
     g_autofree char *path = roles_path(request->object, error);
     if (!path || !is_as_read(store, request, path, error))
         return NULL;
@@ -61,10 +61,10 @@ static StoreTransaction *build_remove(const Store *store, gpointer user, GError 
                                                            : NULL;
 }
 
-static void change(Request *request, WireRole role, DocumentBuild build)
+static void change(Request *request, const char *who, WireRole role, DocumentBuild build)
 {
     GError *error = NULL;
-    request->object = g_strdup(wire_get_string(request->params, "who", ""));
+    request->object = g_strdup(who);
     g_autofree char *path = roles_path(request->object, &error);
     if (!path || !stays_admin(request, path, role, &error))
         request_fail(request, error);
@@ -74,14 +74,15 @@ static void change(Request *request, WireRole role, DocumentBuild build)
 
 static void serve_set(Request *request)
 {
+    const RoleSetParams params = role_set_params(request->params);
     WireRole role = WIRE_ROLE_NONE;
-    (void)wire_role_from_name(wire_get_string(request->params, "role", ""), &role);
-    change(request, role, build_set);
+    (void)wire_role_from_name(params.role, &role);
+    change(request, params.who, role, build_set);
 }
 
 static void serve_remove(Request *request)
 {
-    change(request, WIRE_ROLE_NONE, build_remove);
+    change(request, role_remove_params(request->params).who, WIRE_ROLE_NONE, build_remove);
 }
 
 const HandlerRow handlers_role[] = {

@@ -1,4 +1,5 @@
 #include "agent/store/document.h"
+#include "backend/wire/struct.h"
 
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
@@ -6,6 +7,10 @@
 #include <string.h>
 
 enum { TRIES_MAX = 16 };
+
+/* Of every method that changes a document. */
+#define CHANGE_PARAMS(X) X(INTEGER, revision)
+WIRE_STRUCT(ChangeParams, change_params, CHANGE_PARAMS)
 
 json_t *document_parse(StoreContent *content)
 {
@@ -37,7 +42,7 @@ json_t *document_read(const Store *store, const char *path, guint64 *revision)
 gboolean document_check(const Store *store, const char *path, const json_t *params,
                         const char *what, GError **error)
 {
-    gint64 wanted = wire_get_integer(params, "revision", -1);
+    gint64 wanted = WIRE_OR(change_params(params), revision, -1);
     guint64 present = document_revision(store, path);
     if (wanted < 0 || (guint64)wanted == present)
         return TRUE;
@@ -157,7 +162,7 @@ void document_change(Store *store, const json_t *params, DocumentBuild build, St
 {
     Change *change = g_new(Change, 1);
     *change = (Change){.store = store, .build = build, .done = done, .user = user};
-    gint64 wanted = wire_get_integer(params, "revision", 0);
+    gint64 wanted = change_params(params).revision;
     /* It was read at a node that is ahead of this one. */
     if (wanted > 0 && (guint64)wanted > store_revision(store))
         catch_up(change);

@@ -2,20 +2,20 @@
 #include "agent/agent.h"
 #include "agent/rpc/handlers.h"
 #include "agent/stream/stream.h"
+#include "backend/wire/params/stream.h"
 
 static void serve_resize(Request *request)
 {
     GError *error = NULL;
-    (void)stream_resize(request->agent->streams, wire_get_string(request->params, "stream", ""),
-                        request->uid, (int)wire_get_integer(request->params, "rows", 24),
-                        (int)wire_get_integer(request->params, "columns", 80), &error);
+    const StreamResizeParams params = stream_resize_params(request->params);
+    (void)stream_resize(request->agent->streams, params.stream, request->uid, (int)params.rows,
+                        (int)params.columns, &error);
     request_finish(request, error ? NULL : json_object(), error);
 }
 
 static void serve_wait(Request *request)
 {
-    stream_wait(request->agent->streams, wire_get_string(request->params, "stream", ""),
-                request);
+    stream_wait(request->agent->streams, stream_wait_params(request->params).stream, request);
 }
 
 const HandlerRow handlers_stream[] = {

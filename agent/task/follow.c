@@ -12,7 +12,8 @@
 #include <glib-unix.h>
 
 #define LOOK_INTERVAL_MS 100
-#define UNFINISHED       "; what it began could not be finished or undone"
+/* In the result of a task whose recovery has failed: its error before that. */
+#define FAILURE "failure"
 
 static void send_signal(const Task *task, int number)
 {
@@ -251,8 +252,11 @@ static void end_failed(Task *task)
 
 static void end_unfinished(Task *task, const char *reason)
 {
-    g_autofree char *more =
-        g_strdup_printf(UNFINISHED " (%s): it is tried again when gantryd starts", reason);
+    g_autofree char *more = g_strdup_printf("; what it began could not be finished or undone "
+                                            "(%s): it is tried again when gantryd starts",
+                                            reason);
+    json_decref(task->info->result);
+    task->info->result = json_pack("{s:o}", FAILURE, wire_string(task->info->error));
     add_to_error(task, more);
     task->info->unrecovered = TRUE;
     end_failed(task);
@@ -352,11 +356,8 @@ static void explain_result(Task *task, const json_t *error)
 {
     WireErrorCode code = wire_error_from_name(wire_get_string(error, "code", "failed"));
     const char *message = wire_get_string(error, "message", "it failed");
-    int head = (int)strlen(g_str_has_prefix(message, "cancelled:") ? "cancelled" : message);
     if (code == WIRE_ERROR_CANCELLED && task->canceller)
-        set_error(
-            task, code, NULL,
-            g_strdup_printf("%.*s by %s%s", head, message, task->canceller, message + head));
+        set_error(task, code, NULL, g_strdup_printf("%s by %s", message, task->canceller));
     else
         set_error(task, code, wire_get_string(error, "field", NULL), g_strdup(message));
 }
@@ -469,8 +470,11 @@ void follow_settle(Task *task)
     DiskWork *work = disk_work_new(task->engine, task->info->id, run_settle, settle_done);
     /* Distinguishes a process of ours that ended from what a restart finds. */
     work->has_ended = task->has_ended;
-    char *unfinished = task->info->error ? strstr(task->info->error, UNFINISHED) : NULL;
-    if (unfinished)
-        *unfinished = '\0';
+    const char *failure = wire_get_string(task->info->result, FAILURE, NULL);
+    if (task->info->unrecovered && failure) {
+        g_free(task->info->error);
+        task->info->error = g_strdup(failure);
+        g_clear_pointer(&task->info->result, json_decref);
+    }
     disk_work_start(work);
 }

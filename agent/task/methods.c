@@ -3,13 +3,9 @@
 #include "agent/rpc/handlers.h"
 #include "agent/task/board.h"
 #include "backend/wire/error.h"
+#include "backend/wire/params/task.h"
 
 enum { LIST_DEFAULT = 200 };
-
-static const char *asked_task(const Request *request)
-{
-    return wire_get_string(request->params, "task", "");
-}
 
 static json_t *task_json(const Request *request, const TaskInfo *info, gboolean full)
 {
@@ -34,7 +30,7 @@ static void on_listed(GPtrArray *tasks, const GError *error, gpointer user)
 /* What is in memory is newer than the record: progress is not written to it. */
 static void serve_list(Request *request)
 {
-    guint limit = (guint)wire_get_integer(request->params, "limit", LIST_DEFAULT);
+    guint limit = (guint)WIRE_OR(task_list_params(request->params), limit, LIST_DEFAULT);
     g_autoptr(GPtrArray) tasks =
         task_engine_list(task_board_engine(request->agent->tasks), limit);
     if (tasks->len < limit && tasks->len >= TASK_KEPT_IN_MEMORY)
@@ -49,19 +45,19 @@ static void on_found(GPtrArray *tasks, const GError *error, gpointer user)
     GError *missing = error ? g_error_copy(error) : NULL;
     if (!missing && tasks->len == 0)
         wire_error_set_field(&missing, WIRE_ERROR_NOT_FOUND, "task", "there is no task %s",
-                             asked_task(request));
+                             task_show_params(request->params).task);
     request_finish(request, missing ? NULL : task_json(request, tasks->pdata[0], TRUE),
                    missing);
 }
 
 static void serve_show(Request *request)
 {
-    const TaskInfo *info =
-        task_engine_find(task_board_engine(request->agent->tasks), asked_task(request));
+    const char *id = task_show_params(request->params).task;
+    const TaskInfo *info = task_engine_find(task_board_engine(request->agent->tasks), id);
     if (info)
         request_answer(request, task_json(request, info, TRUE));
     else
-        local_task_find(request->agent->local, asked_task(request), on_found, request);
+        local_task_find(request->agent->local, id, on_found, request);
 }
 
 static void on_log(const TaskLogPiece *piece, const GError *error, gpointer user)
@@ -77,8 +73,9 @@ static void on_log(const TaskLogPiece *piece, const GError *error, gpointer user
 
 static void serve_log(Request *request)
 {
-    task_log_read(task_board_engine(request->agent->tasks), asked_task(request),
-                  (guint64)wire_get_integer(request->params, "offset", 0), on_log, request);
+    const TaskLogParams params = task_log_params(request->params);
+    task_log_read(task_board_engine(request->agent->tasks), params.task, (guint64)params.offset,
+                  on_log, request);
 }
 
 /* Tasks of the cluster's agents, which no person starts, are an admin's. */
@@ -98,15 +95,16 @@ static void serve_cancel(Request *request)
 {
     GError *error = NULL;
     TaskEngine *engine = task_board_engine(request->agent->tasks);
-    if (may_cancel(request, task_engine_find(engine, asked_task(request)), &error))
-        (void)task_engine_cancel(engine, asked_task(request), request->user, &error);
+    const char *id = task_cancel_params(request->params).task;
+    if (may_cancel(request, task_engine_find(engine, id), &error))
+        (void)task_engine_cancel(engine, id, request->user, &error);
     request_finish(request, error ? NULL : json_object(), error);
 }
 
 static void serve_wait(Request *request)
 {
-    task_board_wait(request->agent->tasks, asked_task(request),
-                    (guint)wire_get_integer(request->params, "timeout", 0), request);
+    const TaskWaitParams params = task_wait_params(request->params);
+    task_board_wait(request->agent->tasks, params.task, (guint)params.timeout, request);
 }
 
 const HandlerRow handlers_task[] = {

@@ -24,6 +24,7 @@ typedef struct {
     gint64 end;     /* monotonic */
     const Job *job; /* of program_work() */
     const char *doing;
+    int *status; /* gets its exit status; may be NULL */
 } Program;
 
 /* In the child, between fork and exec: async-signal-safe calls only. */
@@ -192,6 +193,8 @@ static gboolean run(Program *program, GError **error)
     while (waitpid(program->process, &status, 0) < 0 && errno == EINTR)
         ;
     g_spawn_close_pid(program->process);
+    if (whole && program->status && WIFEXITED(status))
+        *program->status = WEXITSTATUS(status);
     if (whole && status != 0)
         explain(program, status, error);
     return whole && status == 0;
@@ -217,6 +220,20 @@ gboolean program_feed(const char *const *words, const char *input, guint seconds
     if (said)
         *said = g_strchomp(g_utf8_make_valid(output->str, (gssize)output->len));
     return TRUE;
+}
+
+gboolean program_feed_status(const char *const *words, const char *input, guint seconds,
+                             int *status, GError **error)
+{
+    g_autoptr(GString) output = g_string_new(NULL), complaint = g_string_new(NULL);
+    *status = -1;
+    return run(&(Program){.words = words,
+                          .texts = {output, complaint},
+                          .input = input,
+                          .seconds = seconds,
+                          .end = g_get_monotonic_time() + (gint64)seconds * G_USEC_PER_SEC,
+                          .status = status},
+               error);
 }
 
 gboolean program_work(const char *const *words, const Job *job, const char *doing,

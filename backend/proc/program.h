@@ -23,6 +23,10 @@ gboolean program_run(const char *const *words, guint seconds, char **said, GErro
 gboolean program_feed(const char *const *words, const char *input, guint seconds, char **said,
                       GError **error);
 
+/* The same for one whose exit status tells failures apart: *status is that, or -1. */
+gboolean program_feed_status(const char *const *words, const char *input, guint seconds,
+                             int *status, GError **error);
+
 /* The same for one that may take hours: until it ends or the job is cancelled. What it says of
  * its progress ("(12.50/100%)", " 12%") is the job's, with what it is doing in words. */
 gboolean program_work(const char *const *words, const Job *job, const char *doing,

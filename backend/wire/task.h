@@ -1,4 +1,4 @@
-/* wire/task - the states of a task, and a task as task.show, task.wait and task.list give it.
+/* wire/task - the states and identifiers of tasks.
  * To wait for one, see backend/job/await.h. */
 #pragma once
 
@@ -19,3 +19,10 @@ gboolean task_state_has_ended(TaskState state);
 
 /* The state of a task's object. NULL, or one whose state is unknown, has failed. */
 TaskState task_state_of(const json_t *task);
+
+/* Identifiers: time with microseconds, a dash, the node (letters, digits, - and
+ * .). They sort by time and are safe as file names. */
+gboolean task_id_check(const char *id);
+/* Microseconds since 1970 of a checked identifier. */
+gint64 task_id_time(const char *id);
+char *task_id_make(gint64 microseconds, const char *node);

@@ -35,5 +35,6 @@ grep -rnoE "\"($nouns)\.[a-z_]+\"" agent backend tui --include='*.c' | grep -vE 
 for package in $(sed -n 's/^\(console\|agent\) *\([^| ]*-dev\).*/\2/p' packages.txt | grep -v '^libc6-dev'); do
     grep -q "^ $package\>" debian/control || echo "$package"
 done | complain "debian/control lacks packages that packages.txt has"
+tests/lib/shape.py || wrong=1
 tests/lib/programs.py 2>&1 | complain "the package brings the programs that the agent runs"
 exit $wrong

@@ -1,4 +1,5 @@
 /* Who did what: the audit of all nodes as one list, newest first. */
+#include "backend/wire/task.h"
 #include "tui/app/console_private.h"
 
 #include "backend/wire/message.h"
@@ -78,7 +79,7 @@ static char *say_result(const Model *model, const json_t *entry)
         node && *result ? model_find(model, node->base.node, OBJECT_TASK, result) : NULL;
     char text[256];
     if (!task)
-        return g_strdup(g_str_has_prefix(result, "20") ? "" : result);
+        return g_strdup(task_id_check(result) ? "" : result);
     task_say_how((const ModelTask *)task, text, sizeof text);
     return g_strdup(text);
 }

@@ -1,0 +1,59 @@
+#!/usr/bin/env python3
+"""shape.py - the rules of shape.sh that need more than one line of a file. Prints each broken rule with its places."""
+import pathlib
+import re
+import sys
+from collections.abc import Iterator
+from typing import NamedTuple
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+COMMENT_OR_LITERAL = re.compile(r"""/\*.*?\*/|("(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*')""", re.S)
+
+
+def read_code(path: pathlib.Path) -> str:
+    """Without comments, and with every line where it was."""
+    return COMMENT_OR_LITERAL.sub(lambda found: found[1] or "\n" * found[0].count("\n"), path.read_text())
+
+
+SOURCES = {str(path.relative_to(ROOT)): read_code(path)
+           for top in ("agent", "backend", "conf", "tui") for path in sorted((ROOT / top).rglob("*.[ch]"))}
+
+
+class Rule(NamedTuple):
+    title: str
+    forbidden: str  # a regular expression
+    within: tuple[str, ...] = ("agent/", "backend/", "conf/", "tui/")
+    but: tuple[str, ...] = ()
+
+    def places(self) -> Iterator[str]:
+        pattern = re.compile(self.forbidden, re.M)
+        for name, code in SOURCES.items():
+            if name.startswith(self.within) and not name.startswith(self.but):
+                for found in pattern.finditer(code):
+                    line = code.count("\n", 0, found.start()) + 1
+                    yield f"{name}:{line}: {' '.join(found[0].split())[:100]}"
+
+
+ARGUMENTS = r"""(?:[^;()"]|"(?:\\.|[^"\\])*"|\((?:[^;()]|\([^;()]*\))*\))*"""
+
+RULES = [
+    Rule("the agent's core, requests and tasks know no noun",
+         r'#include "(?!agent/(agent\.h|(local|core|store|rpc|task)/)|backend/(wire|store|job|proc)/|conf/|config\.h'
+         r'|backend/storage/tree\.h).*',  # for tree_remove(), which knows subvolumes
+         ("agent/local/", "agent/core/", "agent/store/", "agent/rpc/", "agent/task/")),
+    Rule("methods are defined in backend/wire/methods",
+         r"\bWireMethod \w+(\[\w*\])? *=|\(WireMethod\) *\{", ("agent/", "tui/")),
+    Rule("fail in one expression: return wire_fail(...)",
+         rf"^( +)wire_error_set(_field)?\({ARGUMENTS}\);\n\1return (FALSE|false|NULL);"),
+]
+
+
+def main() -> int:
+    broken = [(rule, places) for rule in RULES if (places := list(rule.places()))]
+    for rule, places in broken:
+        print(f"{rule.title}:", *places, sep="\n")
+    return 1 if broken else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
