@@ -40,24 +40,24 @@ static char *user_of(const char *id)
     return strcmp(at, "@pam") == 0 ? g_strndup(id, (gsize)(at - id)) : NULL;
 }
 
-gboolean login_is_wanted(const json_t *params)
+gboolean login_is_wanted(const HelloParams *params)
 {
-    return json_object_get(params, "password") || json_object_get(params, "ticket") ||
-           json_object_get(params, "token");
+    return params->password || params->ticket || params->token;
 }
 
-Login *login_new(const json_t *params, const Store *store, const char *state, GError **error)
+Login *login_new(const HelloParams *params, const Store *store, const char *state,
+                 GError **error)
 {
-    const char *token = wire_get_string(params, "token", NULL);
+    const char *token = params->token;
     Login *login = g_new0(Login, 1);
     login->state = g_strdup(state);
     login->most = WIRE_ROLE_ADMIN;
-    login->password = g_strdup(wire_get_string(params, "password", NULL));
-    login->ticket = g_strdup(wire_get_string(params, "ticket", NULL));
+    login->password = g_strdup(params->password);
+    login->ticket = g_strdup(params->ticket);
     if (token)
         login->token = tokens_find(store, token, &login->user, &login->most);
     else if (login->password)
-        login->user = user_of(wire_get_string(params, "person", ""));
+        login->user = user_of(WIRE_OR(*params, person, ""));
     if (login->token || login->ticket || (login->password && login->user))
         return login;
     login_free(login);

@@ -15,17 +15,17 @@
 
 #include "agent/rpc/identity.h"
 #include "backend/store/store.h"
-
-#include <jansson.h>
+#include "backend/wire/params/hello.h"
 
 #define LOGIN_TICKET_SECONDS 7200
 
 typedef struct Login Login;
 
 /* Whether hello's params have one. */
-gboolean login_is_wanted(const json_t *params);
+gboolean login_is_wanted(const HelloParams *params);
 /* state: the agent's directory. In the main loop. NULL: WIRE_ERROR_AUTH. */
-Login *login_new(const json_t *params, const Store *store, const char *state, GError **error);
+Login *login_new(const HelloParams *params, const Store *store, const char *state,
+                 GError **error);
 void login_free(Login *login);
 
 /* Blocks: for a worker. NULL: WIRE_ERROR_AUTH. */

@@ -1,6 +1,7 @@
 /* Acts that wait for the guest: shut down, reboot, stop. */
 #include "backend/guest/kvm/act.h"
 #include "backend/guest/kvm/xml.h"
+#include "backend/wire/params/guest.h"
 
 #include "backend/wire/message.h"
 
@@ -59,6 +60,12 @@ typedef struct {
     gboolean reboot; /* what is waited for: a reboot, else the stop */
 } Wait;
 
+/* Of a shutdown or a reboot, in seconds. */
+static gint64 timeout_of(const KvmAct *act)
+{
+    return WIRE_OR(guest_shutdown_params(act->params), timeout, TIMEOUT_DEFAULT);
+}
+
 /* Subscribes before anything is asked for, so that no answer is missed. */
 static void wait_begin(Wait *wait, const KvmAct *act, gboolean reboot)
 {
@@ -76,7 +83,7 @@ static void wait_begin(Wait *wait, const KvmAct *act, gboolean reboot)
     for (size_t i = 0; i < G_N_ELEMENTS(wait->identifiers); i++)
         if (wait->identifiers[i] < 0)
             ear_unref(wait->ear);
-    gint64 timeout = wire_get_integer(act->params, "timeout", TIMEOUT_DEFAULT);
+    gint64 timeout = timeout_of(act);
     wait->deadline = g_get_monotonic_time() + timeout * G_USEC_PER_SEC;
 }
 
@@ -184,12 +191,12 @@ gboolean kvm_act_shutdown(const KvmAct *act, GError **error)
     wait_end(&wait);
     if (down)
         return TRUE;
-    gint64 timeout = wire_get_integer(act->params, "timeout", TIMEOUT_DEFAULT);
+    gint64 timeout = timeout_of(act);
     if (failure) {
         g_propagate_error(error, g_steal_pointer(&failure));
         return FALSE;
     }
-    if (strcmp(wire_get_string(act->params, "then", "fail"), "stop") == 0) {
+    if (g_strcmp0(guest_shutdown_params(act->params).then, "stop") == 0) {
         job_log(act->job, "%s did not shut down within %d s, stopping it", act->name,
                 (int)timeout);
         return kvm_act_stop(act, error);
@@ -218,8 +225,7 @@ gboolean kvm_act_reboot(const KvmAct *act, GError **error)
     else
         wire_error_set(error, WIRE_ERROR_TIMEOUT,
                        "vm %s did not reboot within %d s; give it longer, or reset it",
-                       act->name,
-                       (int)wire_get_integer(act->params, "timeout", TIMEOUT_DEFAULT));
+                       act->name, (int)timeout_of(act));
     return FALSE;
 }
 

@@ -2,6 +2,7 @@
 #include "backend/guest/kvm/act.h"
 #include "backend/guest/kvm/cpu.h"
 #include "backend/guest/kvm/disk.h"
+#include "backend/wire/params/guest.h"
 
 #include "backend/storage/credentials.h"
 #include "backend/wire/message.h"
@@ -33,7 +34,7 @@ static gboolean create(const KvmAct *act, gboolean paused, GError **error)
 gboolean kvm_act_start(const KvmAct *act, GError **error)
 {
     g_autoptr(GError) failure = NULL;
-    gboolean paused = wire_get_boolean(act->params, "paused", FALSE);
+    gboolean paused = guest_start_params(act->params).paused;
     gboolean saved = virDomainHasManagedSaveImage(act->domain, 0) == 1;
     if (saved) {
         job_log(act->job, "restoring the saved memory of %s", act->name);

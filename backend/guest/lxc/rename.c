@@ -10,6 +10,7 @@
  * then.
  */
 #include "backend/guest/lxc/act.h"
+#include "backend/wire/params/guest.h"
 
 #include "backend/guest/lxc/config.h"
 #include "backend/guest/lxc/identity.h"
@@ -179,7 +180,7 @@ static gboolean rename_in(int directory, const char *path, const char *old, cons
 gboolean lxc_rename(const char *path, const char *name, const json_t *params, const Job *job,
                     json_t **result, GError **error)
 {
-    const char *new = wire_get_string(params, "name", "");
+    const char *new = WIRE_OR(guest_rename_params(params), name, "");
     if (!lxc_name_valid(new))
         return wire_fail_field(
             error, WIRE_ERROR_PARAMS, "name",
