@@ -2,6 +2,7 @@
 
 #include "agent/api/silence.h"
 #include "backend/wire/error.h"
+#include "backend/wire/io.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>
@@ -32,6 +33,7 @@ typedef struct {
 struct ApiAgents {
     char *socket, *client;
     json_t *login; /* or NULL */
+    gint64 made;   /* monotonic */
     gint64 looked; /* when the greeting's members were, in monotonic microseconds */
     json_t *greeting;
     GPtrArray *sessions;
@@ -76,21 +78,6 @@ static int connect_agent(const char *path, GError **error)
     return -1;
 }
 
-/* Takes what wire_message_request() made. */
-static gboolean send_line(const Session *session, char *line)
-{
-    size_t length = strlen(line);
-    line[length] = '\n'; /* in place of its end, which is not needed any more */
-    gboolean good = TRUE;
-    for (size_t done = 0; good && done <= length;) {
-        ssize_t sent = send(session->descriptor, line + done, length + 1 - done, MSG_NOSIGNAL);
-        good = sent >= 0 || errno == EINTR;
-        done += (size_t)MAX(sent, 0);
-    }
-    free(line);
-    return good;
-}
-
 static json_t *hello_of(const ApiAgents *agents, const char *node)
 {
     json_t *hello = json_pack("{s:i,s:i,s:s}", "major", WIRE_PROTOCOL_MAJOR, "minor",
@@ -115,7 +102,8 @@ static Session *open_session(ApiAgents *agents, const char *node, GError **error
                          .calls = HELLO};
     g_ptr_array_add(agents->sessions, session);
     /* An agent that hangs up at once has said why: that is read next. */
-    (void)send_line(session, wire_message_request(HELLO, "hello", hello_of(agents, node)));
+    (void)io_send_line(session->descriptor,
+                       wire_message_request(HELLO, "hello", hello_of(agents, node)));
     return session;
 }
 
@@ -182,9 +170,9 @@ static gboolean send_questions(Session *session, Pending *pending, guint count)
         if (pending[i].session != session || pending[i].number)
             continue;
         pending[i].number = ++session->calls;
-        if (!send_line(session,
-                       wire_message_request(pending[i].number, pending[i].question->method,
-                                            json_incref(pending[i].question->params))))
+        if (!io_send_line(session->descriptor,
+                          wire_message_request(pending[i].number, pending[i].question->method,
+                                               json_incref(pending[i].question->params))))
             return FALSE;
     }
     return TRUE;
@@ -399,9 +387,15 @@ ApiAgents *api_agents_new(const char *socket, const char *client, json_t *login)
     agents->socket = g_strdup(socket);
     agents->client = g_strdup(client);
     agents->login = login;
+    agents->made = g_get_monotonic_time();
     agents->sessions = g_ptr_array_new_with_free_func(session_free);
     agents->way = (ProxmoxAgents){.ask = ask, .greeting = greeting, .user = agents};
     return agents;
+}
+
+gint64 api_agents_age(const ApiAgents *agents)
+{
+    return (g_get_monotonic_time() - agents->made) / G_USEC_PER_SEC;
 }
 
 void api_agents_free(ApiAgents *agents)
@@ -428,18 +422,6 @@ const ProxmoxAgents *api_agents_way(ApiAgents *agents)
 
 /* ---- streams ---- */
 
-char *api_stream_read_line(int stream)
-{
-    g_autoptr(GString) line = g_string_new(NULL);
-    char byte;
-    while (line->len < WIRE_MESSAGE_MAX && read(stream, &byte, 1) == 1) {
-        if (byte == '\n')
-            return g_strdup(line->str);
-        g_string_append_c(line, byte);
-    }
-    return NULL;
-}
-
 int api_agents_open_stream(ApiAgents *agents, const char *node, const char *stream,
                            GError **error)
 {
@@ -451,8 +433,8 @@ int api_agents_open_stream(ApiAgents *agents, const char *node, const char *stre
     (void)setsockopt(session.descriptor, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
     json_t *hello = hello_of(agents, node);
     json_object_set_new(hello, "stream", json_string(stream));
-    (void)send_line(&session, wire_message_request(HELLO, "hello", hello));
-    g_autofree char *line = api_stream_read_line(session.descriptor);
+    (void)io_send_line(session.descriptor, wire_message_request(HELLO, "hello", hello));
+    g_autofree char *line = io_read_line(session.descriptor, WIRE_MESSAGE_MAX);
     g_autoptr(WireMessage) message = line ? wire_message_parse(line, strlen(line), NULL) : NULL;
     if (message && message->kind == WIRE_RESPONSE)
         return session.descriptor;

@@ -26,6 +26,9 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(ApiAgents, api_agents_free)
 /* A question to one node gets no more time than one of many. */
 void api_agents_hurry(ApiAgents *agents, gboolean hurry);
 
+/* Seconds since it was made. */
+gint64 api_agents_age(const ApiAgents *agents);
+
 /* Borrowed. */
 const ProxmoxAgents *api_agents_way(ApiAgents *agents);
 
@@ -33,5 +36,3 @@ const ProxmoxAgents *api_agents_way(ApiAgents *agents);
  * writing fail when they stand still for API_STREAM_SECONDS. */
 int api_agents_open_stream(ApiAgents *agents, const char *node, const char *stream,
                            GError **error);
-/* One line of it, and not a byte more; NULL at its end. The caller frees it. */
-char *api_stream_read_line(int stream);

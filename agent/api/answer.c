@@ -5,6 +5,7 @@
 #include "backend/proxmox/upid.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/hello.h"
 
 #include <libdeflate.h>
 #include <string.h>
@@ -107,28 +108,27 @@ static json_t *abilities(const ProxmoxAgents *way)
     return made;
 }
 
-static char *user_without_realm(const json_t *params)
-{
-    const char *user = wire_get_string(params, "username", "");
-    const char *realm = wire_get_string(params, "realm", PROXMOX_REALM);
-    return strchr(user, '@') ? g_strdup(user) : g_strdup_printf("%s@%s", user, realm);
-}
+#define TICKET_FORM(X) X(STRING, username) X(STRING, realm) X(STRING, password)
+WIRE_STRUCT(TicketForm, ticket_form, TICKET_FORM)
 
 static void log_in(const char *socket, const ApiRequest *request, ProxmoxAnswer *answer)
 {
-    g_autofree char *user = user_without_realm(request->params);
-    const char *password = wire_get_string(request->params, "password", NULL);
+    TicketForm form = ticket_form(request->params);
+    const char *name = WIRE_OR(form, username, "");
+    g_autofree char *user =
+        strchr(name, '@') ? g_strdup(name)
+                          : g_strdup_printf("%s@%s", name, WIRE_OR(form, realm, PROXMOX_REALM));
     g_autoptr(GError) error = NULL;
-    if (!password || !*password) {
+    if (!form.password || !*form.password) {
         refuse(answer, 400, "Parameter verification failed.");
         answer->errors =
             json_pack("{s:s}", "password", "property is missing and it is not optional");
         return;
     }
-    g_autoptr(ApiAgents) agents =
-        api_agents_new(socket, "gantry-api",
-                       json_pack("{s:s,s:s,s:s}", "person", user, "password", password,
-                                 "address", request->address));
+    g_autoptr(ApiAgents) agents = api_agents_new(
+        socket, "gantry-api",
+        hello_params_json(&(HelloParams){
+            .person = user, .password = form.password, .address = request->address}));
     const ProxmoxAgents *way = api_agents_way(agents);
     g_autoptr(json_t) greeting = way->greeting(way->user, &error);
     const char *ticket = wire_get_string(greeting, "ticket", NULL);

@@ -3,12 +3,18 @@
 #include "backend/proxmox/upid.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/task.h"
 #include "conf/agent.h"
 
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
-enum { FAILED = 2, WAIT_SECONDS = 1 /* between two looks at a task's log */ };
+enum {
+    FAILED = 2,
+    WAIT_SECONDS = 1 /* between two looks at a task's log */,
+    PATIENCE_SECONDS = 30 /* for an agent that restarts */
+};
 
 void api_command_init(ApiCommand *command, const char *program)
 {
@@ -63,11 +69,21 @@ static gboolean is_option(const char *word)
     return word && *word == '-' && (word[1] == '-' || g_ascii_isalpha(word[1]));
 }
 
-gboolean api_command_options(ApiCommand *command, char **words, json_t *params, GError **error)
+gboolean api_command_options(ApiCommand *command, char **argv, json_t *params,
+                             GPtrArray *operands, GError **error)
 {
-    for (char **word = words; *word; word++) {
-        if (!is_option(*word))
-            return wire_fail(error, WIRE_ERROR_PARAMS, "unexpected word: %s", *word);
+    gboolean options = TRUE;
+    for (char **word = argv; *word; word++) {
+        if (options && strcmp(*word, "--") == 0) {
+            options = FALSE;
+            continue;
+        }
+        if (!options || !is_option(*word)) {
+            if (!operands)
+                return wire_fail(error, WIRE_ERROR_PARAMS, "unexpected argument: %s", *word);
+            g_ptr_array_add(operands, *word);
+            continue;
+        }
         const char *name = *word + strspn(*word, "-");
         const char *equals = strchr(name, '=');
         g_autofree char *key =
@@ -76,6 +92,10 @@ gboolean api_command_options(ApiCommand *command, char **words, json_t *params, 
         gboolean taken;
         if (!equals && word[1] && !is_option(word[1]))
             value = *++word;
+        else if (!equals && g_str_has_suffix(key, "password"))
+            value = getpass("Enter password: ");
+        if (!value)
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, key, "no password was entered");
         if (!take_own(command, key, value, &taken, error))
             return FALSE;
         if (!taken)
@@ -103,7 +123,7 @@ gboolean api_command_call(ApiCommand *command, const char *verb, const char *pat
                           const json_t *params, ProxmoxAnswer *answer)
 {
     const ProxmoxRequest request = {
-        .verb = verb, .path = path, .params = params, .words = TRUE};
+        .verb = verb, .path = path, .params = params, .abbreviated = TRUE};
     proxmox_api_answer(&request, api_agents_way(command->agents), answer);
     if (answer->status != 200)
         print_failure(answer);
@@ -112,61 +132,35 @@ gboolean api_command_call(ApiCommand *command, const char *verb, const char *pat
 
 /* ---- tasks ---- */
 
-static gboolean print_log(const ProxmoxAgents *way, const ProxmoxTask *task, gint64 *offset)
+/* Prints what the task has said from offset on; returns where that ends. */
+static gint64 print_log(const TaskWatch *watch, gint64 offset)
 {
-    ProxmoxQuestion question = {
-        .node = task->node,
-        .method = "task.log",
-        .params = json_pack("{s:s,s:I}", "task", task->task, "offset", (json_int_t)*offset)};
-    way->ask(&question, 1, way->user);
-    const char *text = wire_get_string(question.result, "text", "");
-    gint64 next = wire_get_integer(question.result, "offset", *offset);
-    gboolean more = next > *offset;
-    (void)fputs(text, stdout);
+    const TaskLogParams params = {.task = watch->id, .offset = offset};
+    g_autoptr(json_t) piece =
+        watch->call(watch, "task.log", task_log_params_json(&params), NULL);
+    (void)fputs(wire_get_string(piece, "text", ""), stdout);
     (void)fflush(stdout);
-    *offset = next;
-    json_decref(question.params);
-    json_decref(question.result);
-    g_clear_error(&question.error);
-    return more;
-}
-
-/* TRUE: it has ended, or cannot be followed. */
-static gboolean await_end(const ProxmoxAgents *way, const ProxmoxTask *task, int *status)
-{
-    ProxmoxQuestion question = {
-        .node = task->node,
-        .method = "task.wait",
-        .params = json_pack("{s:s,s:i}", "task", task->task, "timeout", WAIT_SECONDS)};
-    way->ask(&question, 1, way->user);
-    g_autoptr(json_t) result = question.result;
-    g_autoptr(GError) error = question.error;
-    json_decref(question.params);
-    if (error && wire_error_code(error) == WIRE_ERROR_TIMEOUT)
-        return FALSE;
-    const char *state = wire_get_string(result, "state", "failed");
-    *status = strcmp(state, "done") == 0 ? 0 : FAILED;
-    if (*status)
-        (void)fprintf(stderr, "%s\n",
-                      error ? error->message : wire_get_string(result, "error", state));
-    return TRUE;
+    return wire_get_integer(piece, "offset", offset);
 }
 
 int api_command_follow(ApiCommand *command, const char *upid)
 {
-    const ProxmoxAgents *way = api_agents_way(command->agents);
     g_auto(ProxmoxTask) task = {0};
-    gint64 offset = 0;
-    int status = 0;
+    g_autoptr(GError) error = NULL;
     if (!proxmox_upid_parse(upid, &task, NULL))
         return FAILED;
-    gboolean ended = FALSE;
-    while (!ended) {
-        ended = await_end(way, &task, &status);
-        while (print_log(way, &task, &offset))
-            ;
+    g_auto(TaskWatch) watch =
+        proxmox_task_watch(api_agents_way(command->agents), task.node, task.task);
+    watch.patience = PATIENCE_SECONDS;
+    for (gint64 offset = 0, next; !task_state_has_ended(watch.state);) {
+        g_clear_error(&error);
+        (void)task_await(&watch, WAIT_SECONDS, NULL, &error);
+        while ((next = print_log(&watch, offset)) > offset)
+            offset = next;
     }
-    return status;
+    if (error)
+        (void)fprintf(stderr, "%s\n", error->message);
+    return error ? FAILED : 0;
 }
 
 int api_command_show(ApiCommand *command, const json_t *data)

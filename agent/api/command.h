@@ -1,4 +1,4 @@
-/* api/command - one call of Proxmox's API for a command line: pvesh, qm, pct, pvesm.
+/* api/command - one call of Proxmox's API for a command line: pvesh, qm and the others.
  *
  * Programs read the two streams: standard output has the answer and nothing else, and standard
  * error has something only if the call failed.
@@ -18,10 +18,12 @@ typedef struct {
 void api_command_init(ApiCommand *command, const char *program);
 void api_command_clear(ApiCommand *command);
 
-/* Words like -key value, --key value, --key=value and --key into params; a key that is repeated
- * becomes an array. Those that are about the command itself (--output-format and others) are
- * taken out. FALSE: a word is none of these; error. */
-gboolean api_command_options(ApiCommand *command, char **words, json_t *params, GError **error);
+/* Options like -key value, --key value, --key=value and --key into params; a key that is
+ * repeated becomes an array, and a password without a value is asked for. Those that are about
+ * the command itself (--output-format and others) are taken out. The other arguments are added
+ * to operands, borrowed; with NULL they are an error. */
+gboolean api_command_options(ApiCommand *command, char **argv, json_t *params,
+                             GPtrArray *operands, GError **error);
 
 /* Answers it. FALSE: it failed, and standard error says why. */
 gboolean api_command_call(ApiCommand *command, const char *verb, const char *path,

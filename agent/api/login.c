@@ -3,7 +3,7 @@
 #include "agent/api/tokens.h"
 #include "backend/peer/book.h"
 #include "backend/wire/error.h"
-#include "backend/wire/message.h"
+#include "backend/wire/io.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -13,7 +13,6 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/random.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -89,7 +88,7 @@ static gboolean own_key(const char *state, guint8 *key, GError **error)
     if (file < 0 && errno == ENOENT && getrandom(key, KEY_BYTES, 0) == KEY_BYTES) {
         g_autofree char *fresh = g_strdup_printf("%s.%d", path, (int)gettid());
         int made = open(fresh, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-        gboolean good = made >= 0 && write(made, key, KEY_BYTES) == KEY_BYTES;
+        gboolean good = made >= 0 && io_write_all(made, key, KEY_BYTES);
         if (made >= 0)
             (void)close(made);
         /* Another login may have made one meanwhile: that one counts. */
@@ -98,7 +97,7 @@ static gboolean own_key(const char *state, guint8 *key, GError **error)
         (void)unlink(fresh);
         file = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
     }
-    gboolean good = file >= 0 && read(file, key, KEY_BYTES) == KEY_BYTES;
+    gboolean good = file >= 0 && io_read_all(file, key, KEY_BYTES);
     if (!good)
         wire_error_set(error, WIRE_ERROR_STORAGE, "the key of tickets, %s, can't be used: %s",
                        path, g_strerror(errno));
@@ -168,13 +167,9 @@ static gboolean check_password(const char *user, const char *password)
 {
     static const char *const arguments[] = {"/proc/self/exe", "password", NULL};
     g_autofree char *text = g_strdup_printf("%s\n%s\n", user, password);
-    size_t length = strlen(text);
-    int status = -1, input = memfd_create("gantry-password", MFD_CLOEXEC);
+    int status = -1, input = io_memory_file("gantry-password", text);
     GPid child;
-    if (strpbrk(user, "\n") || strpbrk(password, "\n") || input < 0)
-        length = 0;
-    if (length > 0 && write(input, text, length) == (ssize_t)length &&
-        lseek(input, 0, SEEK_SET) == 0 &&
+    if (input >= 0 && !strchr(user, '\n') && !strchr(password, '\n') &&
         g_spawn_async_with_pipes_and_fds("/", arguments, NULL, G_SPAWN_DO_NOT_REAP_CHILD, NULL,
                                          NULL, input, -1, -1, NULL, NULL, 0, &child, NULL, NULL,
                                          NULL, NULL)) {

@@ -6,7 +6,7 @@ api_lib = static_library('api', 'agents.c', 'command.c', 'shell.c', 'silence.c',
   include_directories: root_inc, dependencies: api_deps)
 api = declare_dependency(link_with: api_lib, dependencies: api_deps)
 executable('pvesh', 'main.c', include_directories: root_inc, dependencies: api, install: true)
-foreach name : ['pct', 'pvesm', 'qm']
+foreach name : ['pct', 'pveam', 'pvesm', 'pveversion', 'qm', 'qmrestore', 'vzdump']
   install_symlink(name, pointing_to: 'pvesh', install_dir: get_option('bindir'))
 endforeach
 

@@ -3,12 +3,7 @@
 #include "backend/wire/message.h"
 
 typedef struct {
-    ApiAgents *agents;
-    gint64 since; /* monotonic */
-} Idle;
-
-typedef struct {
-    GQueue idle; /* of Idle, the last used first */
+    GQueue idle; /* of ApiAgents, the last used first */
     guint used;
 } Entry;
 
@@ -19,17 +14,10 @@ struct ApiPool {
     GHashTable *entries; /* credential -> Entry */
 };
 
-static void idle_free(gpointer data)
-{
-    Idle *idle = data;
-    api_agents_free(idle->agents);
-    g_free(idle);
-}
-
 static void entry_free(gpointer data)
 {
     Entry *entry = data;
-    g_queue_clear_full(&entry->idle, idle_free);
+    g_queue_clear_full(&entry->idle, (GDestroyNotify)api_agents_free);
     g_free(entry);
 }
 
@@ -69,10 +57,8 @@ ApiAgents *api_pool_take(ApiPool *pool, const ApiCredentials *credentials)
         entry = find_entry(pool, key);
     }
     entry->used++;
-    Idle *idle = g_queue_pop_head(&entry->idle);
+    ApiAgents *agents = g_queue_pop_head(&entry->idle);
     g_mutex_unlock(&pool->lock);
-    ApiAgents *agents = idle ? g_steal_pointer(&idle->agents) : NULL;
-    g_free(idle);
     return agents ? agents
                   : api_agents_new(
                         pool->socket, "gantry-api",
@@ -85,30 +71,24 @@ void api_pool_give(ApiPool *pool, const ApiCredentials *credentials, ApiAgents *
     g_mutex_lock(&pool->lock);
     Entry *entry = find_entry(pool, key_of(credentials));
     entry->used--;
-    if (keep) {
-        Idle *idle = g_new(Idle, 1);
-        *idle = (Idle){g_steal_pointer(&agents), g_get_monotonic_time()};
-        g_queue_push_head(&entry->idle, idle);
-    }
+    if (keep && api_agents_age(agents) < POOL_AGE)
+        g_queue_push_head(&entry->idle, g_steal_pointer(&agents));
     g_cond_broadcast(&pool->given);
     g_mutex_unlock(&pool->lock);
     api_agents_free(agents);
 }
 
-static gboolean is_over(gpointer key, gpointer value, gpointer now)
+static gboolean is_over(gpointer key, gpointer value, gpointer unused)
 {
     Entry *entry = value;
-    for (Idle *last = g_queue_peek_tail(&entry->idle);
-         last && last->since + (gint64)POOL_IDLE * G_USEC_PER_SEC < *(gint64 *)now;
-         last = g_queue_peek_tail(&entry->idle))
-        idle_free(g_queue_pop_tail(&entry->idle));
+    while (entry->idle.tail && api_agents_age(entry->idle.tail->data) >= POOL_AGE)
+        api_agents_free(g_queue_pop_tail(&entry->idle));
     return entry->used == 0 && g_queue_is_empty(&entry->idle);
 }
 
 void api_pool_tidy(ApiPool *pool)
 {
-    gint64 now = g_get_monotonic_time();
     g_mutex_lock(&pool->lock);
-    (void)g_hash_table_foreach_remove(pool->entries, is_over, &now);
+    (void)g_hash_table_foreach_remove(pool->entries, is_over, NULL);
     g_mutex_unlock(&pool->lock);
 }

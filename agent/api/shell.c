@@ -87,7 +87,7 @@ int api_pvesh_main(char **words)
     ApiCommand command;
     api_command_init(&command, "pvesh");
     int status = FAILED;
-    if (api_command_options(&command, words + 2, params, &error))
+    if (api_command_options(&command, words + 2, params, NULL, &error))
         status = call(&command, word, words[1], params);
     else
         (void)fprintf(stderr, "400 %s%s%s\n",

@@ -5,6 +5,7 @@
 #include "agent/store/document.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/token.h"
 
 #include <string.h>
 
@@ -72,7 +73,8 @@ gboolean tokens_hold(const Store *store, const char *mark)
 
 typedef struct {
     Request *request;
-    char *path, *secret; /* secret NULL: it is taken back */
+    TokenAddParams token; /* with its user and role */
+    char *path, *secret;  /* secret NULL: it is taken back */
 } Change;
 
 static void change_free(Change *change)
@@ -80,11 +82,6 @@ static void change_free(Change *change)
     g_free(change->path);
     g_free(change->secret);
     g_free(change);
-}
-
-static const char *owner_of(const Request *request)
-{
-    return wire_get_string(request->params, "user", request->user);
 }
 
 static gboolean list_one(const StoreDocument *document, gpointer user)
@@ -118,8 +115,8 @@ static void on_written(guint64 revision, const GError *error, gpointer user)
     json_t *answer = NULL;
     if (!error && change->secret)
         answer = json_pack("{s:o}", "token",
-                           json_sprintf("%s@pam!%s=%s", owner_of(change->request),
-                                        strrchr(change->path, '/') + 1, change->secret));
+                           json_sprintf("%s@pam!%s=%s", change->token.user, change->token.name,
+                                        change->secret));
     else if (!error)
         answer = json_object();
     request_finish(change->request, answer, error ? g_error_copy(error) : NULL);
@@ -129,7 +126,6 @@ static void on_written(guint64 revision, const GError *error, gpointer user)
 static StoreTransaction *build(const Store *store, gpointer user, GError **error)
 {
     const Change *change = user;
-    const json_t *params = change->request->params;
     gboolean there = store_get(store, change->path) != NULL;
     if (there == (change->secret != NULL))
         return wire_fail_field_null(
@@ -138,46 +134,59 @@ static StoreTransaction *build(const Store *store, gpointer user, GError **error
             change->path + strlen(FOLDER "/"));
     if (!change->secret)
         return document_replace(store, change->path, NULL);
-    gint64 days = wire_get_integer(params, "days", 0);
+    gint64 days = change->token.days;
     g_autofree char *hash =
         g_compute_checksum_for_string(G_CHECKSUM_SHA256, change->secret, -1);
     g_autoptr(json_t) content =
-        json_pack("{s:s,s:s,s:I,s:I}", "hash", hash, "role",
-                  wire_get_string(params, "role", wire_role_name(WIRE_ROLE_VIEWER)), "created",
+        json_pack("{s:s,s:s,s:I,s:I}", "hash", hash, "role", change->token.role, "created",
                   (json_int_t)now_seconds(), "expires",
                   (json_int_t)(days ? now_seconds() + days * 86400 : 0));
     return document_replace(store, change->path, content);
 }
 
+static gboolean may_add(const Request *request, const TokenAddParams *token, GError **error)
+{
+    WireRole role = WIRE_ROLE_VIEWER;
+    (void)wire_role_from_name(token->role, &role);
+    g_autofree char *path = request->token ? g_path_get_dirname(request->token) : NULL;
+    g_autoptr(json_t) asking = read_token(request->agent->store, path);
+    gint64 expires = wire_get_integer(asking, "expires", 0),
+           left = (expires - now_seconds()) / 86400;
+    /* A token of root's is root, which an admin need not be. */
+    if (request->uid != 0 && strcmp(token->user, request->user) != 0)
+        return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "user",
+                               "only root makes tokens for others");
+    if (role > request->role)
+        return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "role",
+                               "you are %s here, and can't give more than that",
+                               wire_role_name(request->role));
+    if (expires && (!token->days || token->days > left))
+        return wire_fail_field(
+            error, WIRE_ERROR_NOT_ALLOWED, "days",
+            "a token cannot create one that outlives it, and yours has %d whole days left",
+            (int)left);
+    return TRUE;
+}
+
 static void change(Request *request, gboolean add)
 {
     GError *error = NULL;
-    const char *owner = owner_of(request), *name = wire_get_string(request->params, "name", "");
-    char *path = path_of(owner, name);
+    TokenAddParams token = token_add_params(request->params);
+    token.user = WIRE_OR(token, user, request->user);
+    token.role = WIRE_OR(token, role, wire_role_name(WIRE_ROLE_VIEWER));
+    g_autofree char *path = path_of(token.user, token.name);
     if (!path)
         wire_error_set_field(&error, WIRE_ERROR_PARAMS, "name",
                              "names of tokens and their users have letters, digits and -_.");
-    else if (request->role != WIRE_ROLE_ADMIN && strcmp(owner, request->user) != 0)
+    else if (request->role != WIRE_ROLE_ADMIN && strcmp(token.user, request->user) != 0)
         wire_error_set_field(&error, WIRE_ERROR_NOT_ALLOWED, "user",
                              "only an admin changes the tokens of others");
-    /* A token of root's is root, which an admin need not be. */
-    else if (add && request->uid != 0 && strcmp(owner, request->user) != 0)
-        wire_error_set_field(&error, WIRE_ERROR_NOT_ALLOWED, "user",
-                             "only root makes tokens for others");
-    WireRole role = WIRE_ROLE_VIEWER;
-    (void)wire_role_from_name(wire_get_string(request->params, "role", ""), &role);
-    if (!error && role > request->role)
-        wire_error_set_field(&error, WIRE_ERROR_NOT_ALLOWED, "role",
-                             "you are %s here, and can't give more than that",
-                             wire_role_name(request->role));
-    if (error) {
-        g_free(path);
+    if (error || (add && !may_add(request, &token, &error))) {
         request_fail(request, error);
         return;
     }
     Change *wanted = g_new0(Change, 1);
-    *wanted = (Change){
-        .request = request, .path = path, .secret = add ? g_uuid_string_random() : NULL};
+    *wanted = (Change){request, token, g_strdup(path), add ? g_uuid_string_random() : NULL};
     request->object = g_strdup(path);
     document_change(request->agent->store, request->params, build, on_written, wanted);
 }

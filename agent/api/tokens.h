@@ -2,7 +2,8 @@
  *
  *   token/USER/NAME   {"hash": SHA-256 of the secret, "role": R, "created": T, "expires": T}
  *
- * in the cluster's store. A token never gives more than its user has, nor more than its role;
+ * in the cluster's store. A token never gives more than its user has, nor more than its role,
+ * and creates none that is stronger or lasts longer;
  * the secret, 122 random bits as a UUID, is shown once and not kept. Taking a token back holds
  * at once, for sessions that are open too (session_role_now()).
  */

@@ -1,32 +1,44 @@
-/* qm, pct and pvesm: the forms that scripts use, each a call of the API on this node.
+/* qm, pct, pvesm, pveam, vzdump, qmrestore and pveversion: the subcommands that scripts use.
  *
  *   qm start 100        pct list        pvesm status
  *
- * What takes time is waited for, and its log is shown, as with the originals.
+ * Each is a row, and most are one call of the API on this node. A task is waited for and its
+ * log is shown, as with the originals.
  */
 #include "agent/api/command.h"
 #include "agent/api/programs.h"
+#include "backend/proxmox/property.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
-enum { FAILED = 2, USAGE = 255 };
+enum { FAILED = 2, USAGE = 255, POLL_MICROSECONDS = 250000 };
 
-typedef enum { QM = 1, PCT = 2, PVESM = 4 } Program;
-
-/* Each prints what the call answered. */
-typedef void (*Print)(const json_t *data);
+/* What a subcommand was called with: its operands by name, and its options. */
+typedef struct {
+    ApiCommand command;
+    const char *program;
+    json_t *options;
+} Tool;
 
 typedef struct {
-    unsigned programs;
-    const char *word, *verb;
-    const char *arguments; /* the names of the words that follow, with blanks between */
-    const char *path;      /* from the node; the arguments that it lacks are parameters */
-    Print print;           /* NULL: nothing but a task's log */
-} Form;
+    const char *programs, *names; /* each with | between; "": the program has no subcommands */
+    const char *verb;
+    const char
+        *operands; /* their names, with blanks between; NAME... takes all that are left */
+    /* From the node; operands that it lacks are parameters. With run it is the options that are
+     * taken, with | between, or NULL when all arguments are operands. */
+    const char *path;
+    void (*print)(const json_t *data); /* NULL: nothing but a task's log */
+    const char *implies;               /* KEY=VALUE: one more parameter */
+    int (*run)(Tool *tool);            /* in place of the call; returns the exit status */
+} Subcommand;
 
 /* ---- what is printed ---- */
 
@@ -134,160 +146,468 @@ static void print_snapshots(const json_t *data)
     }
 }
 
-/* ---- the forms ---- */
+static void print_json(const json_t *data)
+{
+    const json_t *result = json_object_get(data, "result");
+    g_autofree char *text = api_text(result ? result : data, API_JSON_PRETTY);
+    (void)fputs(text, stdout);
+}
+
+static void print_pending(const json_t *data)
+{
+    static const char *const states[][2] = {{"value", "cur"}, {"pending", "new"}};
+    for (size_t i = 0; i < json_array_size(data); i++) {
+        const json_t *entry = json_array_get(data, i);
+        for (size_t s = 0; s < G_N_ELEMENTS(states); s++) {
+            const json_t *value = json_object_get(entry, states[s][0]);
+            g_autofree char *text = api_text(value, API_TEXT);
+            if (value)
+                (void)printf("%s %s: %s", whole(entry, "delete", 1) ? "del" : states[s][1],
+                             wire_get_string(entry, "key", ""), text);
+        }
+    }
+}
+
+static void print_created(const json_t *data)
+{
+    (void)printf("successfully created '%s'\n",
+                 json_is_string(data) ? json_string_value(data) : "");
+}
+
+static void print_templates(const json_t *data)
+{
+    for (size_t i = 0; i < json_array_size(data); i++)
+        (void)printf("%-15s %s\n", wire_get_string(json_array_get(data, i), "section", ""),
+                     wire_get_string(json_array_get(data, i), "template", ""));
+}
+
+static void print_version(const json_t *data)
+{
+    (void)printf("%s (running kernel: %s)\n", wire_get_string(data, "pveversion", ""),
+                 wire_get_string(data, "kversion", ""));
+}
+
+/* ---- subcommands that are more than one call ---- */
 
 #define GUEST "{kind}/{vmid}"
 
-static const Form forms[] = {
-    {QM, "list", "GET", "", "qemu", print_vms},
-    {PCT, "list", "GET", "", "lxc", print_containers},
-    {QM, "create", "POST", "vmid", "qemu"},
-    {PCT, "create", "POST", "vmid ostemplate", "lxc"},
-    {QM | PCT, "start", "POST", "vmid", GUEST "/status/start"},
-    {QM | PCT, "stop", "POST", "vmid", GUEST "/status/stop"},
-    {QM | PCT, "shutdown", "POST", "vmid", GUEST "/status/shutdown"},
-    {QM | PCT, "reboot", "POST", "vmid", GUEST "/status/reboot"},
-    {QM | PCT, "suspend", "POST", "vmid", GUEST "/status/suspend"},
-    {QM | PCT, "resume", "POST", "vmid", GUEST "/status/resume"},
-    {QM, "reset", "POST", "vmid", GUEST "/status/reset"},
-    {QM, "sendkey", "PUT", "vmid key", GUEST "/sendkey"},
-    {QM | PCT, "status", "GET", "vmid", GUEST "/status/current", print_status},
-    {QM | PCT, "config", "GET", "vmid", GUEST "/config", print_keys},
-    {QM, "set", "POST", "vmid", GUEST "/config"},
-    {PCT, "set", "PUT", "vmid", GUEST "/config"},
-    {QM | PCT, "resize", "PUT", "vmid disk size", GUEST "/resize"},
-    {QM, "move-disk", "POST", "vmid disk storage", GUEST "/move_disk"},
-    {PCT, "move-volume", "POST", "vmid volume storage", GUEST "/move_volume"},
-    {QM | PCT, "snapshot", "POST", "vmid snapname", GUEST "/snapshot"},
-    {QM | PCT, "listsnapshot", "GET", "vmid", GUEST "/snapshot", print_snapshots},
-    {QM | PCT, "rollback", "POST", "vmid snapname", GUEST "/snapshot/{snapname}/rollback"},
-    {QM | PCT, "delsnapshot", "DELETE", "vmid snapname", GUEST "/snapshot/{snapname}"},
-    {QM | PCT, "clone", "POST", "vmid newid", GUEST "/clone"},
-    {QM | PCT, "template", "POST", "vmid", GUEST "/template"},
-    {QM | PCT, "migrate", "POST", "vmid target", GUEST "/migrate"},
-    {QM | PCT, "destroy", "DELETE", "vmid", GUEST},
-    {PVESM, "status", "GET", "", "storage", print_storages},
-    {PVESM, "list", "GET", "storage", "storage/{storage}/content", print_volumes},
-    {PVESM, "path", "GET", "volume", "storage/{storage}/content/{volume}", print_path},
-    {PVESM, "free", "DELETE", "volume", "storage/{storage}/content/{volume}"},
-};
-
-static const char *name_of(Program program)
+static const char *option(const Tool *tool, const char *name, const char *fallback)
 {
-    return program == QM ? "qm" : program == PCT ? "pct" : "pvesm";
+    return wire_get_string(tool->options, name, fallback);
 }
 
-static int explain(Program program)
+/* The path with the options that it names filled in. They are taken out of rest. */
+static char *make_path(const Tool *tool, const char *pattern, json_t *rest)
 {
-    (void)fprintf(stderr, "usage:\n");
-    for (const Form *form = forms; form < forms + G_N_ELEMENTS(forms); form++) {
-        g_autofree char *arguments = g_ascii_strup(form->arguments, -1);
-        if (form->programs & program)
-            (void)fprintf(stderr, "  %s %s %s%s[--KEY VALUE ...]\n", name_of(program),
-                          form->word, arguments, *arguments ? " " : "");
+    GString *path = g_string_append(g_string_new("/nodes/localhost/"), pattern);
+    const char *volume = option(tool, "volume", ""), *name;
+    g_autofree char *storage = g_strndup(volume, strcspn(volume, ":"));
+    json_t *value;
+    (void)g_string_replace(path, "{kind}",
+                           g_str_has_prefix(tool->program, "qm") ? "qemu" : "lxc", 1);
+    json_object_foreach(tool->options, name, value)
+    {
+        g_autofree char *gap = g_strdup_printf("{%s}", name);
+        g_autofree char *escaped = g_uri_escape_string(option(tool, name, ""), NULL, FALSE);
+        if (g_string_replace(path, gap, escaped, 1) > 0)
+            (void)json_object_del(rest, name);
     }
-    if (program == PCT)
-        (void)fprintf(stderr, "  pct exec VMID -- PROGRAM ...\n  pct enter VMID\n");
-    return USAGE;
+    (void)g_string_replace(path, "{storage}", storage, 1);
+    return g_string_free(path, FALSE);
 }
 
-/* FALSE: the path has no {name}. */
-static gboolean fill_in(GString *path, const char *name, const char *value)
+/* Steals params, and follows a task to its end. A new reference, which may be JSON's null.
+ * NULL: it failed, and standard error says why. */
+static json_t *call(Tool *tool, const char *verb, const char *pattern, json_t *params)
 {
-    g_autofree char *gap = g_strdup_printf("{%s}", name),
-                    *escaped = g_uri_escape_string(value, NULL, FALSE);
-    return g_string_replace(path, gap, escaped, 1) > 0;
-}
-
-/* Puts the form's arguments into path and params. Returns the words after them, or NULL when
- * one is missing. */
-static char **take_arguments(const Form *form, char **words, GString *path, json_t *params)
-{
-    g_auto(GStrv) names = g_strsplit(form->arguments, " ", -1);
-    for (char **name = names; *name; name++, words++) {
-        if (!*words || !**words || **words == '-')
-            return NULL;
-        g_autofree char *storage =
-            g_strndup(*words, strcspn(*words, ":")); /* of local:iso/x.iso */
-        if (!fill_in(path, *name, *words))
-            json_object_set_new(params, *name, wire_string(*words));
-        (void)fill_in(path, "storage", storage);
-    }
-    return words;
-}
-
-static int run(ApiCommand *command, Program program, const Form *form, char **words)
-{
-    g_autoptr(json_t) params = json_object();
-    g_autoptr(GString) path = g_string_append(g_string_new("/nodes/localhost/"), form->path);
-    g_autoptr(GError) error = NULL;
+    g_autoptr(json_t) given = params;
+    g_autofree char *path = make_path(tool, pattern, given);
     g_auto(ProxmoxAnswer) answer = {0};
-    (void)fill_in(path, "kind", program == QM ? "qemu" : "lxc");
-    words = take_arguments(form, words, path, params);
-    if (!words)
-        return explain(program);
-    if (!api_command_options(command, words, params, &error)) {
-        (void)fprintf(stderr, "400 %s\n", error->message);
-        return FAILED;
+    if (!api_command_call(&tool->command, verb, path, given, &answer))
+        return NULL;
+    const char *text = json_string_value(answer.data);
+    if (text && g_str_has_prefix(text, "UPID:") &&
+        api_command_follow(&tool->command, text) != 0)
+        return NULL;
+    return answer.data ? json_incref(answer.data) : json_null();
+}
+
+/* The end of --timeout, in monotonic microseconds. */
+static gint64 deadline(const Tool *tool, const char *fallback)
+{
+    gint64 seconds = g_ascii_strtoll(option(tool, "timeout", fallback), NULL, 10);
+    return seconds > 0 && seconds < G_MAXINT32
+               ? g_get_monotonic_time() + seconds * G_USEC_PER_SEC
+               : G_MAXINT64;
+}
+
+static int wait_for_stop(Tool *tool)
+{
+    for (gint64 end = deadline(tool, "0"); g_get_monotonic_time() < end;
+         g_usleep(POLL_MICROSECONDS)) {
+        g_autoptr(json_t) status = call(tool, "GET", GUEST "/status/current", NULL);
+        if (!status || strcmp(wire_get_string(status, "status", ""), "stopped") == 0)
+            return status ? 0 : FAILED;
     }
-    if (!api_command_call(command, form->verb, path->str, params, &answer))
-        return FAILED;
-    if (form->print)
-        form->print(answer.data);
-    else if (json_is_string(answer.data))
-        return api_command_follow(command, json_string_value(answer.data));
-    return 0;
-}
-
-static int run_program(Program program, char **words)
-{
-    for (const Form *form = forms; form < forms + G_N_ELEMENTS(forms); form++) {
-        if (!(form->programs & program) || g_strcmp0(form->word, words[0]) != 0)
-            continue;
-        ApiCommand command;
-        api_command_init(&command, name_of(program));
-        int status = run(&command, program, form, words + 1);
-        api_command_clear(&command);
-        return status;
-    }
-    return explain(program);
-}
-
-int api_qm_main(char **words)
-{
-    return run_program(QM, words);
-}
-
-/* A program or a shell in a container, with its terminal, is the console's work. */
-static int execute(char **words)
-{
-    g_autoptr(GPtrArray) arguments = g_ptr_array_new();
-    const char *const begin[] = {"gantry", "guest", words[2] ? "exec" : "shell"};
-    for (size_t i = 0; i < G_N_ELEMENTS(begin); i++)
-        g_ptr_array_add(arguments, (gpointer)(gintptr)begin[i]);
-    for (char **word = words + 1; *word; word++)
-        if (word - words != 2 || strcmp(*word, "--") != 0)
-            g_ptr_array_add(arguments, *word);
-    g_ptr_array_add(arguments, NULL);
-    (void)execvp(begin[0], (char **)arguments->pdata);
-    (void)fprintf(stderr, "pct %s needs the console of Gantry, gantry, on this node\n",
-                  words[0]);
+    (void)fprintf(stderr, "wait failed - got timeout\n");
     return FAILED;
 }
 
-int api_pct_main(char **words)
+/* A program that outlasts the timeout goes on, and its pid is printed. */
+static int exec_in_vm(Tool *tool)
 {
-    if (words[0] && words[1] && strcmp(words[0], words[2] ? "exec" : "enter") == 0)
-        return execute(words);
-    return run_program(PCT, words);
+    gboolean waits = TRUE;
+    (void)proxmox_boolean_parse(option(tool, "synchronous", "1"), &waits);
+    g_autoptr(json_t) started =
+        call(tool, "POST", GUEST "/agent/exec",
+             json_pack("{s:O}", "command", json_object_get(tool->options, "command")));
+    for (gint64 end = deadline(tool, "30"); started && waits && g_get_monotonic_time() < end;
+         g_usleep(POLL_MICROSECONDS)) {
+        g_autoptr(json_t) status =
+            call(tool, "GET", GUEST "/agent/exec-status", json_incref(started));
+        if (status && !whole(status, "exited", 1))
+            continue;
+        print_json(status);
+        return status ? 0 : FAILED;
+    }
+    print_json(started);
+    return started ? 0 : FAILED;
+}
+
+static int ask_agent(Tool *tool)
+{
+    gboolean ping = strcmp(option(tool, "command", ""), "ping") == 0;
+    g_autoptr(json_t) answer =
+        call(tool, ping ? "POST" : "GET", GUEST "/agent/{command}", NULL);
+    if (!ping)
+        print_json(answer);
+    return answer ? 0 : FAILED;
+}
+
+/* The image becomes a disk, and that an unused one unless --target-disk keeps it. Recipes count
+ * on raw, which decides the volume's name. */
+static int import_disk(Tool *tool)
+{
+    g_autofree char *source = g_canonicalize_filename(option(tool, "source", ""), NULL);
+    const char *target = option(tool, "target-disk", NULL), *key = target ? target : "sata5";
+    g_autoptr(json_t) before = call(tool, "GET", GUEST "/config", NULL);
+    if (json_object_get(before, key))
+        (void)fprintf(stderr, "%s is in use: name a free one with --target-disk\n", key);
+    if (!before || json_object_get(before, key))
+        return FAILED;
+    json_t *disk = json_sprintf("%s:0,import-from=%s,format=%s", option(tool, "storage", ""),
+                                source, option(tool, "format", "raw"));
+    g_autoptr(json_t) added =
+        call(tool, "POST", GUEST "/config", json_pack("{s:o}", key, disk));
+    g_autoptr(json_t) detached = added && !target ? call(tool, "POST", GUEST "/config",
+                                                         json_pack("{s:s}", "delete", key))
+                                                  : NULL;
+    g_autoptr(json_t) after =
+        (target ? added : detached) ? call(tool, "GET", GUEST "/config", NULL) : NULL;
+    const char *name;
+    json_t *value;
+    json_object_foreach(after, name, value)
+    {
+        if (g_str_has_prefix(name, target ? target : "unused") &&
+            !json_object_get(before, name))
+            (void)printf("%s: successfully imported disk '%s'\n", name,
+                         json_string_value(value));
+    }
+    return after ? 0 : FAILED;
+}
+
+/* Runs a program with these as its standard input and output (-1: this one's). Steals argv, an
+ * array of strings. */
+static int spawn(json_t *argv, int input, int output)
+{
+    g_autofree const char **strings = g_new0(const char *, json_array_size(argv) + 1);
+    g_autoptr(GError) error = NULL;
+    GPid child;
+    int status = 0;
+    for (size_t i = 0; i < json_array_size(argv); i++)
+        strings[i] = json_string_value(json_array_get(argv, i));
+    if (g_spawn_async_with_pipes_and_fds(NULL, strings, NULL,
+                                         G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD |
+                                             (input < 0 ? G_SPAWN_CHILD_INHERITS_STDIN : 0),
+                                         NULL, NULL, input, output, -1, NULL, NULL, 0, &child,
+                                         NULL, NULL, NULL, &error))
+        while (waitpid(child, &status, 0) < 0 && errno == EINTR)
+            ;
+    else
+        (void)fprintf(stderr, "%s\n", error->message);
+    json_decref(argv);
+    return error || !WIFEXITED(status) ? FAILED : WEXITSTATUS(status);
+}
+
+/* Streams are the client's work. Steals argv; the new array runs it in the container. */
+static json_t *in_container(const Tool *tool, json_t *argv)
+{
+    json_t *whole_argv = json_pack("[s,s,s,s,s,s]", "gantry", "guest", "exec", "--timeout",
+                                   "86400", option(tool, "vmid", ""));
+    (void)json_array_extend(whole_argv, argv);
+    json_decref(argv);
+    return whole_argv;
+}
+
+static int exec_in_container(Tool *tool)
+{
+    return spawn(in_container(tool, json_incref(json_object_get(tool->options, "command"))), -1,
+                 -1);
+}
+
+static int open_shell(Tool *tool)
+{
+    return spawn(json_pack("[s,s,s,s]", "gantry", "guest", "shell", option(tool, "vmid", "")),
+                 -1, -1);
+}
+
+static int open_console(Tool *tool)
+{
+    return spawn(json_pack("[s,s,s,s]", "gantry", "guest", "console", option(tool, "vmid", "")),
+                 -1, -1);
+}
+
+/* --user, --group and --perms, of a file in the container or on the node. */
+static int set_attributes(const Tool *tool, const char *file, gboolean inside)
+{
+    static const char *const programs[][2] = {
+        {"user", "chown"}, {"group", "chgrp"}, {"perms", "chmod"}};
+    int status = 0;
+    for (size_t i = 0; status == 0 && i < G_N_ELEMENTS(programs); i++) {
+        const char *value = option(tool, programs[i][0], NULL);
+        json_t *argv = value ? json_pack("[s,s,s,s]", programs[i][1], "--", value, file) : NULL;
+        status = argv ? spawn(inside ? in_container(tool, argv) : argv, -1, -1) : 0;
+    }
+    return status;
+}
+
+static int fail_on(const char *file)
+{
+    (void)fprintf(stderr, "%s: %s\n", file, g_strerror(errno));
+    return FAILED;
+}
+
+static int push_file(Tool *tool)
+{
+    const char *file = option(tool, "file", ""), *destination = option(tool, "destination", "");
+    int input = open(file, O_RDONLY | O_CLOEXEC);
+    if (input < 0)
+        return fail_on(file);
+    int status =
+        spawn(in_container(tool, json_pack("[s,o,s]", "dd", json_sprintf("of=%s", destination),
+                                           "status=none")),
+              input, -1);
+    (void)close(input);
+    return status ? status : set_attributes(tool, destination, TRUE);
+}
+
+/* The destination is replaced only by a whole copy. */
+static int pull_file(Tool *tool)
+{
+    const char *destination = option(tool, "destination", "");
+    g_autofree char *partial = g_strconcat(destination, ".XXXXXX", NULL);
+    int output = g_mkstemp_full(partial, O_WRONLY | O_CLOEXEC, 0644);
+    if (output < 0)
+        return fail_on(destination);
+    int status =
+        spawn(in_container(tool, json_pack("[s,s,s]", "cat", "--", option(tool, "path", ""))),
+              -1, output);
+    if (status)
+        (void)fprintf(stderr, "%s cannot be read in the container\n", option(tool, "path", ""));
+    else
+        status = set_attributes(tool, partial, FALSE);
+    if ((close(output) != 0 || (status == 0 && rename(partial, destination) != 0)) &&
+        status == 0)
+        status = fail_on(destination);
+    if (status)
+        (void)unlink(partial);
+    return status;
 }
 
 /* The version of Proxmox's storage plugins that clients ask for before they use pvesm. */
-int api_pvesm_main(char **words)
+static int print_api_version(Tool *tool)
 {
-    if (words[0] && strcmp(words[0], "apiinfo") == 0) {
-        (void)printf("APIVER 12\nAPIAGE 3\n");
-        return 0;
+    (void)printf("APIVER 12\nAPIAGE 3\n");
+    return 0;
+}
+
+/* ---- the subcommands ---- */
+
+#define BOTH    "qm|pct"
+#define CONTENT "storage/{storage}/content"
+
+static const Subcommand subcommands[] = {
+    {"qm", "list", "GET", "", "qemu", print_vms, "full=1"},
+    {"pct", "list", "GET", "", "lxc", print_containers},
+    {"qm", "create", "POST", "vmid", "qemu"},
+    {"pct", "create", "POST", "vmid ostemplate", "lxc"},
+    {"pct", "restore", "POST", "vmid ostemplate", "lxc", NULL, "restore=1"},
+    {BOTH, "start", "POST", "vmid", GUEST "/status/start"},
+    {BOTH, "stop", "POST", "vmid", GUEST "/status/stop"},
+    {BOTH, "shutdown", "POST", "vmid", GUEST "/status/shutdown"},
+    {BOTH, "reboot", "POST", "vmid", GUEST "/status/reboot"},
+    {BOTH, "suspend", "POST", "vmid", GUEST "/status/suspend"},
+    {BOTH, "resume", "POST", "vmid", GUEST "/status/resume"},
+    {"qm", "reset", "POST", "vmid", GUEST "/status/reset"},
+    {"qm", "wait", NULL, "vmid", "timeout", .run = wait_for_stop},
+    /* A lock ends with its task, so none is ever left to remove. */
+    {BOTH, "unlock", "GET", "vmid", GUEST "/status/current"},
+    {"qm", "sendkey", "PUT", "vmid key", GUEST "/sendkey"},
+    {BOTH, "status", "GET", "vmid", GUEST "/status/current", print_status},
+    {BOTH, "config", "GET", "vmid", GUEST "/config", print_keys},
+    {BOTH, "pending", "GET", "vmid", GUEST "/pending", print_pending},
+    {"qm", "set", "POST", "vmid", GUEST "/config"},
+    {"pct", "set", "PUT", "vmid", GUEST "/config"},
+    {"qm", "cloudinit update", "PUT", "vmid", GUEST "/cloudinit"},
+    {"qm", "cloudinit pending", "GET", "vmid", GUEST "/cloudinit", print_pending},
+    {BOTH, "resize|disk resize", "PUT", "vmid disk size", GUEST "/resize"},
+    {"qm", "move-disk|move_disk|disk move", "POST", "vmid disk storage", GUEST "/move_disk"},
+    {"qm", "unlink|disk unlink", "PUT", "vmid", GUEST "/unlink"},
+    {"qm", "importdisk|disk import", NULL, "vmid source storage", "format|target-disk",
+     .run = import_disk},
+    {"pct", "move-volume|move_volume", "POST", "vmid volume storage", GUEST "/move_volume"},
+    {BOTH, "snapshot", "POST", "vmid snapname", GUEST "/snapshot"},
+    {BOTH, "listsnapshot", "GET", "vmid", GUEST "/snapshot", print_snapshots},
+    {BOTH, "rollback", "POST", "vmid snapname", GUEST "/snapshot/{snapname}/rollback"},
+    {BOTH, "delsnapshot", "DELETE", "vmid snapname", GUEST "/snapshot/{snapname}"},
+    {BOTH, "clone", "POST", "vmid newid", GUEST "/clone"},
+    {BOTH, "template", "POST", "vmid", GUEST "/template"},
+    {BOTH, "migrate", "POST", "vmid target", GUEST "/migrate"},
+    {BOTH, "destroy", "DELETE", "vmid", GUEST},
+    {"qm", "guest cmd|agent", NULL, "vmid command", "", .run = ask_agent},
+    {"qm", "guest exec", NULL, "vmid command...", "timeout|synchronous", .run = exec_in_vm},
+    {"qm", "guest exec-status", "GET", "vmid pid", GUEST "/agent/exec-status", print_json},
+    {"qm", "guest passwd", "POST", "vmid username", GUEST "/agent/set-user-password"},
+    {BOTH, "terminal|console", NULL, "vmid", "", .run = open_console},
+    {"pct", "enter", NULL, "vmid", "", .run = open_shell},
+    {"pct", "exec", NULL, "vmid command...", NULL, .run = exec_in_container},
+    {"pct", "push", NULL, "vmid file destination", "user|group|perms", .run = push_file},
+    {"pct", "pull", NULL, "vmid path destination", "user|group|perms", .run = pull_file},
+    {"pvesm", "status", "GET", "", "storage", print_storages},
+    {"pvesm", "list", "GET", "storage", CONTENT, print_volumes},
+    {"pvesm", "alloc", "POST", "storage vmid filename size", CONTENT, print_created},
+    {"pvesm", "path", "GET", "volume", CONTENT "/{volume}", print_path},
+    {"pvesm|pveam", "free|remove", "DELETE", "volume", CONTENT "/{volume}"},
+    {"pvesm", "apiinfo", NULL, "", "", .run = print_api_version},
+    /* The list of templates comes with Gantry. */
+    {"pveam", "update", "GET", "", "aplinfo"},
+    {"pveam", "available", "GET", "", "aplinfo", print_templates},
+    {"pveam", "download", "POST", "storage template", "aplinfo"},
+    {"pveam", "list", "GET", "storage", CONTENT, print_volumes, "content=vztmpl"},
+    {"vzdump", "", "POST", "[vmid...]", "vzdump"},
+    {"qmrestore", "", "POST", "archive vmid", "qemu"},
+    {"pveversion", "", "GET", "", "status", print_version},
+    {NULL},
+};
+
+static int explain(const char *program)
+{
+    (void)fprintf(stderr, "usage:\n");
+    for (const Subcommand *row = subcommands; row->programs; row++) {
+        g_autofree char *operands = g_ascii_strup(row->operands, -1);
+        if (proxmox_is_one_of(program, row->programs))
+            (void)fprintf(stderr, "  %s%s%s %s%s[--KEY VALUE ...]\n", program,
+                          *row->names ? " " : "", row->names, operands, *operands ? " " : "");
     }
-    return run_program(PVESM, words);
+    return USAGE;
+}
+
+/* FALSE: there are too few or too many. */
+static gboolean name_operands(const Subcommand *row, const GPtrArray *operands, json_t *options)
+{
+    g_auto(GStrv) names = g_strsplit(row->operands, " ", -1);
+    guint next = 0;
+    for (char **each = names; *each; each++) {
+        g_autofree char *name =
+            g_strndup(*each + (**each == '['), strcspn(*each, ".") - (**each == '['));
+        if (next == operands->len)
+            return **each == '[';
+        json_t *value =
+            strchr(*each, '.') ? json_array() : wire_string(operands->pdata[next++]);
+        while (json_is_array(value) && next < operands->len)
+            json_array_append_new(value, wire_string(operands->pdata[next++]));
+        json_object_set_new(options, name, value);
+    }
+    return next == operands->len;
+}
+
+/* On a command line SSH keys are given as a file. */
+static gboolean read_key_files(json_t *options, GError **error)
+{
+    const char *name;
+    json_t *value;
+    json_object_foreach(options, name, value)
+    {
+        const char *file = json_string_value(value);
+        g_autofree char *keys = NULL;
+        if (!g_str_has_prefix(name, "ssh") || !file ||
+            g_regex_match_simple("^(ssh|ecdsa|sk)-.*( |%20)", file, 0, 0))
+            continue;
+        if (!g_file_get_contents(file, &keys, NULL, error))
+            return FALSE;
+        g_autofree char *escaped = g_uri_escape_string(keys, NULL, FALSE);
+        (void)json_string_set(value, escaped);
+    }
+    return TRUE;
+}
+
+static gboolean read_arguments(Tool *tool, const Subcommand *row, char **argv,
+                               GPtrArray *operands, GError **error)
+{
+    const char *name;
+    json_t *value;
+    /* Whatever follows the guest belongs to the program that is run in it. */
+    for (char **each = argv; !row->path && *each; each++)
+        if (each != argv + 1 || strcmp(*each, "--") != 0)
+            g_ptr_array_add(operands, *each);
+    if (row->path && !api_command_options(&tool->command, argv, tool->options, operands, error))
+        return FALSE;
+    json_object_foreach(tool->options, name, value)
+    {
+        if (row->run && !proxmox_is_one_of(name, row->path))
+            return wire_fail(error, WIRE_ERROR_PARAMS, "unknown option: %s", name);
+    }
+    return read_key_files(tool->options, error);
+}
+
+static int run(Tool *tool, const Subcommand *row, char **argv)
+{
+    g_autoptr(GPtrArray) operands = g_ptr_array_new();
+    g_autoptr(GError) error = NULL;
+    if (!read_arguments(tool, row, argv, operands, &error)) {
+        (void)fprintf(stderr, "400 %s\n", error->message);
+        return FAILED;
+    }
+    if (!name_operands(row, operands, tool->options))
+        return explain(tool->program);
+    if (row->run)
+        return row->run(tool);
+    json_t *given = proxmox_property_parse(row->implies ? row->implies : "", NULL, NULL);
+    (void)json_object_update(given, tool->options);
+    g_autoptr(json_t) data = call(tool, row->verb, row->path, given);
+    if (data && row->print)
+        row->print(data);
+    return data ? 0 : FAILED;
+}
+
+int api_tool_main(const char *program, char **argv)
+{
+    g_autofree char *two = argv[0] && argv[1] ? g_strjoin(" ", argv[0], argv[1], NULL) : NULL;
+    for (const Subcommand *row = subcommands; row->programs; row++) {
+        int length = !*row->names                                        ? 0
+                     : argv[0] && proxmox_is_one_of(argv[0], row->names) ? 1
+                     : two && proxmox_is_one_of(two, row->names)         ? 2
+                                                                         : -1;
+        if (length < 0 || !proxmox_is_one_of(program, row->programs))
+            continue;
+        Tool tool = {.program = program, .options = json_object()};
+        api_command_init(&tool.command, program);
+        int status = run(&tool, row, argv + length);
+        api_command_clear(&tool.command);
+        json_decref(tool.options);
+        return status;
+    }
+    if (argv[0])
+        (void)fprintf(stderr, "%s: unknown command '%s'\n", program, two ? two : argv[0]);
+    return explain(program);
 }

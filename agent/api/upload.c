@@ -1,6 +1,7 @@
 #include "agent/api/upload.h"
 
 #include "backend/wire/error.h"
+#include "backend/wire/io.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
@@ -52,11 +53,6 @@ gboolean api_upload_parse(const char *text, const char *boundary, json_t *params
     return FALSE;
 }
 
-static gboolean read_exactly(int body, char *bytes, size_t length)
-{
-    return recv(body, bytes, length, MSG_WAITALL) == (ssize_t)length;
-}
-
 static char *tail_of(const ApiUpload *upload)
 {
     return g_strconcat("\r\n--", upload->boundary, "--\r\n", NULL);
@@ -65,13 +61,13 @@ static char *tail_of(const ApiUpload *upload)
 static gboolean ends_well(const ApiUpload *upload)
 {
     g_autofree char *tail = tail_of(upload), *found = g_malloc0(strlen(tail) + 1);
-    return read_exactly(upload->body, found, strlen(tail)) && strcmp(found, tail) == 0;
+    return io_read_all(upload->body, found, strlen(tail)) && strcmp(found, tail) == 0;
 }
 
 /* The node says first how much of the file it has already. */
 static gboolean pass_on(const ApiUpload *upload, int stream)
 {
-    g_autofree char *line = api_stream_read_line(stream),
+    g_autofree char *line = io_read_line(stream, WIRE_MESSAGE_MAX),
                     *mark = g_strconcat("\r\n--", upload->boundary, NULL);
     size_t overlap = strlen(mark); /* another part's boundary may lie across two pieces */
     g_autofree char *window = g_malloc0(overlap + PIECE);
@@ -80,13 +76,12 @@ static gboolean pass_on(const ApiUpload *upload, int stream)
     gboolean taken = line && g_ascii_string_to_unsigned(line, 10, 0, size, &skip, NULL);
     for (guint64 done = 0, length; done < size; done += length) {
         length = MIN((done < skip ? skip : size) - done, PIECE);
-        if (!read_exactly(upload->body, piece, length) ||
+        if (!io_read_all(upload->body, piece, length) ||
             memmem(window, overlap + length, mark, overlap) ||
             (done + length == size && !ends_well(upload)))
             return FALSE;
         /* Clients read no answer before they have sent all. */
-        taken = taken &&
-                (done < skip || send(stream, piece, length, MSG_NOSIGNAL) == (ssize_t)length);
+        taken = taken && (done < skip || io_send_all(stream, piece, length));
         memmove(window, window + length, overlap);
     }
     return TRUE;
@@ -114,7 +109,7 @@ gboolean api_upload_begin(ApiUpload *upload, guint64 length, json_t *params, GEr
     g_autofree char *tail = tail_of(upload);
     char byte;
     while (text->len < API_UPLOAD_FIELDS_MAX && text->len + strlen(tail) < length &&
-           read_exactly(upload->body, &byte, 1) && byte) {
+           io_read_all(upload->body, &byte, 1) && byte) {
         g_string_append_c(text, byte);
         if (!g_str_has_suffix(text->str, "\r\n\r\n") ||
             !api_upload_parse(text->str, upload->boundary, params))

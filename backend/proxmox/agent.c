@@ -141,25 +141,25 @@ static const ProxmoxParameter password_parameters[] = {{"username", PROXMOX_STRI
                                                        {"crypted", PROXMOX_BOOLEAN},
                                                        PROXMOX_END};
 
-#define AGENT "/nodes/{node}/{qemu}/{vmid}/agent/"
+#define AGENT(verb, command, parameters, function, text)                                       \
+    {                                                                                          \
+        verb, "/nodes/{node}/{qemu}/{vmid}/agent/" command, parameters,                        \
+            .answer = (function), .help = (text), .needs = PROXMOX_RUNNING                     \
+    }
 
 const ProxmoxRow proxmox_rows_agent[] = {
-    {"POST", AGENT "ping", .answer = tell, .help = "whether a VM's agent answers"},
-    {"GET", AGENT "info", .answer = tell, .help = "what a VM's agent can do"},
-    {"GET", AGENT "get-osinfo", .answer = tell, .help = "the system in a VM"},
-    {"GET", AGENT "get-host-name", .answer = tell, .help = "the host name in a VM"},
-    {"GET", AGENT "get-fsinfo", .answer = tell, .help = "the file systems in a VM"},
-    {"GET", AGENT "get-time", .answer = tell, .help = "the time in a VM"},
-    {"GET", AGENT "network-get-interfaces", .answer = tell,
-     .help = "the network interfaces in a VM"},
-    {"POST", AGENT "exec", exec_parameters, .answer = exec, .help = "starts a program in a VM"},
-    {"GET", AGENT "exec-status", status_parameters, .answer = exec_status,
-     .help = "what came of such a program"},
-    {"GET", AGENT "file-read", read_parameters, .answer = file_read,
-     .help = "the first MiB of a file in a VM"},
-    {"POST", AGENT "file-write", write_parameters, .answer = file_write,
-     .help = "writes a file in a VM"},
-    {"POST", AGENT "set-user-password", password_parameters, .answer = set_password,
-     .help = "sets a password in a VM"},
+    AGENT("POST", "ping", NULL, tell, "whether a VM's agent answers"),
+    AGENT("GET", "info", NULL, tell, "what a VM's agent can do"),
+    AGENT("GET", "get-osinfo", NULL, tell, "the system in a VM"),
+    AGENT("GET", "get-host-name", NULL, tell, "the host name in a VM"),
+    AGENT("GET", "get-fsinfo", NULL, tell, "the file systems in a VM"),
+    AGENT("GET", "get-time", NULL, tell, "the time in a VM"),
+    AGENT("GET", "network-get-interfaces", NULL, tell, "the network interfaces in a VM"),
+    AGENT("POST", "exec", exec_parameters, exec, "starts a program in a VM"),
+    AGENT("GET", "exec-status", status_parameters, exec_status, "what came of such a program"),
+    AGENT("GET", "file-read", read_parameters, file_read, "the first MiB of a file in a VM"),
+    AGENT("POST", "file-write", write_parameters, file_write, "writes a file in a VM"),
+    AGENT("POST", "set-user-password", password_parameters, set_password,
+          "sets a password in a VM"),
     {.verb = NULL},
 };

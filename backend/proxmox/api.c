@@ -34,15 +34,37 @@ void proxmox_question_clear(ProxmoxQuestion *question)
     *question = (ProxmoxQuestion){0};
 }
 
-json_t *proxmox_ask(const ProxmoxCall *call, const char *method, json_t *params, GError **error)
+static json_t *ask(const ProxmoxAgents *agents, const char *node, const char *method,
+                   json_t *params, GError **error)
 {
-    ProxmoxQuestion question = {.node = call->node, .method = method, .params = params};
-    call->agents->ask(&question, 1, call->agents->user);
+    ProxmoxQuestion question = {.node = node, .method = method, .params = params};
+    agents->ask(&question, 1, agents->user);
     if (!question.result)
         g_propagate_error(error, g_steal_pointer(&question.error));
     json_t *result = g_steal_pointer(&question.result);
     proxmox_question_clear(&question);
     return result;
+}
+
+static json_t *ask_for_watch(const TaskWatch *watch, const char *method, json_t *params,
+                             GError **error)
+{
+    return ask(watch->user, watch->node, method, params, error);
+}
+
+TaskWatch proxmox_task_watch(const ProxmoxAgents *agents, const char *node, const char *id)
+{
+    return (TaskWatch){.call = ask_for_watch, .user = agents, .node = node, .id = id};
+}
+
+json_t *proxmox_ask(const ProxmoxCall *call, const char *method, json_t *params, GError **error)
+{
+    return ask(call->agents, call->node, method, params, error);
+}
+
+json_t *proxmox_ask_guest(const ProxmoxCall *call, const char *method, GError **error)
+{
+    return proxmox_ask(call, method, json_pack("{s:s}", "guest", call->guest), error);
 }
 
 void proxmox_pass(json_t *params, const char *ours, const ProxmoxCall *call, const char *theirs)
@@ -94,23 +116,17 @@ json_t *proxmox_act(const ProxmoxCall *call, const char *method, GError **error)
 json_t *proxmox_finish(const ProxmoxCall *call, const char *method, json_t *params,
                        GError **error)
 {
-    g_autoptr(GError) late = NULL;
+    g_autoptr(GError) failure = NULL;
     g_autoptr(json_t) result = proxmox_ask(call, method, params, error);
     const char *id = wire_get_string(result, "task", NULL);
     if (!id)
         return g_steal_pointer(&result);
-    g_autoptr(json_t) task =
-        proxmox_ask(call, "task.wait",
-                    json_pack("{s:s,s:i}", "task", id, "timeout", FINISH_SECONDS), &late);
-    const char *why = wire_get_string(task, "error", NULL);
-    if (late && wire_error_code(late) != WIRE_ERROR_TIMEOUT) {
-        g_propagate_error(error, g_steal_pointer(&late));
-        return NULL;
-    }
-    if (why && strcmp(wire_get_string(task, "state", ""), "done") != 0)
-        return wire_fail_null(error, WIRE_ERROR_FAILED, "%s", why);
-    json_t *made = json_object_get(task, "result");
-    return json_is_object(made) ? json_incref(made) : json_object();
+    g_auto(TaskWatch) watch = proxmox_task_watch(call->agents, call->node, id);
+    if (task_await(&watch, FINISH_SECONDS, NULL, &failure) ||
+        !task_state_has_ended(watch.state))
+        return watch.result ? json_deep_copy(watch.result) : json_object();
+    g_propagate_error(error, g_steal_pointer(&failure));
+    return NULL;
 }
 
 /* ---- objects ---- */
@@ -175,11 +191,11 @@ static char *message_of(const ProxmoxCall *call, const GError *error)
                 call->kind == GUEST_KIND_CT ? "lxc" : "qemu-server", call->number);
         return g_strdup(error->message);
     case WIRE_ERROR_STATE:
-        if (call->guest && g_str_has_suffix(error->message, "it is running"))
-            return g_strdup_printf("%s %d already running", what, call->number);
-        if (call->guest && g_str_has_suffix(error->message, "it is not running"))
-            return g_strdup_printf("%s %d is not running", what, call->number);
-        return g_strdup(error->message);
+        if (!proxmox_state_is_wrong(call))
+            return g_strdup(error->message);
+        return g_strdup_printf("%s %d %s", what, call->number,
+                               call->row->needs == PROXMOX_RUNNING ? "is not running"
+                                                                   : "already running");
     case WIRE_ERROR_BUSY:
         return g_strdup_printf("%s - got timeout", error->message);
     case WIRE_ERROR_NOT_ALLOWED:
@@ -241,7 +257,7 @@ void proxmox_api_answer(const ProxmoxRequest *request, const ProxmoxAgents *agen
             g_strdup_printf("Method '%s %s' not implemented", request->verb, request->path);
         return;
     }
-    if (!proxmox_parameters_check(row, request->params, request->words, params, errors)) {
+    if (!proxmox_parameters_check(row, request, params, errors)) {
         answer->status = 400;
         answer->message = g_strdup("Parameter verification failed.");
         answer->errors = g_steal_pointer(&errors);

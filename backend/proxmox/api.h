@@ -13,8 +13,7 @@
  */
 #pragma once
 
-#include <glib.h>
-#include <jansson.h>
+#include "backend/job/await.h"
 
 /* What clients are told that they speak to. */
 #define PROXMOX_RELEASE "9.0"
@@ -41,6 +40,9 @@ typedef struct {
 
 void proxmox_question_clear(ProxmoxQuestion *question);
 
+/* For task_await() on a task of that node. Borrows its arguments. */
+TaskWatch proxmox_task_watch(const ProxmoxAgents *agents, const char *node, const char *id);
+
 /* Whether the cluster does not see that node, as its peers (of the greeting, or of node.list)
  * say: then WIRE_ERROR_UNREACHABLE. One that is not among them is not lost. */
 gboolean proxmox_peer_is_lost(const json_t *peers, const char *node, GError **error);
@@ -58,7 +60,7 @@ typedef struct {
     const char *verb;        /* GET, POST, PUT or DELETE */
     const char *path;        /* from the first slash, percent-encoded or not */
     const json_t *params;    /* an object of strings, numbers, booleans or arrays of them */
-    gboolean words;          /* booleans may be yes, on, True as well, as on a command line */
+    gboolean abbreviated;    /* the start of a parameter's name will do, as on a command line */
     const ProxmoxFile *file; /* or NULL */
 } ProxmoxRequest;
 

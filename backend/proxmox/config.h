@@ -1,48 +1,45 @@
-/* proxmox/config - a guest's definition as Proxmox VE's configuration keys.
+/* proxmox/config - between a guest's spec and Proxmox VE's configuration keys.
  *
  *   net0: virtio=52:54:00:24:51:3A,bridge=vmbr0
- *   scsi0: local:web.qcow2,discard=on,size=32G
+ *   scsi0: local:101/vm-101-disk-0.qcow2,discard=on,size=32G
  *
- * The definitions are the native ones: libvirt's domain XML (https://libvirt.org/
- * formatdomain.html) and LXC's configuration (lxc.container.conf(5)). Each key is a row that
- * says where its value stands there. Of a container, settings that no key has are listed under
- * `lxc`, as Proxmox does; of a VM they are left out.
+ * One reader and one writer, both by the rows of schema.h. The spec is the truth. The words in
+ * which keys were given are kept in its `remembered`, and are written again as long as reading
+ * them would change nothing. So a key reads back as it was given, follows what is changed by
+ * other means, and is absent when it was not given and has Proxmox's default.
  *
- * Numbers and booleans are JSON numbers where Proxmox's clients expect them, and strings
- * elsewhere. Pure; the texts may come from anywhere.
+ * Pure; the texts may come from anywhere.
  */
 #pragma once
 
-#include <glib.h>
-#include <jansson.h>
+#include "backend/guest/spec.h"
+#include "backend/proxmox/property.h"
 
-/* What is known of a guest beside its definition. Each may be NULL. */
-typedef struct {
-    const json_t *guest; /* as guest.show answers */
-    const json_t
-        *storages; /* as storage.list does: a file below a storage's path is its volume */
-    json_t
-        *disks; /* an object that gets what Gantry calls each disk, by its key: scsi0 is sda */
-} ProxmoxFacts;
-
-/* New objects. WIRE_ERROR_PARSE when the XML is none; an LXC configuration always has keys. */
-json_t *proxmox_config_vm(const char *xml, const ProxmoxFacts *facts, GError **error);
-json_t *proxmox_config_ct(const char *text, const ProxmoxFacts *facts);
-
-/* "local:web.qcow2" of a file in the storage local, else the path itself. Caller frees. */
-char *proxmox_volume_name(const char *path, const json_t *storages);
-
-/* A volume's name without its storage in their words, "iso/x.iso" of template/iso/x.iso, or
- * (not theirs) back. *content is set when the folder says what it is. Caller frees. */
-char *proxmox_volume_rename(const char *name, gboolean theirs, const char **content);
-
-/* Whether it is the key of a disk, a drive or a mount point. */
-gboolean proxmox_key_is_disk(const char *key);
-
-/* A property string as an object of strings: "local:web.qcow2,discard=on" with first "file" is
- * {"file": "local:web.qcow2", "discard": "on"}. first: the name of a part without one, or NULL.
- * WIRE_ERROR_PARAMS for a part that has no name, or one that is there already. */
-json_t *proxmox_property_parse(const char *text, const char *first, GError **error);
-/* Back: the part named first stands first, without its name, and the others sorted behind it.
+/* Changes the spec by keys, an object of strings; null or "" deletes a key. A spec without a
+ * name is a new guest's, which gets Proxmox's defaults for the rest.
+ *
+ * What Gantry cannot do is WIRE_ERROR_PARAMS with the key as its field, and leaves the spec
+ * half changed. With skipped it is left out instead, and added there as "KEY: why" (g_free). */
+gboolean proxmox_config_read(GuestSpec *spec, const json_t *keys, GPtrArray *skipped,
+                             GError **error);
+/* The keys, as a new object. Numbers and booleans are JSON numbers where Proxmox's clients
+ * expect them. A container's settings that no key has are listed under `lxc`, as Proxmox does.
  */
-char *proxmox_property_print(const json_t *parts, const char *first);
+json_t *proxmox_config_write(const GuestSpec *spec);
+
+/* The same with the text of qemu-server.conf or pct.conf, without its snapshots and pending
+ * changes. Nothing that reaches into a node is taken over: a path as a volume is skipped, as
+ * are args, hookscript, devices and lxc.*. Disks have their volume and size as the text has
+ * them. */
+GuestSpec *proxmox_config_parse(GuestKind kind, const char *text, GPtrArray *skipped);
+char *proxmox_config_print(const GuestSpec *spec);
+
+/* A disk's key (scsi0, rootfs, mp1), to be freed; NULL: Proxmox has no such bus. It is the
+ * label of a disk that came by a key; any other is numbered by its name: sdb is scsi1. */
+char *proxmox_disk_key(const GuestSpec *spec, const GuestDiskSpec *disk);
+/* The way back; NULL: there is none. */
+GuestDiskSpec *proxmox_disk_find(const GuestSpec *spec, const char *key);
+
+/* The key that a field of guest.create's or guest.change's errors belongs to: "net1" of
+ * "net1.bridge", "cpulimit" of "millicpus". The caller frees it. */
+char *proxmox_field_key(GuestKind kind, const char *field);

@@ -9,8 +9,7 @@ static json_t *copy_guest(const ProxmoxCall *call, GError **error)
 {
     const char *target = wire_get_string(call->params, "target", call->node);
     const char *name = call->kind == GUEST_KIND_CT ? "hostname" : "name";
-    g_autoptr(json_t) guest =
-        proxmox_ask(call, "guest.show", json_pack("{s:s}", "guest", call->guest), error);
+    g_autoptr(json_t) guest = proxmox_ask_guest(call, "guest.show", error);
     if (!guest)
         return NULL;
     g_autofree char *copy = g_strdup_printf("Copy-of-%s", wire_get_string(guest, "name", ""));

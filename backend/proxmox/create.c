@@ -172,7 +172,8 @@ static void plan_volume(Plan *plan, const char *key, const Disk *disk)
     json_object_set_new(plan->disks, key, json_string(key));
     if (disk->size < 0) {
         plan->attaches = TRUE;
-        json_object_set_new(params, "volume", wire_string(disk->file));
+        g_autofree char *volume = proxmox_volume_id(disk->file, FALSE);
+        json_object_set_new(params, "volume", wire_string(volume));
         add_step(plan, "guest.disk_attach", params);
         return;
     }
@@ -540,10 +541,9 @@ static gboolean plan_restore(const Plan *plan, const char *archive, GError **err
         return refuse("archive",
                       "a backup is STORAGE:backup/..., as the storage's content lists it",
                       error);
-    g_autoptr(json_t) there =
-        wire_get_boolean(call->params, "force", FALSE)
-            ? proxmox_ask(call, "guest.show", json_pack("{s:s}", "guest", call->guest), NULL)
-            : NULL;
+    g_autoptr(json_t) there = wire_get_boolean(call->params, "force", FALSE)
+                                  ? proxmox_ask_guest(call, "guest.show", NULL)
+                                  : NULL;
     json_t *params = json_pack("{s:s,s:s,s:b}", "storage", halves[0], "backup", halves[1],
                                "same_macs", !wire_get_boolean(call->params, "unique", FALSE));
     json_object_set_new(params, there ? "over" : "number",

@@ -1,5 +1,5 @@
 /* LXC's configuration as the keys of a container. */
-#include "backend/proxmox/config.h"
+#include "backend/proxmox/keys.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 

@@ -1,5 +1,6 @@
 /* Disks of guests: resize, move_disk, move_volume, unlink. */
 #include "backend/proxmox/keys.h"
+#include "backend/proxmox/property.h"
 
 #include <string.h>
 
@@ -8,10 +9,7 @@ static json_t *find_disk(const ProxmoxCall *call, const char *key, GError **erro
 {
     g_autoptr(json_t) names = json_object(),
                       config = proxmox_guest_config(call, FALSE, names, error);
-    g_autoptr(json_t) found =
-        config
-            ? proxmox_ask(call, "guest.disks", json_pack("{s:s}", "guest", call->guest), error)
-            : NULL;
+    g_autoptr(json_t) found = config ? proxmox_ask_guest(call, "guest.disks", error) : NULL;
     const json_t *disks = json_object_get(found, "disks");
     for (size_t i = 0; i < json_array_size(disks); i++)
         if (json_equal(json_object_get(json_array_get(disks, i), "disk"),
@@ -30,24 +28,6 @@ static json_t *address(const ProxmoxCall *call, const json_t *disk)
                 : NULL;
 }
 
-/* "20G", or "+10G" beyond what it has; without a unit it is bytes. */
-static gboolean read_size(const char *text, gint64 now, gint64 *size)
-{
-    static const char units[] = "KMGT";
-    char *end;
-    gboolean more = *text == '+';
-    double number = g_ascii_strtod(text + more, &end);
-    const char *unit = *end ? strchr(units, *end) : NULL;
-    if (end == text + more || (*end && (!unit || end[1])) || number < 0 || number > 1e15)
-        return FALSE;
-    for (const char *each = units; unit && each <= unit; each++)
-        number *= 1024;
-    if (number > 1e17)
-        return FALSE;
-    *size = (gint64)number + (more ? now : 0);
-    return TRUE;
-}
-
 static json_t *resize(const ProxmoxCall *call, GError **error)
 {
     const char *text = wire_get_string(call->params, "size", "");
@@ -58,11 +38,13 @@ static json_t *resize(const ProxmoxCall *call, GError **error)
     if (*text == '+' && !wire_get_integer(disk, "size", 0))
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "size",
                                     "the disk has no size to add to: give its new total size");
-    if (!read_size(text, wire_get_integer(disk, "size", 0), &size))
+    if (!proxmox_size_parse(text + (*text == '+'), &size))
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "size",
                                     "'%s' is no size like +10G", text);
     json_t *params = address(call, disk);
-    json_object_set_new(params, "size", json_integer(size));
+    json_object_set_new(
+        params, "size",
+        json_integer(size + (*text == '+' ? wire_get_integer(disk, "size", 0) : 0)));
     return proxmox_start(call, "guest.disk_resize", params, call->guest, error);
 }
 
@@ -134,12 +116,13 @@ static json_t *allocate(const ProxmoxCall *call, GError **error)
     g_autofree char *with_unit = g_strconcat(text, strpbrk(text, "KMGT") ? "" : "K", NULL);
     g_auto(GStrv) name = g_strsplit(wire_get_string(call->params, "filename", "-"), ".", 2);
     gint64 size = 0;
-    (void)read_size(with_unit, 0, &size); /* the method refuses 0 */
+    (void)proxmox_size_parse(with_unit, &size); /* the method refuses 0 */
     json_t *params = json_pack("{s:s,s:I,s:s*}", "name", name[0], "size", (json_int_t)size,
                                "format", wire_get_string(call->params, "format", name[1]));
     proxmox_pass(params, "storage", call, "storage");
     g_autoptr(json_t) made = proxmox_finish(call, "volume.create", params, error);
-    return json_incref(json_object_get(made, "volume"));
+    g_autofree char *volume = proxmox_volume_id(wire_get_string(made, "volume", ""), TRUE);
+    return *volume ? wire_string(volume) : NULL;
 }
 
 static const ProxmoxParameter allocate_parameters[] = {

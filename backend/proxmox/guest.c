@@ -11,9 +11,15 @@ static const ProxmoxField fields[] = {{"name", "name", PROXMOX_COPY},
                                       {"tags", "tags", PROXMOX_WORDS},
                                       PROXMOX_FIELDS_END};
 
-/* Of one that runs; Proxmox has zeros for the others. */
+/* Since the start of a guest that runs. A later row replaces an earlier one: without a balloon
+ * a VM does not say what it uses. */
 static const ProxmoxField live_fields[] = {{"uptime", "started", PROXMOX_SINCE},
+                                           {"mem", "mem_rss", PROXMOX_WHOLE},
                                            {"mem", "mem_used", PROXMOX_WHOLE},
+                                           {"netin", "net_in_total", PROXMOX_WHOLE},
+                                           {"netout", "net_out_total", PROXMOX_WHOLE},
+                                           {"diskread", "disk_read_total", PROXMOX_WHOLE},
+                                           {"diskwrite", "disk_write_total", PROXMOX_WHOLE},
                                            PROXMOX_FIELDS_END};
 
 /* One that is paused runs, for Proxmox; its qmpstatus says more. */
@@ -38,6 +44,24 @@ static GuestState state_of(const json_t *guest)
     return state;
 }
 
+static gboolean is_running(const json_t *guest)
+{
+    return strcmp(states[state_of(guest)].status, "running") == 0;
+}
+
+/* The detail is read now; the inventory lags behind an operation that has just ended. A task or
+ * high availability may be about to change the state. */
+gboolean proxmox_state_is_wrong(const ProxmoxCall *call)
+{
+    if (call->row->needs == PROXMOX_ANY_STATE)
+        return FALSE;
+    g_autoptr(json_t) guest = proxmox_ask_guest(call, "guest.show", NULL);
+    const json_t *now = json_object_get(guest, "detail");
+    return state_of(now) != GUEST_STATE_UNKNOWN && !wire_get_string(guest, "task", NULL) &&
+           !wire_get_string(guest, "ha", NULL) &&
+           is_running(now) != (call->row->needs == PROXMOX_RUNNING);
+}
+
 /* Percent of one processor, as a fraction of those that it has. */
 static double cpu_part(const json_t *guest)
 {
@@ -47,8 +71,6 @@ static double cpu_part(const json_t *guest)
 
 json_t *proxmox_guest_make(const json_t *guest, const json_t *node, const char *cpus)
 {
-    static const char *const zeros[] = {"uptime", "mem",    "disk",     "maxdisk",
-                                        "netin",  "netout", "diskread", "diskwrite"};
     GuestKind kind;
     int number;
     if (!guest_id_parse(wire_get_string(guest, "id", NULL), &kind, &number))
@@ -56,15 +78,16 @@ json_t *proxmox_guest_make(const json_t *guest, const json_t *node, const char *
     json_t *made = json_pack("{s:i,s:s,s:f,s:I}", "vmid", number, "status",
                              states[state_of(guest)].status, "cpu", cpu_part(guest), cpus,
                              (json_int_t)wire_get_integer(guest, "vcpus", 1));
-    for (size_t i = 0; i < G_N_ELEMENTS(zeros); i++)
-        json_object_set_new(made, zeros[i], json_integer(0));
     /* A container without a limit may use all that the node has. */
-    json_object_set_new(made, "maxmem", json_integer(wire_get_integer(node, "mem_total", 0)));
+    (void)json_object_set(made, "maxmem", json_object_get(node, "mem_total"));
     proxmox_fields_add(made, guest, fields);
     if (state_of(guest) == GUEST_STATE_TEMPLATE)
         json_object_set_new(made, "template", json_integer(1));
-    if (strcmp(states[state_of(guest)].status, "running") == 0)
+    if (is_running(guest))
         proxmox_fields_add(made, guest, live_fields);
+    else if (state_of(guest) != GUEST_STATE_UNKNOWN)
+        for (const ProxmoxField *field = live_fields; field->theirs; field++)
+            json_object_set_new(made, field->theirs, json_integer(0));
     return made;
 }
 
@@ -86,6 +109,16 @@ static void add_status(const ProxmoxCall *call, const json_t *guest, json_t *mad
         json_object_set_new(made, "qmpstatus", json_string(states[state_of(guest)].qmpstatus));
 }
 
+/* The size of the first disk. guest: as guest.show answers. */
+static void add_disk_size(const json_t *guest, json_t *made)
+{
+    const json_t *disks = json_object_get(json_object_get(guest, "detail"), "disks");
+    for (size_t i = json_array_size(disks); i-- > 0;)
+        if (strcmp(wire_get_string(json_array_get(disks, i), "device", "disk"), "disk") == 0)
+            (void)json_object_set(made, "maxdisk",
+                                  json_object_get(json_array_get(disks, i), "capacity"));
+}
+
 static json_t *list(const ProxmoxCall *call, GError **error)
 {
     const char *wanted = guest_kind_name(call->kind);
@@ -104,7 +137,13 @@ static json_t *list(const ProxmoxCall *call, GError **error)
         if (strcmp(wire_get_string(guest, "type", ""), wanted) != 0)
             continue;
         json_t *one = proxmox_guest_make(guest, node, "cpus");
+        g_autoptr(json_t) shown =
+            wire_get_boolean(call->params, "full", FALSE)
+                ? proxmox_ask(call, "guest.show",
+                              json_pack("{s:O}", "guest", json_object_get(guest, "id")), NULL)
+                : NULL;
         add_status(call, guest, one);
+        add_disk_size(shown, one);
         json_array_append_new(made, one);
     }
     if (!made)
@@ -116,12 +155,12 @@ static json_t *list(const ProxmoxCall *call, GError **error)
 
 static json_t *current(const ProxmoxCall *call, GError **error)
 {
-    g_autoptr(json_t) guest =
-        proxmox_ask(call, "guest.show", json_pack("{s:s}", "guest", call->guest), error);
+    g_autoptr(json_t) guest = proxmox_ask_guest(call, "guest.show", error);
     if (!guest)
         return NULL;
     json_t *made = proxmox_guest_make(guest, NULL, "cpus");
     add_status(call, guest, made);
+    add_disk_size(guest, made);
     json_object_set_new(made, "ha", proxmox_ha_of(call));
     if (json_is_true(json_object_get(guest, "agent")))
         json_object_set_new(made, "agent", json_integer(1));
@@ -272,12 +311,34 @@ static json_t *suspend(const ProxmoxCall *call, GError **error)
     return proxmox_act(call, to_disk ? "guest.save" : "guest.pause", error);
 }
 
+/* Stopping a guest that is stopped is no error. Clients follow a task, so there is an empty
+ * one. */
+static json_t *power_off(const ProxmoxCall *call, const char *method, GError **error)
+{
+    if (!proxmox_state_is_wrong(call))
+        return proxmox_act(call, method, error);
+    g_autoptr(json_t) no_steps = json_array();
+    return proxmox_steps_start(call, no_steps, method, error);
+}
+
+static json_t *start(const ProxmoxCall *call, GError **error)
+{
+    if (proxmox_state_is_wrong(call))
+        return wire_fail_null(error, WIRE_ERROR_STATE, "%s was already running", call->guest);
+    return proxmox_act(call, "guest.start", error);
+}
+
+static json_t *stop(const ProxmoxCall *call, GError **error)
+{
+    return power_off(call, "guest.stop", error);
+}
+
 /* Proxmox waits a minute where nothing is said, and clients count on it. */
 static json_t *shut_down(const ProxmoxCall *call, GError **error)
 {
     if (!json_object_get(call->params, "timeout"))
         json_object_set_new(call->params, "timeout", json_integer(60));
-    return proxmox_act(call, "guest.shutdown", error);
+    return power_off(call, "guest.shutdown", error);
 }
 
 /* As in Proxmox only what the guest's number owns goes: its disks, its unusedN, and the rest if
@@ -305,20 +366,15 @@ static void choose_disks(const ProxmoxCall *call, const json_t *disks, json_t *p
 /* The name is asked for so that it is this one. */
 static json_t *destroy(const ProxmoxCall *call, GError **error)
 {
-    g_autoptr(json_t) guest =
-        proxmox_ask(call, "guest.show", json_pack("{s:s}", "guest", call->guest), error);
-    g_autoptr(json_t) disks =
-        guest
-            ? proxmox_ask(call, "guest.disks", json_pack("{s:s}", "guest", call->guest), error)
-            : NULL;
+    g_autoptr(json_t) guest = proxmox_ask_guest(call, "guest.show", error);
+    g_autoptr(json_t) disks = guest ? proxmox_ask_guest(call, "guest.disks", error) : NULL;
     if (!disks)
         return NULL;
     json_t *params = json_pack("{s:s,s:b}", "confirm", wire_get_string(guest, "name", ""),
                                "all_disks", TRUE);
     choose_disks(call, json_object_get(disks, "disks"), params);
     g_autoptr(json_t) steps = json_array();
-    if (wire_get_boolean(call->params, "force", FALSE) &&
-        strcmp(states[state_of(guest)].status, "running") == 0)
+    if (wire_get_boolean(call->params, "force", FALSE) && is_running(guest))
         proxmox_steps_add(steps, call->guest, "guest.stop", json_object());
     proxmox_steps_add(steps, call->guest, "guest.delete", params);
     return proxmox_steps_start(call, steps, "guest.delete", error);
@@ -372,12 +428,11 @@ static json_t *migrate(const ProxmoxCall *call, GError **error)
 /* Where it could go by name; what stands in the way is found when it goes. */
 static json_t *migration(const ProxmoxCall *call, GError **error)
 {
-    g_autoptr(json_t) guest =
-        proxmox_ask(call, "guest.show", json_pack("{s:s}", "guest", call->guest), error);
+    g_autoptr(json_t) guest = proxmox_ask_guest(call, "guest.show", error);
     const json_t *peers = json_object_get(call->greeting, "peers");
     if (!guest)
         return NULL;
-    gboolean runs = strcmp(states[state_of(guest)].status, "running") == 0;
+    gboolean runs = is_running(guest);
     gboolean container = call->kind == GUEST_KIND_CT;
     json_t *allowed = json_array();
     for (size_t i = 0; i < json_array_size(peers); i++) {
@@ -413,8 +468,7 @@ static json_t *agent_addresses(const json_t *addresses)
 
 static json_t *container_interfaces(const ProxmoxCall *call, GError **error)
 {
-    g_autoptr(json_t) guest =
-        proxmox_ask(call, "guest.show", json_pack("{s:s}", "guest", call->guest), error);
+    g_autoptr(json_t) guest = proxmox_ask_guest(call, "guest.show", error);
     const json_t *found = json_object_get(json_object_get(guest, "detail"), "networks");
     json_t *made = guest ? json_array() : NULL;
     for (size_t i = 0; i < json_array_size(found); i++) {
@@ -463,7 +517,8 @@ static const ProxmoxParameter config_parameters[] = {{"current", PROXMOX_BOOLEAN
         "timeout", PROXMOX_INTEGER, .min = 1, .max = 86400, .gives = "timeout"                 \
     }
 
-static const ProxmoxParameter start_parameters[] = {SKIPLOCK, TIMEOUT_IDLE, PROXMOX_END};
+static const ProxmoxParameter start_parameters[] = {
+    {"skiplock", PROXMOX_BOOLEAN, .refused = TRUE}, TIMEOUT_IDLE, PROXMOX_END};
 static const ProxmoxParameter stop_parameters[] = {
     SKIPLOCK,
     TIMEOUT_IDLE,
@@ -514,16 +569,16 @@ const ProxmoxRow proxmox_rows_guest[] = {
      .help = "the definition of a guest"},
     {"GET", GUEST_PATH "/pending", .answer = pending,
      .help = "the definition, and what of it waits for the next start"},
-    {"POST", GUEST_PATH "/status/start", start_parameters, "guest.start",
-     .help = "starts a guest"},
-    {"POST", GUEST_PATH "/status/stop", stop_parameters, "guest.stop",
-     .help = "stops a guest at once, as a power cut"},
+    {"POST", GUEST_PATH "/status/start", start_parameters, .answer = start,
+     .help = "starts a guest", .needs = PROXMOX_STOPPED},
+    {"POST", GUEST_PATH "/status/stop", stop_parameters, .answer = stop,
+     .help = "stops a guest at once, as a power cut", .needs = PROXMOX_RUNNING},
     {"POST", GUEST_PATH "/status/shutdown", shutdown_parameters, .answer = shut_down,
-     .help = "asks a guest to shut down"},
+     .help = "asks a guest to shut down", .needs = PROXMOX_RUNNING},
     {"POST", GUEST_PATH "/status/reboot", reboot_parameters, "guest.reboot",
-     .help = "asks a guest to reboot"},
+     .help = "asks a guest to reboot", .needs = PROXMOX_RUNNING},
     {"DELETE", GUEST_PATH, destroy_parameters, .answer = destroy,
-     .help = "deletes a guest and its disks"},
+     .help = "deletes a guest and its disks", .needs = PROXMOX_STOPPED},
     {"POST", GUEST_PATH "/migrate", migrate_parameters, .answer = migrate,
      .help = "moves a guest to another node"},
     {"GET", GUEST_PATH "/migrate", .answer = migration,
@@ -534,10 +589,11 @@ const ProxmoxRow proxmox_rows_guest[] = {
     {"PUT", VM_PATH "/cloudinit", .answer = write_seed,
      .help = "sees to it that cloud-init's seed says that"},
     {"POST", VM_PATH "/status/reset", skip_parameters, "guest.reset",
-     .help = "presses a VM's reset button"},
+     .help = "presses a VM's reset button", .needs = PROXMOX_RUNNING},
     {"POST", GUEST_PATH "/status/suspend", suspend_parameters, .answer = suspend,
-     .help = "pauses a guest, or writes a VM's memory to disk and stops it"},
+     .help = "pauses a guest, or writes a VM's memory to disk and stops it",
+     .needs = PROXMOX_RUNNING},
     {"POST", GUEST_PATH "/status/resume", resume_parameters, "guest.resume",
-     .help = "lets a paused guest go on"},
+     .help = "lets a paused guest go on", .needs = PROXMOX_RUNNING},
     {.verb = NULL},
 };

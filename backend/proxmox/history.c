@@ -46,10 +46,8 @@ static json_t *constants(const ProxmoxCall *call, GError **error)
     static const ProxmoxField of_guest[] = {{"maxcpu", "vcpus", PROXMOX_COPY},
                                             {"maxmem", "mem_max", PROXMOX_WHOLE},
                                             PROXMOX_FIELDS_END};
-    g_autoptr(json_t) now =
-        call->guest
-            ? proxmox_ask(call, "guest.show", json_pack("{s:s}", "guest", call->guest), error)
-            : proxmox_ask(call, "node.show", NULL, error);
+    g_autoptr(json_t) now = call->guest ? proxmox_ask_guest(call, "guest.show", error)
+                                        : proxmox_ask(call, "node.show", NULL, error);
     json_t *made = now ? json_object() : NULL;
     if (now)
         proxmox_fields_add(made, now, call->guest ? of_guest : of_node);

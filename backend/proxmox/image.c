@@ -114,6 +114,8 @@ static const ProxmoxParameter download_parameters[] = {IMAGE,
                                                        PROXMOX_END};
 static const ProxmoxParameter probe_parameters[] = {
     {"url", PROXMOX_STRING, TRUE}, {"verify-certificates", PROXMOX_BOOLEAN}, PROXMOX_END};
+static const ProxmoxParameter section_parameters[] = {
+    {"section", PROXMOX_STRING, .choices = "system"}, PROXMOX_END};
 static const ProxmoxParameter template_parameters[] = {
     {"template", PROXMOX_STRING, TRUE, .min = 1},
     {"storage", PROXMOX_STRING, TRUE},
@@ -126,7 +128,7 @@ const ProxmoxRow proxmox_rows_image[] = {
      .answer = download, .help = "downloads an image"},
     {"GET", "/nodes/{node}/query-url-metadata", probe_parameters, .answer = probe,
      .help = "the name and size of a download"},
-    {"GET", "/nodes/{node}/aplinfo", .answer = templates,
+    {"GET", "/nodes/{node}/aplinfo", section_parameters, .answer = templates,
      .help = "the templates that can be downloaded"},
     {"POST", "/nodes/{node}/aplinfo", template_parameters, .answer = get_template,
      .help = "downloads one of them"},

@@ -9,7 +9,27 @@
  */
 #pragma once
 
+#include "backend/proxmox/property.h"
 #include "backend/proxmox/row.h"
+
+/* What is known of a guest beside its definition. Each may be NULL. */
+typedef struct {
+    const json_t *guest; /* as guest.show answers */
+    const json_t
+        *storages; /* as storage.list does: a file below a storage's path is its volume */
+    json_t
+        *disks; /* an object that gets what Gantry calls each disk, by its key: scsi0 is sda */
+} ProxmoxFacts;
+
+/* New objects. WIRE_ERROR_PARSE when the XML is none; an LXC configuration always has keys. */
+json_t *proxmox_config_vm(const char *xml, const ProxmoxFacts *facts, GError **error);
+json_t *proxmox_config_ct(const char *text, const ProxmoxFacts *facts);
+
+/* "local:web.qcow2" of a file in the storage local, else the path itself. Caller frees. */
+char *proxmox_volume_name(const char *path, const json_t *storages);
+
+/* Whether it is the key of a disk, a drive or a mount point. */
+gboolean proxmox_key_is_disk(const char *key);
 
 #define PROXMOX_CARDS_MAX 32
 

@@ -1,5 +1,9 @@
 # Proxmox VE's API in terms of Gantry's methods.
-proxmox_deps = [wire, dependency('libxml-2.0')]
+# Its configuration keys, for whoever needs no API.
+proxmox_config = declare_dependency(dependencies: spec, link_with: static_library('proxmox-config',
+  'config.c', 'config_file.c', 'property.c', 'schema.c',
+  include_directories: root_inc, dependencies: spec))
+proxmox_deps = [proxmox_config, job, dependency('libxml-2.0')]
 proxmox_lib = static_library('proxmox',
   'absent.c',
   'access.c',
@@ -21,7 +25,6 @@ proxmox_lib = static_library('proxmox',
   'parameters.c',
   'path.c',
   'pool.c',
-  'property.c',
   'sendkey.c',
   'snapshot.c',
   'steps.c',

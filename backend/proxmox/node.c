@@ -94,15 +94,14 @@ static json_t *status(const ProxmoxCall *call, GError **error)
     json_t *root_file_system = total_used(root, root_used);
     json_object_set_new(root_file_system, "avail", json_integer(root - root_used));
     json_t *made =
-        json_pack("{s:i,s:s,s:o,s:o,s:o,s:o,s:o,s:{s:i}}", "idle", 0, "pveversion",
+        json_pack("{s:i,s:s,s:o,s:o,s:o,s:o,s:o}", "idle", 0, "pveversion",
                   "pve-manager/" PROXMOX_VERSION "/" REPOSITORY, "loadavg", loads(node),
                   "cpuinfo", processors(node), "rootfs", root_file_system, "memory",
                   total_used(wire_get_integer(node, "mem_total", 0),
                              wire_get_integer(node, "mem_used", 0)),
                   "swap",
                   total_used(wire_get_integer(node, "swap_total", 0),
-                             wire_get_integer(node, "swap_used", 0)),
-                  "ksm", "shared", 0);
+                             wire_get_integer(node, "swap_used", 0)));
     proxmox_fields_add(made, node, known);
     return made;
 }

@@ -1,4 +1,5 @@
 /* Whether the parameters of a request fit its row, and their types. */
+#include "backend/proxmox/property.h"
 #include "backend/proxmox/row.h"
 
 #include <string.h>
@@ -20,22 +21,28 @@ static const ProxmoxParameter of_paths[] = {
     {"volume", PROXMOX_STRING, .min = 1, .max = 1024},
     PROXMOX_END};
 
-/* "scsi[n]" is scsi with a number. */
-static gboolean is_named(const ProxmoxParameter *parameter, const char *name)
-{
-    size_t length = strcspn(parameter->name, "[");
-    if (!parameter->name[length] || strncmp(parameter->name, name, length) != 0)
-        return strcmp(parameter->name, name) == 0;
-    const char *number = name + length;
-    return *number && strspn(number, "0123456789") == strlen(number) && strlen(number) < 4;
-}
-
 static const ProxmoxParameter *find(const ProxmoxParameter *parameters, const char *name)
 {
     for (const ProxmoxParameter *p = parameters; p && p->name; p++)
-        if (is_named(p, name))
+        if (proxmox_name_fits(p->name, name))
             return p;
     return NULL;
+}
+
+/* The whole name of the only parameter that begins so; else the name as it is. */
+static const char *complete(const ProxmoxParameter *parameters, const char *name)
+{
+    const char *found = NULL;
+    if (find(parameters, name))
+        return name;
+    for (const ProxmoxParameter *p = parameters; p && p->name; p++) {
+        if (g_ascii_strncasecmp(p->name, name, strlen(name)) != 0)
+            continue;
+        if (found || strchr(p->name, '['))
+            return name;
+        found = p->name;
+    }
+    return found ? found : name;
 }
 
 const ProxmoxParameter *proxmox_parameter_of_path(const char *name)
@@ -43,28 +50,13 @@ const ProxmoxParameter *proxmox_parameter_of_path(const char *name)
     return find(of_paths, name);
 }
 
-static gboolean is_one_of(const char *word, const char *choices)
+static json_t *read_boolean(const json_t *value)
 {
-    g_auto(GStrv) words = g_strsplit(choices, "|", -1);
-    return g_strv_contains((const char *const *)words, word);
-}
-
-static json_t *read_boolean(const json_t *value, gboolean words)
-{
-    const char *text = json_string_value(value);
-    if (json_is_boolean(value))
-        return json_boolean(json_is_true(value));
-    if (json_is_integer(value) && json_integer_value(value) >= 0 &&
-        json_integer_value(value) <= 1)
-        return json_boolean(json_integer_value(value) == 1);
-    if (!text)
-        return NULL;
-    g_autofree char *lower = g_ascii_strdown(text, -1);
-    if (g_str_equal(text, "1") || (words && is_one_of(lower, "true|yes|on")))
-        return json_true();
-    if (g_str_equal(text, "0") || (words && is_one_of(lower, "false|no|off")))
-        return json_false();
-    return NULL;
+    g_autofree char *number = json_is_string(value) ? NULL : json_dumps(value, JSON_ENCODE_ANY);
+    gboolean on;
+    return proxmox_boolean_parse(number ? number : json_string_value(value), &on)
+               ? json_boolean(on)
+               : NULL;
 }
 
 static json_t *read_integer(const json_t *value, const ProxmoxParameter *parameter)
@@ -128,20 +120,19 @@ static json_t *read_string(const json_t *value, const ProxmoxParameter *paramete
     const char *text = made ? made : json_string_value(value);
     gint64 length = text ? (gint64)strlen(text) : -1;
     if (length < parameter->min || length > max ||
-        (parameter->choices && !is_one_of(text, parameter->choices)))
+        (parameter->choices && !proxmox_is_one_of(text, parameter->choices)))
         return NULL;
     return json_string(text);
 }
 
-static json_t *read_value(const json_t *value, const ProxmoxParameter *parameter,
-                          gboolean words)
+static json_t *read_value(const json_t *value, const ProxmoxParameter *parameter)
 {
     /* A form has an array only where a key is repeated. */
     if (json_is_array(value) && json_array_size(value) == 1 && parameter->type < PROXMOX_LIST)
         value = json_array_get(value, 0);
     switch (parameter->type) {
     case PROXMOX_BOOLEAN:
-        return read_boolean(value, words);
+        return read_boolean(value);
     case PROXMOX_INTEGER:
         return read_integer(value, parameter);
     case PROXMOX_LIST:
@@ -190,11 +181,11 @@ static void refuse(json_t *errors, const char *name, char *why)
 /* Nothing that somebody asks for is dropped in silence. */
 static gboolean has_effect(const ProxmoxRow *row, const ProxmoxParameter *parameter)
 {
-    return !row->method || parameter->gives || parameter->idle;
+    return !parameter->refused && (!row->method || parameter->gives || parameter->idle);
 }
 
 static void check_one(const ProxmoxRow *row, const char *name, const json_t *value,
-                      gboolean words, json_t *params, json_t *errors)
+                      json_t *params, json_t *errors)
 {
     const ProxmoxParameter *parameter = find(row->parameters, name);
     const json_t *of_path = json_object_get(params, name);
@@ -205,7 +196,7 @@ static void check_one(const ProxmoxRow *row, const char *name, const json_t *val
                g_strdup_printf("%s %s has no such parameter here", row->verb, row->path));
         return;
     }
-    json_t *typed = read_value(value, parameter, words);
+    json_t *typed = read_value(value, parameter);
     if (!typed)
         refuse(errors, name, expectation(parameter));
     else if (of_path && !json_equal(of_path, typed))
@@ -218,7 +209,7 @@ static void check_one(const ProxmoxRow *row, const char *name, const json_t *val
         json_decref(typed);
 }
 
-gboolean proxmox_parameters_check(const ProxmoxRow *row, const json_t *given, gboolean words,
+gboolean proxmox_parameters_check(const ProxmoxRow *row, const ProxmoxRequest *request,
                                   json_t *params, json_t *errors)
 {
     const char *name;
@@ -227,15 +218,16 @@ gboolean proxmox_parameters_check(const ProxmoxRow *row, const json_t *given, gb
     json_object_foreach_safe(params, next, name, value)
     {
         const ProxmoxParameter *parameter = proxmox_parameter_of_path(name);
-        json_t *typed = parameter ? read_value(value, parameter, words) : json_incref(value);
+        json_t *typed = parameter ? read_value(value, parameter) : json_incref(value);
         if (typed)
             json_object_set_new(params, name, typed);
         else
             refuse(errors, name, expectation(parameter));
     }
     /* jansson's iteration takes a non-const object but does not change it. */
-    json_object_foreach((json_t *)(gintptr)given, name, value)
-        check_one(row, name, value, words, params, errors);
+    json_object_foreach((json_t *)(gintptr)request->params, name, value)
+        check_one(row, request->abbreviated ? complete(row->parameters, name) : name, value,
+                  params, errors);
     for (const ProxmoxParameter *p = row->parameters; p && p->name; p++)
         if (p->required && !json_object_get(params, p->name) &&
             !json_object_get(errors, p->name))

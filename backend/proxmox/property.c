@@ -1,11 +1,58 @@
 /* Property strings: several values in one, as VALUE,key=value,key=value. */
-#include "backend/proxmox/config.h"
+#include "backend/proxmox/property.h"
+
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
 
 enum { PARTS_MAX = 64 };
+
+gboolean proxmox_is_one_of(const char *word, const char *choices)
+{
+    g_auto(GStrv) words = g_strsplit(choices, "|", -1);
+    return g_strv_contains((const char *const *)words, word);
+}
+
+gboolean proxmox_boolean_parse(const char *text, gboolean *on)
+{
+    g_autofree char *lower = g_ascii_strdown(text, -1);
+    *on = proxmox_is_one_of(lower, "1|on|yes|true");
+    return *on || proxmox_is_one_of(lower, "0|off|no|false");
+}
+
+gboolean proxmox_name_fits(const char *pattern, const char *name)
+{
+    size_t length = strcspn(pattern, "[");
+    if (!pattern[length] || strncmp(pattern, name, length) != 0)
+        return strcmp(pattern, name) == 0;
+    const char *number = name + length;
+    size_t digits = strspn(number, "0123456789");
+    return digits > 0 && digits < 4 && !number[digits] && (*number != '0' || digits == 1);
+}
+
+static const char units[] = "KMGT";
+
+gboolean proxmox_size_parse(const char *text, gint64 *bytes)
+{
+    char *end;
+    double number = g_ascii_strtod(text, &end);
+    const char *unit = *end ? strchr(units, *end) : NULL;
+    for (const char *each = units; unit && each <= unit; each++)
+        number *= 1024;
+    if (end == text || (*end && (!unit || end[1])) || !(number >= 0 && number <= 1e17))
+        return FALSE;
+    *bytes = (gint64)number;
+    return TRUE;
+}
+
+char *proxmox_size_print(gint64 bytes)
+{
+    int unit = -1;
+    for (; unit < 3 && bytes > 0 && bytes % 1024 == 0; unit++)
+        bytes /= 1024;
+    return g_strdup_printf("%" G_GINT64_FORMAT "%.*s", bytes, unit >= 0, units + MAX(unit, 0));
+}
 
 json_t *proxmox_property_parse(const char *text, const char *first, GError **error)
 {
@@ -70,20 +117,35 @@ char *proxmox_volume_rename(const char *name, gboolean theirs, const char **cont
         *content = folders[i].content;
         return g_strconcat(to, name + strlen(from), NULL);
     }
-    return g_strdup(name);
+    /* A VM's disk is in a folder that has the VM's number. */
+    g_auto(GStrv) parts = g_regex_split_simple(
+        theirs ? "^images/((?:vm|base)-([0-9]+)-[^/]+)$" : "^[0-9]+/([^/]+)$", name, 0, 0);
+    if (g_strv_length(parts) < 3)
+        return g_strdup(name);
+    return g_strdup_printf("%s/%s", theirs ? parts[2] : "images", parts[1]);
 }
 
-char *proxmox_volume_name(const char *path, const json_t *storages)
+char *proxmox_volume_id(const char *id, gboolean theirs)
 {
-    for (size_t i = 0; i < json_array_size(storages); i++) {
-        const json_t *storage = json_array_get(storages, i);
-        const char *root = wire_get_string(storage, "path", NULL);
-        size_t length = root ? strlen(root) : 0;
-        const char *unused;
-        if (length <= 1 || strncmp(path, root, length) != 0 || path[length] != '/')
-            continue;
-        g_autofree char *name = proxmox_volume_rename(path + length + 1, TRUE, &unused);
-        return g_strdup_printf("%s:%s", wire_get_string(storage, "id", ""), name);
-    }
-    return g_strdup(path);
+    const char *colon = *id == '/' ? NULL : strchr(id, ':'), *content;
+    if (!colon)
+        return g_strdup(id);
+    g_autofree char *name = proxmox_volume_rename(colon + 1, theirs, &content);
+    return g_strdup_printf("%.*s:%s", (int)(colon - id), id, name);
+}
+
+char *proxmox_medium_id(const char *id)
+{
+    g_auto(GStrv) parts =
+        g_regex_split_simple("^([^:/]+):(?:iso|import|vztmpl)/([^/]+)$", id, 0, 0);
+    return g_strv_length(parts) < 3 ? proxmox_volume_id(id, FALSE)
+                                    : g_strdup_printf("%s:%s", parts[1], parts[2]);
+}
+
+gboolean proxmox_volume_is_new(const char *id, double *gib)
+{
+    if (!g_regex_match_simple("^([^:/]+:)?[0-9]{1,5}(\\.[0-9]+)?$", id, 0, 0))
+        return FALSE;
+    *gib = g_ascii_strtod(strchr(id, ':') ? strchr(id, ':') + 1 : id, NULL);
+    return TRUE;
 }

@@ -32,6 +32,7 @@ typedef struct {
     const char *gives;
     const char *word; /* of a boolean: given when it is true, instead of true */
     gboolean idle;
+    gboolean refused; /* a boolean that may only be false, in any row */
 } ProxmoxParameter;
 
 typedef struct {
@@ -59,6 +60,9 @@ typedef struct ProxmoxRow {
     const char *method;
     json_t *(*answer)(const ProxmoxCall *call, GError **error);
     const char *help;
+    /* The call is for a guest that runs, or for one that is stopped. Clients look for Proxmox's
+     * own words when it is refused for that. */
+    enum { PROXMOX_ANY_STATE, PROXMOX_RUNNING, PROXMOX_STOPPED } needs;
 } ProxmoxRow;
 
 #define PROXMOX_END                                                                            \
@@ -91,9 +95,9 @@ extern const ProxmoxRow proxmox_rows_task[];
 const ProxmoxRow *proxmox_row_find(const char *verb, const char *path, json_t *params,
                                    gboolean *known);
 
-/* Checks and types given against the row. On failure errors (an object) has the reasons by
- * parameter. */
-gboolean proxmox_parameters_check(const ProxmoxRow *row, const json_t *given, gboolean words,
+/* Checks and types the request's parameters against the row. On failure errors (an object) has
+ * the reasons by parameter. */
+gboolean proxmox_parameters_check(const ProxmoxRow *row, const ProxmoxRequest *request,
                                   json_t *params, json_t *errors);
 const ProxmoxParameter *proxmox_parameter_of_path(const char *name);
 
@@ -102,6 +106,10 @@ const ProxmoxParameter *proxmox_parameter_of_path(const char *name);
 /* A method of the call's node; steals params. */
 json_t *proxmox_ask(const ProxmoxCall *call, const char *method, json_t *params,
                     GError **error);
+/* A method whose only parameter is the guest of the path. */
+json_t *proxmox_ask_guest(const ProxmoxCall *call, const char *method, GError **error);
+/* Whether the node says that the guest of the path is not in the state that the row needs. */
+gboolean proxmox_state_is_wrong(const ProxmoxCall *call);
 /* Calls a method with the guest of the path and what the row's parameters give; a task that it
  * starts becomes its UPID, else the answer is null. */
 json_t *proxmox_act(const ProxmoxCall *call, const char *method, GError **error);

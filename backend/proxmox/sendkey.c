@@ -55,6 +55,6 @@ static const ProxmoxParameter parameters[] = {
 
 const ProxmoxRow proxmox_rows_sendkey[] = {
     {"PUT", "/nodes/{node}/{qemu}/{vmid}/sendkey", parameters, .answer = sendkey,
-     .help = "presses keys on a VM's keyboard, as ctrl-alt-delete"},
+     .help = "presses keys on a VM's keyboard, as ctrl-alt-delete", .needs = PROXMOX_RUNNING},
     {.verb = NULL},
 };

@@ -10,8 +10,7 @@ static const ProxmoxField fields[] = {
 
 static json_t *find_all(const ProxmoxCall *call, GError **error)
 {
-    g_autoptr(json_t) found =
-        proxmox_ask(call, "guest.snapshots", json_pack("{s:s}", "guest", call->guest), error);
+    g_autoptr(json_t) found = proxmox_ask_guest(call, "guest.snapshots", error);
     return found ? json_incref(json_object_get(found, "snapshots")) : NULL;
 }
 

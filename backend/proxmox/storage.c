@@ -1,6 +1,6 @@
 /* Storages: /nodes/{node}/storage, and /storage. */
-#include "backend/proxmox/config.h"
 #include "backend/proxmox/objects.h"
+#include "backend/proxmox/property.h"
 #include "backend/wire/storage_kinds.h"
 
 #include <string.h>
@@ -197,8 +197,9 @@ static json_t *volume(const ProxmoxCall *call, GError **error)
 {
     const char *name = name_of(call), *unused;
     g_autofree char *ours = proxmox_volume_rename(name, FALSE, &unused);
+    g_autofree char *theirs = proxmox_volume_rename(ours, TRUE, &unused);
     g_autofree char *id =
-        g_strdup_printf("%s:%s", wire_get_string(call->params, "storage", ""), name);
+        g_strdup_printf("%s:%s", wire_get_string(call->params, "storage", ""), theirs);
     g_autoptr(json_t) found = show_storage(call, error);
     const char *root = wire_get_string(json_object_get(found, "storage"), "path", NULL);
     g_autoptr(json_t) all = found ? find_content(call, error) : NULL;

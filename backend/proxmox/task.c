@@ -8,20 +8,17 @@ enum { LOG_PIECE = 65536, LINES_MAX = 50000 };
 
 static gboolean has_ended(const json_t *task)
 {
-    const char *state = wire_get_string(task, "state", "");
-    return strcmp(state, "done") == 0 || strcmp(state, "failed") == 0 ||
-           strcmp(state, "cancelled") == 0;
+    return task_state_has_ended(task_state_of(task));
 }
 
 /* "OK", or why it failed. */
 static const char *exit_status(const json_t *task)
 {
-    const char *state = wire_get_string(task, "state", "");
-    if (strcmp(state, "done") == 0)
+    if (task_state_of(task) == TASK_DONE)
         return "OK";
     return wire_get_string(task, "error",
-                           strcmp(state, "cancelled") == 0 ? "interrupted by signal"
-                                                           : "unexpected status");
+                           task_state_of(task) == TASK_CANCELLED ? "interrupted by signal"
+                                                                 : "unexpected status");
 }
 
 /* What a UPID says, which several answers repeat. NULL: the task has no identifier that

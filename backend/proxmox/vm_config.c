@@ -1,5 +1,5 @@
 /* libvirt's domain XML as the keys of a VM: each row has the XPath of its value. */
-#include "backend/proxmox/config.h"
+#include "backend/proxmox/keys.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -487,4 +487,19 @@ json_t *proxmox_config_vm(const char *xml, const ProxmoxFacts *facts, GError **e
     xmlXPathFreeContext(context);
     xmlFreeDoc(document);
     return made;
+}
+
+char *proxmox_volume_name(const char *path, const json_t *storages)
+{
+    for (size_t i = 0; i < json_array_size(storages); i++) {
+        const json_t *storage = json_array_get(storages, i);
+        const char *root = wire_get_string(storage, "path", NULL);
+        size_t length = root ? strlen(root) : 0;
+        const char *unused;
+        if (length <= 1 || strncmp(path, root, length) != 0 || path[length] != '/')
+            continue;
+        g_autofree char *name = proxmox_volume_rename(path + length + 1, TRUE, &unused);
+        return g_strdup_printf("%s:%s", wire_get_string(storage, "id", ""), name);
+    }
+    return g_strdup(path);
 }

@@ -82,6 +82,10 @@ static const ObjectField guest_fields[] = {
     {"disk_ops", "number", "1/s", "operations on its disks"},
     {"net_in", "number", "bytes/s", "received by it"},
     {"net_out", "number", "bytes/s", "sent by it"},
+    {"disk_read_total", "integer", "bytes", "read from its disks since it started"},
+    {"disk_write_total", "integer", "bytes", "written to its disks since it started"},
+    {"net_in_total", "integer", "bytes", "received since it started"},
+    {"net_out_total", "integer", "bytes", "sent since it started"},
     {NULL, NULL, NULL, NULL},
 };
 

@@ -98,13 +98,27 @@ def ansible(lab, secret):
          tuple(sorted(groups[f"proxmox_{name}"].get("hosts", [])) for name in ("all_qemu", "all_lxc", "nodes")))
 
 
+def limits(lab):
+    rpc = lab.rpc(hello=False)
+    rpc.call("hello", major=1, minor=0, client="test", token=lab.run("gantry", "token", "add", "brief", "--role", "operator", "--days", "3"))
+    lib.refused("a token makes no stronger one", "not-allowed", "operator", rpc, "token.add", name="more", role="admin", days=1)
+    for days in ({}, {"days": 4}):
+        lib.refused("nor one that lasts longer", "not-allowed", "outlives", rpc, "token.add", name="more", **days)
+    holds("but a lesser one", "root@pam!less=", rpc.call("token.add", name="less", days=1)["token"])
+
+
 def taken_back(lab, p):
     lab.run("gantry", "token", "remove", "test")
     lab.run("gantry", "token", "add", "test")
     holds("a token that is taken back is good no more, though a new one has its name", "401", p.ask("p.nodes.get()"))
     login = ("/access/ticket", "-d", "username=viewer@pam", "--data-urlencode")
     ticket = body(curl(lab, *login, "password=viewer"))["data"]["ticket"]
+
+    def nodes():
+        return curl(lab, "/nodes", "-b", f"PVEAuthCookie={ticket}").split()[1]
+    same("a ticket opens a session", "200", nodes())
     lab.run("usermod", "--lock", "viewer")
+    becomes("which ends when its account is locked, though it is in use", "401", nodes)
     holds("a locked account does not renew its ticket", "HTTP/1.1 401", curl(lab, *login, f"password={ticket}"))
     lab.agent_restart()
     p = Client(lab, host="node1", user="operator@pam", password="operator", verify_ssl=False, timeout=240)
@@ -123,6 +137,7 @@ def test(lab):
     check("a token is shown once", token.startswith("root@pam!test=") and len(secret) == 36, token)
     p = proxmoxer(lab, secret)
     ansible(lab, secret)
+    limits(lab)
     taken_back(lab, p)
 
 

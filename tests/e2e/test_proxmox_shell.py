@@ -59,6 +59,26 @@ def tools(lab):
         holds(f"and says {words}", words, ended.stdout)
 
 
+def recipes(lab):
+    """Subcommands and abbreviations of published recipes."""
+    lab.sh("cd /tmp && qemu-img create -q -f qcow2 cloud.img 8M && head -c 300000 /dev/urandom >sent")
+    ended = lab.try_run("sh", "-ec", """cd /tmp; qm create 171 --name recipe -mem 64 --core 2; qm importdisk 171 cloud.img local
+        qm set 171 --scsihw virtio-scsi-pci --scsi0 local:171/vm-171-disk-0.raw; qm disk resize 171 scsi0 +8M; qm config 171
+        qm stop 171; qm shutdown 171; qm wait 171; qm unlock 171; qm list; pvesm alloc local 171 vm-171-disk-5.qcow2 8M
+        pvesm path local:171/vm-171-disk-5.qcow2; pvesm path local:images/vm-171-disk-5.qcow2; pveversion; pveam list local
+        vzdump 171 --storage local; qmrestore $(pvesm list local --content backup --vmid 171 | grep -o '^local:[^ ]*') 172
+        qm config 172 | sed 's/^/restored /'; qm destroy 172; qm destroy 171 --destroy-unref""")
+    same("a recipe runs to its end, though it stops a stopped VM", (0, ""), (ended.returncode, ended.stderr))
+    for words in ("unused0: successfully imported disk", "scsi0: local:171/vm-171-disk-0.raw,size=16M",
+                  "memory: 64", " 0.02 ", "created 'local:171/vm-171-disk-5.qcow2'", "pve-manager/", "restored cores: 2"):
+        holds(f"and says {words}", words, ended.stdout)
+    holds("an unknown subcommand is named", "unknown command 'disk shrink'", lab.try_run("qm", "disk", "shrink").stderr)
+    copied = lab.sh("""cd /tmp; head -c 300000 /dev/urandom >sent; pct start 101 >/dev/null; pct push 101 sent /sent --perms 0600
+        pct pull 101 /sent back; cmp sent back && pct exec 101 -- stat -c %a /sent; pct pull 101 /none back 2>&1; cmp sent back""", node="node2")
+    same("a file goes into a container and comes back", "600", copied.split()[0])
+    holds("a second start is refused in Proxmox's words", "CT 101 already running", lab.try_run("pct", "start", "101", node="node2").stderr)
+
+
 def copies(lab, p):
     """What makes and changes guests, each as Proxmox's clients wait for it."""
     vm = "p.nodes('node1').qemu"
@@ -105,6 +125,9 @@ def proxmoxer(lab):
     same("virsh says running", "running", lab.domstate("v1"))
     becomes("proxmoxer too", ("running", "running"), lambda: tuple(
         p("p.nodes('node1').qemu(100).status.current.get()")[key] for key in ("status", "qmpstatus")))
+    becomes("its counters and its disk's size are libvirt's", (True, 64 << 20), lambda: [
+        (now.get("diskread", 0) > 0 and now["diskread"] == int(lab.domstats("v1", "--block")["block.0.rd.bytes"]), now.get("maxdisk"))
+        for now in [p("p.nodes('node1').qemu(100).status.current.get()")]][0])
     log = p(f"p.nodes('node1').tasks('{upid}').log.get()")
     same("the task's log ends as Proxmox's do", "TASK OK", log[-1]["t"])
     same("its lines are numbered", list(range(1, len(log) + 1)), [line["n"] for line in log])
@@ -127,6 +150,7 @@ def test(lab):
     shell(lab)
     copies(lab, proxmoxer(lab))
     tools(lab)
+    recipes(lab)
 
 
 lib.run(test, nodes=2, cluster=True)

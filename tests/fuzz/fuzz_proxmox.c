@@ -1,7 +1,7 @@
 /* What Proxmox's API reads from outside: definitions of guests, property strings, identifiers
  * of tasks, and whole requests, "VERB PATH JSON". The first byte says which. */
 #include "backend/proxmox/api.h"
-#include "backend/proxmox/config.h"
+#include "backend/proxmox/keys.h"
 #include "backend/proxmox/upid.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"

@@ -1,7 +1,7 @@
 /* Proxmox's API in Gantry's words: backend/proxmox, with an agent that notes what it is asked
  * and answers from a table. */
 #include "backend/proxmox/api.h"
-#include "backend/proxmox/config.h"
+#include "backend/proxmox/keys.h"
 #include "backend/proxmox/upid.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
@@ -20,6 +20,12 @@ static void ask(ProxmoxQuestion *questions, guint count, gpointer user)
     Agent *agent = user;
     for (guint i = 0; i < count; i++) {
         ProxmoxQuestion *question = &questions[i];
+        if (strcmp(question->method, "guest.show") == 0) {
+            question->result =
+                json_pack("{s:{s:s}}", "detail", "state",
+                          agent->code == WIRE_ERROR_STATE ? "running" : "unknown");
+            continue;
+        }
         char *params = json_dumps(question->params, JSON_COMPACT | JSON_SORT_KEYS);
         g_free(agent->asked);
         agent->asked = g_strdup_printf("%s %s@%s", question->method, params ? params : "",

@@ -280,6 +280,10 @@ gboolean kvm_figures_add(KvmFigures *figures, const unsigned char *uuid,
             rate_if(sums.disk_seen, &history->disk_operations, sums.disk_operations, now),
         .net_in = rate_if(sums.net_seen, &history->net_in, sums.net_in, now),
         .net_out = rate_if(sums.net_seen, &history->net_out, sums.net_out, now),
+        .disk_read_total = sums.disk_seen ? (double)sums.disk_read : NAN,
+        .disk_write_total = sums.disk_seen ? (double)sums.disk_write : NAN,
+        .net_in_total = sums.net_seen ? (double)sums.net_in : NAN,
+        .net_out_total = sums.net_seen ? (double)sums.net_out : NAN,
     };
     /* After a restart what was told of its processors before is no longer so. */
     if (!sums.current && isnan(figure.cpu))

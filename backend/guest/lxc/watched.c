@@ -320,6 +320,10 @@ static gboolean measure(LxcWatched *watched, GuestFigures *figures)
         .disk_operations = rate(now.disk_operations, before.disk_operations, seconds),
         .net_in = has_net ? rate(watched->in, in_before, seconds) : NAN,
         .net_out = has_net ? rate(watched->out, out_before, seconds) : NAN,
+        .disk_read_total = level(now.disk_read),
+        .disk_write_total = level(now.disk_write),
+        .net_in_total = watched->has_net ? level(watched->in) : NAN,
+        .net_out_total = watched->has_net ? level(watched->out) : NAN,
     };
     return TRUE;
 }
