@@ -1,0 +1,18 @@
+/* The keys that VMs and containers share: see schema.h. A row comes after those that it needs. */
+KEY("memory", MIB, GUEST(memory), "512", NATIVE)
+KEY("cpulimit", MILLI, GUEST(millicpus), .values = "0>|*")
+KEY("cpuunits", NUMBER, GUEST(cpuunits), "100", 0, "0>100|*", .write = write_cpuunits)
+KEY("description", TEXT, GUEST(notes), NULL, SECRET)
+KEY("tags", WORDS, GUEST(tags))
+KEY("template", SWITCH, GUEST(is_template))
+KEY("onboot", SWITCH, GUEST(onboot))
+GROUP("startup", 0)
+    OPTION("order", NUMBER, GUEST(start_order), NULL, FIRST, "0>|*", starts_at_boot)
+    OPTION("up", NUMBER, GUEST(start_delay), NULL, 0, "0>|*", starts_at_boot)
+    OPTION("down", NUMBER)
+KEY("nameserver", WORDS, GUEST(nameserver))
+KEY("searchdomain", WORDS, GUEST(searchdomain))
+KEY("protection", SWITCH, .read = read_elsewhere) /* proxmox_guest_permits() */
+KEY("hookscript", TEXT, NONE)
+KEY("lock", TEXT, NONE)
+KEY("unused[n]", TEXT, NONE)

@@ -1,0 +1,447 @@
+/* Between Proxmox's configuration keys and a guest's spec: backend/proxmox/config.h, with the
+ * drivers' own readers and writers in the place of a node. */
+#include "backend/guest/kvm/spec.h"
+#include "backend/guest/lxc/spec.h"
+#include "backend/guest/spec_check.h"
+#include "backend/proxmox/config.h"
+#include "backend/proxmox/schema.h"
+#include "backend/wire/error.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+
+enum { GUESTS = 15, CHANGES = 4 };
+
+/* ---- a node ---- */
+
+/* What a node keeps outside the definition. */
+static void copy_stored(GuestSpec *to, const GuestSpec *from)
+{
+    static const char *const names[] = {"name", "onboot", "start_order", "start_delay",
+                                        "tags", "notes",  "is_template"};
+    for (size_t i = 0; i < G_N_ELEMENTS(names); i++) {
+        const WireMember *field = guest_spec_field(&guest_spec_part_guest, names[i]);
+        (void)guest_field_set(to, field, to, guest_field_get(field, from));
+    }
+    for (GuestDiskSpec *disk = to->disks; disk; disk = disk->next) {
+        disk->volume =
+            disk->source
+                ? guest_spec_take(to, g_strdelimit(g_strdup(disk->source + 1), "+", ':'))
+                : NULL;
+        disk->size = to->kind == GUEST_KIND_VM ? guest_spec_disk(from, disk->name)->size : 0;
+    }
+}
+
+/* The volume STORAGE:NAME is the file /STORAGE+NAME. */
+static void give_volumes(GuestSpec *spec)
+{
+    static int count;
+    for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        g_autofree char *path =
+            disk->volume ? g_strconcat("/", disk->volume, NULL)
+                         : g_strdup_printf("/%s:images/vm-100-%s-%d", disk->storage,
+                                           disk->seed ? "cloudinit" : "disk", count++);
+        const StorageAddress address = {
+            .path = g_strdelimit(path, ":", '+'),
+            .format = g_strcmp0(disk->format, "qcow2") == 0 ? STORAGE_QCOW2 : STORAGE_RAW};
+        if (disk->volume || !disk->cdrom)
+            guest_spec_set_address(spec, disk, &address);
+    }
+}
+
+/* The guest as it is read after it was created (old is NULL) or changed. */
+static GuestSpec *define(const GuestSpec *old, const GuestSpec *wanted)
+{
+    g_autoptr(GError) error = NULL;
+    g_autoptr(json_t) sent = guest_spec_to_json(wanted);
+    g_autoptr(GuestSpec) spec = guest_spec_from_json(wanted->kind, sent, &error);
+    GuestSpec *read;
+    g_assert_no_error(error);
+    guest_spec_complete(spec, old);
+    (void)guest_spec_check(spec, old, &error);
+    g_assert_no_error(error);
+    give_volumes(spec);
+    if (spec->kind == GUEST_KIND_CT) {
+        g_autoptr(GString) text =
+            old ? g_string_new(old->definition)
+                : lxc_spec_write_new(spec, spec->unprivileged ? 100000 : 0, 65536);
+        if (old)
+            lxc_spec_write(text, old, spec);
+        read = lxc_spec_read(text->str);
+    } else {
+        kvm_spec_name_disks(spec, old, NULL);
+        g_autoptr(KvmXml) xml =
+            old ? kvm_xml_parse(old->definition, strlen(old->definition), NULL)
+                : kvm_spec_write_new(spec);
+        if (old)
+            kvm_spec_write(xml, old, spec);
+        g_autofree char *text = kvm_edit_print(xml);
+        read = kvm_spec_parse(text, NULL);
+    }
+    copy_stored(read, spec);
+    return read;
+}
+
+static GuestSpec *configure(GuestKind kind, const GuestSpec *old, const json_t *keys)
+{
+    g_autoptr(GError) error = NULL;
+    g_autoptr(GuestSpec) spec = old ? guest_spec_copy(old) : guest_spec_new(kind);
+    (void)proxmox_config_read(spec, keys, NULL, &error);
+    g_assert_no_error(error);
+    if (!old && kind == GUEST_KIND_CT)
+        proxmox_disk_find(spec, "rootfs")->image = "local:busybox.tar.gz";
+    return define(old, spec);
+}
+
+/* ---- keys by chance ---- */
+
+/* Values for rows that have no list of them, or whose values depend on others. */
+static const char *const samples[][2] = {
+    {"name|hostname", "web|db-1"},
+    {"memory", "512|1024|4096"},
+    {"balloon", "0|256|512"},
+    {"swap", "0|512|64"},
+    {"cpulimit", "0|2|0.5"},
+    {"cpuunits", "100|1024|50"},
+    {"sockets|vcpus", "1"},
+    {"tags", "b;a|x"},
+    {"description", "two\nlines: 100%|x"},
+    {"nameserver", "192.0.2.1|192.0.2.1 192.0.2.2"},
+    {"searchdomain", "example.org"},
+    {"bios", "seabios|ovmf"},
+    {"keyboard", "en-us|de"},
+    {"cputype", "kvm64|host|x86-64-v2-AES"},
+    {"model", "virtio|e1000"},
+    {"cache", "none|writeback"},
+    {"aio", "io_uring|native"},
+    {"format", "raw|qcow2"},
+    {"bridge", "vmbr0|vmbr1"},
+    {"mtu", "1400|9000"},
+    {"ip", "dhcp|192.0.2.5/24"},
+    {"gw", "192.0.2.1"},
+    {"ip6", "dhcp|auto"},
+    {"gw6", "2001:db8::1"},
+    {"boot", "order=net0;scsi1;virtio2|c|cdn|order=sata1"},
+    {"bootdisk", "scsi1|virtio2"},
+    {"sshkeys", "ssh-ed25519%20AAAAC3NzaC1lZDI1NTE5AAAAIEx%2B%20me"},
+    {"cipassword", GUEST_PASSWORD_HIDDEN},
+    {"vmgenid", "0|6a1b0e9a-0000-4000-8000-0123456789ab"},
+};
+
+/* Of the test's own making, or fixed once the guest is there. */
+#define NOT_BY_CHANCE                                                                          \
+    "size|media|import-from|mp|macaddr|hwaddr|uuid|unprivileged|cipassword|template"
+
+static char *choose(const char *choices)
+{
+    g_auto(GStrv) each = g_strsplit(choices, "|", -1);
+    const char *one = each[g_test_rand_int_range(0, (gint32)g_strv_length(each))];
+    return g_strdelimit(g_strndup(one, strcspn(one, ">")), "*", '7');
+}
+
+static char *choose_value(const ProxmoxKey *row, const char *name)
+{
+    for (size_t i = 0; i < G_N_ELEMENTS(samples); i++)
+        if (proxmox_is_one_of(name, samples[i][0]) &&
+            (!row->values || strchr(row->values, '*')))
+            return choose(samples[i][1]);
+    return choose(row->values                            ? row->values
+                  : row->syntax == PROXMOX_SYNTAX_SWITCH ? "0|1"
+                                                         : "1|2");
+}
+
+static char *choose_options(const ProxmoxKey *key, const char *name)
+{
+    g_autoptr(json_t) options = json_object();
+    const ProxmoxKey *row = key;
+    while (row->role & PROXMOX_KEY_GROUP)
+        row++;
+    for (; row->role & PROXMOX_KEY_OPTION; row++) {
+        g_autofree char *option = choose(row->name);
+        gboolean needed = row->flags & PROXMOX_KEY_FIRST || strcmp(option, "bridge") == 0;
+        if (g_strcmp0(row->values, "") == 0 || proxmox_is_one_of(option, NOT_BY_CHANCE) ||
+            (!needed && g_test_rand_bit()))
+            continue;
+        g_autofree char *value = strcmp(option, "file") == 0 ? choose("local:1|fast:0.5")
+                                                             : choose_value(row, option);
+        json_object_set_new(options, option, json_string(value));
+    }
+    if (g_str_has_prefix(name, "mp"))
+        json_object_set_new(options, "mp", json_sprintf("/srv/%s", name));
+    if (g_str_has_prefix(name, "rootfs"))
+        (void)json_object_del(options, "ro");
+    if (g_str_has_prefix(name, "ide"))
+        return strcmp(name, "ide0") == 0
+                   ? g_strdup("local:cloudinit")
+                   : choose("none,media=cdrom|local:iso/a.iso,media=cdrom");
+    return proxmox_property_print(options, NULL);
+}
+
+/* now: the keys that the guest has; NULL: it is new. */
+static json_t *choose_keys(GuestKind kind, const json_t *now)
+{
+    json_t *keys = json_object();
+    for (const ProxmoxKey *key = proxmox_schema(kind); key->name; key++) {
+        gboolean needed = proxmox_is_one_of(key->name, "name|hostname|rootfs");
+        if (key->role & PROXMOX_KEY_OPTION || g_strcmp0(key->values, "") == 0 ||
+            proxmox_is_one_of(key->name, NOT_BY_CHANCE) ||
+            (needed ? now != NULL : g_test_rand_int_range(0, now ? 5 : 2) != 0))
+            continue;
+        g_autoptr(GString) name = g_string_new(key->name);
+        g_autofree char *number = choose("0|1|2");
+        (void)g_string_replace(name, "[n]", number, 1);
+        g_autofree char *text = key->role & PROXMOX_KEY_GROUP ? choose_options(key, name->str)
+                                                              : choose_value(key, key->name);
+        json_object_set_new(keys, name->str,
+                            json_object_get(now, name->str) && g_test_rand_bit()
+                                ? json_null()
+                                : json_string(text));
+    }
+    return keys;
+}
+
+/* ---- what must hold ---- */
+
+static char *text_of(const json_t *value)
+{
+    return json_is_integer(value) ? json_dumps(value, JSON_ENCODE_ANY)
+                                  : g_strdup(json_string_value(value));
+}
+
+/* A disk or NIC gets its volume, size and address, and its options are sorted. */
+static void compare_device(const char *name, const char *asked, const char *shown)
+{
+    g_autoptr(json_t) wanted = proxmox_property_parse(asked, "file", NULL),
+                      found = proxmox_property_parse(shown, "file", NULL);
+    const char *model = wire_get_string(wanted, "model", "file"), *option;
+    json_t *value;
+    g_assert_true(json_object_get(found, model) || json_object_get(found, "hwaddr"));
+    (void)json_object_del(found, model);
+    (void)json_object_del(wanted, "model");
+    (void)json_object_del(wanted, "file");
+    json_object_foreach(found, option, value)
+    {
+        if (!json_object_get(wanted, option) &&
+            proxmox_is_one_of(option, "size|media|hwaddr|name|type"))
+            json_object_set(wanted, option, value);
+    }
+    if (!json_equal(wanted, found))
+        g_error("%s: %s reads back as %s", name, asked, shown);
+}
+
+static void compare(const json_t *asked, const json_t *config)
+{
+    g_autoptr(json_t) all = json_copy((json_t *)(gintptr)asked);
+    const char *name;
+    json_t *unused;
+    (void)json_object_update(all, (json_t *)(gintptr)config);
+    json_object_foreach(all, name, unused)
+    {
+        const char *wanted = wire_get_string(asked, name, "");
+        g_autofree char *shown = text_of(json_object_get(config, name));
+        if (!*wanted && proxmox_is_one_of(name, "arch|ostype"))
+            continue;
+        if (*wanted && shown &&
+            g_regex_match_simple("^((scsi|virtio|sata|ide|mp|net)[0-9]|rootfs)$", name, 0, 0))
+            compare_device(name, wanted, shown);
+        else if (strcmp(wanted, shown ? shown : "") != 0)
+            g_error("%s: '%s' reads back as '%s'", name, wanted, shown);
+    }
+}
+
+/* The same keys again, but for asking for new volumes, and then all that was read. */
+static void repeat(const GuestSpec *guest, const json_t *keys, const json_t *config)
+{
+    g_autoptr(json_t) same = json_copy((json_t *)(gintptr)keys), read = json_object();
+    const char *name;
+    json_t *value;
+    json_object_foreach((json_t *)(gintptr)config, name, value)
+    {
+        g_autofree char *text = text_of(value);
+        json_object_set_new(read, name, json_string(text));
+        if (text && strstr(text, "size=") && json_object_get(same, name))
+            json_object_set_new(same, name, json_string(text));
+    }
+    g_autoptr(GuestSpec) again = configure(guest->kind, guest, same),
+                         back = configure(guest->kind, guest, read);
+    g_assert_cmpstr(again->definition, ==, guest->definition);
+    g_assert_cmpstr(back->definition, ==, guest->definition);
+}
+
+static void survive_file(const GuestSpec *guest)
+{
+    g_autoptr(GPtrArray) skipped = g_ptr_array_new_with_free_func(g_free);
+    g_autofree char *text = proxmox_config_print(guest);
+    g_autoptr(GuestSpec) parsed = proxmox_config_parse(guest->kind, text, skipped);
+    g_autofree char *again = proxmox_config_print(parsed);
+    g_assert_cmpstr(skipped->len ? skipped->pdata[0] : NULL, ==, NULL);
+    g_assert_cmpstr(again, ==, text);
+}
+
+static void test_property(gconstpointer data)
+{
+    GuestKind kind = (GuestKind)GPOINTER_TO_INT(data);
+    for (int count = 0; count < GUESTS; count++) {
+        g_autoptr(GuestSpec) guest = NULL;
+        g_autoptr(json_t) asked = json_object(), config = NULL;
+        for (int round = 0; round <= CHANGES; round++) {
+            g_autoptr(json_t) keys = choose_keys(kind, config);
+            g_autofree char *text = json_dumps(keys, JSON_COMPACT);
+            g_test_message("%s", text);
+            g_autoptr(GuestSpec) old = guest;
+            guest = configure(kind, old, keys);
+            json_decref(config);
+            config = proxmox_config_write(guest);
+            (void)json_object_update(asked, keys);
+            compare(asked, config);
+            repeat(guest, keys, config);
+            survive_file(guest);
+        }
+    }
+}
+
+/* The words are remembered, but the definition is the truth. */
+static void test_changed_elsewhere(void)
+{
+    g_autoptr(json_t) keys = json_pack("{s:s,s:s,s:s,s:s,s:s}", "name", "web", "machine", "q35",
+                                       "agent", "enabled=On,type=virtio", "cores", "2", "net0",
+                                       "e1000,bridge=vmbr0,firewall=false,link_down=YES");
+    g_autoptr(GuestSpec) guest = configure(GUEST_KIND_VM, NULL, keys);
+    g_assert_true(guest->agent && guest->nics->disconnect && guest->memory == 512 << 20 &&
+                  !guest->serial);
+    guest->machine = "pc";
+    guest->machine_type = "pc-i440fx-5.0";
+    guest->agent = false;
+    guest->cores = 1;
+    guest->nics->mac = "52:54:00:00:00:0a";
+    guest->nics->vlan = 7;
+    g_autofree char *text = proxmox_config_print(guest);
+    g_assert_cmpstr(
+        text, ==,
+        "name: web\nmachine: pc-i440fx-5.0\ncores: 1\nagent: 0,type=virtio\n"
+        "net0: e1000=52:54:00:00:00:0A,bridge=vmbr0,firewall=0,link_down=1,tag=7\n");
+}
+
+static void test_refusals(void)
+{
+    static const char *const cases[][2] = {{"args", "-S"},
+                                           {"hostpci0", "01:00"},
+                                           {"numa", "1"},
+                                           {"cores", "many"},
+                                           {"cores", "9999"},
+                                           {"nonsense", "1"},
+                                           {"net0", "virtio,trunks=1;2"},
+                                           {"net0", "virtio,wrong=1"},
+                                           {"net32", "virtio"},
+                                           {"net0", "vmxnet3"},
+                                           {"scsi0", "local:1,backup=0"},
+                                           {"scsi0", "nowhere"},
+                                           {"scsi0", "cache=none"},
+                                           {"onboot", "maybe"}};
+    for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
+        g_autoptr(GError) error = NULL;
+        g_autoptr(GuestSpec) spec = guest_spec_new(GUEST_KIND_VM);
+        g_autoptr(json_t) keys = json_pack("{s:s}", cases[i][0], cases[i][1]);
+        g_assert_false(proxmox_config_read(spec, keys, NULL, &error));
+        g_assert_error(error, WIRE_ERROR, WIRE_ERROR_PARAMS);
+        g_assert_cmpstr(wire_error_field(error), ==, cases[i][0]);
+    }
+}
+
+/* A file from elsewhere gives what Gantry can do, and says what it does not. */
+static void test_file(void)
+{
+    static const char text[] =
+        "#web%3A the shop\nname: web\nargs: -S\nlock: backup\nscsi0: "
+        "tank:vm-1-disk-0,size=32G,wwn=0x5\n"
+        "scsi1: /dev/sda\nide2: "
+        "tank:vm-1-cloudinit,media=cdrom\n#qmdump#map:scsi0:drive-scsi0:tank::\n"
+        "\n[before]\nname: old\n";
+    g_autoptr(GPtrArray) skipped = g_ptr_array_new_with_free_func(g_free);
+    g_autoptr(GuestSpec) spec = proxmox_config_parse(GUEST_KIND_VM, text, skipped);
+    g_assert_cmpstr(spec->name, ==, "web");
+    g_assert_cmpstr(spec->notes, ==, "web: the shop");
+    g_assert_cmpint(proxmox_disk_find(spec, "scsi0")->size, ==, G_GINT64_CONSTANT(32) << 30);
+    g_assert_null(proxmox_disk_find(spec, "scsi1"));
+    g_assert_true(proxmox_disk_find(spec, "ide2")->seed);
+    g_ptr_array_add(skipped, NULL);
+    g_autofree char *all = g_strjoinv("\n", (char **)skipped->pdata);
+    g_assert_true(g_pattern_match_simple("scsi0: *wwn*\nscsi1: */dev/sda*\nargs: *", all));
+}
+
+/* ---- the manual ---- */
+
+typedef enum { REMEMBERED, LIMITED, REFUSED, IMPLEMENTED } Class;
+
+static Class class_of(const ProxmoxKey *row)
+{
+    if (row->values && !*row->values)
+        return REFUSED;
+    if (row->values && !strchr(row->values, '>') && !row->read)
+        return LIMITED;
+    return row->field.name || row->read ? IMPLEMENTED : REMEMBERED;
+}
+
+/* One line of mdoc for each key that is of the class, or has options that are. */
+static void list_class(GString *text, GuestKind kind, Class class)
+{
+    g_autoptr(GString) group = g_string_new(NULL);
+    gboolean open = FALSE;
+    for (const ProxmoxKey *row = proxmox_schema(kind); row->name; row++) {
+        if (row->role & PROXMOX_KEY_GROUP && !(row[-1].role & PROXMOX_KEY_GROUP))
+            g_string_truncate(group, 0);
+        if (row->role & PROXMOX_KEY_GROUP)
+            g_string_append_printf(group, "%s%s", group->len ? ", " : "", row->name);
+        open = open && row->role & PROXMOX_KEY_OPTION;
+        if (row->role & PROXMOX_KEY_GROUP || class_of(row) != class)
+            continue;
+        if (!open)
+            g_string_append_printf(text, ".It\n%s%s", row->role ? group->str : "",
+                                   row->role ? ":\n" : "");
+        open = TRUE;
+        g_auto(GStrv) names = g_strsplit(row->name, "|", -1);
+        for (char **name = names; *name; name++)
+            g_string_append_printf(text, ".Cm %s%s%s\n", *name, class == LIMITED ? "=" : "",
+                                   class == LIMITED ? row->values : "");
+    }
+}
+
+/* With RECORD=1 the lists in the manual are written anew. */
+static void test_manual(void)
+{
+    static const char start[] =
+        ".\\\" From the schema: see tests/unit/test_proxmox_config.c.\n";
+    static const char *const titles[] = {"Remembered without effect",
+                                         "Accepted only with these values", "Refused"};
+    g_autofree char *path = g_build_filename(g_getenv("SOURCE_ROOT"), "man/pvesh.1", NULL),
+                    *page = NULL;
+    g_assert_true(g_file_get_contents(path, &page, NULL, NULL));
+    g_autoptr(GString) text =
+        g_string_new_len(page, strstr(page, start) + strlen(start) - page);
+    for (Class class = REMEMBERED; class < IMPLEMENTED; class ++)
+        for (GuestKind kind = GUEST_KIND_VM; kind <= GUEST_KIND_CT; kind++) {
+            g_string_append_printf(text, ".Ss %s: %s\n.Bl -item -compact\n", titles[class],
+                                   kind == GUEST_KIND_VM ? "VMs" : "containers");
+            list_class(text, kind, class);
+            g_string_append(text, ".El\n");
+        }
+    g_string_append(text, strstr(page, ".Sh EXIT STATUS"));
+    if (g_getenv("RECORD"))
+        g_assert_true(g_file_set_contents(path, text->str, -1, NULL));
+    else
+        g_assert_cmpstr(page, ==, text->str);
+}
+
+int main(int argc, char **argv)
+{
+    g_test_init(&argc, &argv, NULL);
+    g_test_add_func("/proxmox-config/manual", test_manual);
+    g_test_add_func("/proxmox-config/changed-elsewhere", test_changed_elsewhere);
+    g_test_add_func("/proxmox-config/refusals", test_refusals);
+    g_test_add_func("/proxmox-config/file", test_file);
+    g_test_add_data_func("/proxmox-config/reads-back/vm", GINT_TO_POINTER(GUEST_KIND_VM),
+                         test_property);
+    g_test_add_data_func("/proxmox-config/reads-back/container", GINT_TO_POINTER(GUEST_KIND_CT),
+                         test_property);
+    return g_test_run();
+}
