@@ -62,16 +62,21 @@ void guest_publish_figures(GuestTable *table, Guest *guest)
     if (!inventory_find(table->agent->inventory, OBJECT_GUEST, guest->id))
         return;
     guest->shown = TRUE;
-    const GuestFigures unknown = {NULL, NAN, NAN, NAN, NAN, NAN, NAN, NAN, NAN, 0, NULL};
+    const GuestFigures unknown = {NULL, NAN, NAN,  NAN, NAN, NAN, NAN, NAN,
+                                  NAN,  0,   NULL, NAN, NAN, NAN, NAN};
     const GuestFigures *f = guest->figures.native ? &guest->figures : &unknown;
     inventory_update(
         table->agent->inventory, OBJECT_GUEST, guest->id,
-        json_pack("{s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o}", "cpu", figure_json(f->cpu, 0.1),
-                  "mem_used", figure_json(f->memory_used, 1), "mem_rss",
-                  figure_json(f->memory_rss, 1), "disk_read", figure_json(f->disk_read, 1),
-                  "disk_write", figure_json(f->disk_write, 1), "disk_ops",
-                  figure_json(f->disk_operations, 1), "net_in", figure_json(f->net_in, 1),
-                  "net_out", figure_json(f->net_out, 1)));
+        json_pack("{s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o}", "cpu",
+                  figure_json(f->cpu, 0.1), "mem_used", figure_json(f->memory_used, 1),
+                  "mem_rss", figure_json(f->memory_rss, 1), "disk_read",
+                  figure_json(f->disk_read, 1), "disk_write", figure_json(f->disk_write, 1),
+                  "disk_ops", figure_json(f->disk_operations, 1), "net_in",
+                  figure_json(f->net_in, 1), "net_out", figure_json(f->net_out, 1),
+                  "disk_read_total", figure_json(f->disk_read_total, 1), "disk_write_total",
+                  figure_json(f->disk_write_total, 1), "net_in_total",
+                  figure_json(f->net_in_total, 1), "net_out_total",
+                  figure_json(f->net_out_total, 1)));
 }
 
 void guest_table_publish_all(GuestTable *table)

@@ -52,8 +52,12 @@ AGENT_FILES = """\
 755 usr/lib/gantry/before-start
 755 usr/lib/gantry/own-screen
 777 usr/bin/pct
+777 usr/bin/pveam
 777 usr/bin/pvesm
-777 usr/bin/qm""".splitlines()
+777 usr/bin/pveversion
+777 usr/bin/qm
+777 usr/bin/qmrestore
+777 usr/bin/vzdump""".splitlines()
 # FILE WORD...: prints what bash offers for the last word.
 BASH = r"""
 [ ! -r /usr/share/bash-completion/bash_completion ] || . /usr/share/bash-completion/bash_completion

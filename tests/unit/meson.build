@@ -29,7 +29,7 @@ if build_agent
     ['node', [node]],
     ['node_facts', [node]],
     ['peer', [peer]],
-    ['proxmox', [proxmox]],
+    ['proxmox', [proxmox]], ['proxmox_config', [proxmox_config, guest]],
     ['rate', [agent]],
     ['replica', [store]],
     ['spec', [guest]],
