@@ -5,6 +5,7 @@
 #include "agent/cluster/request.h"
 #include "agent/cluster/store_private.h"
 #include "backend/wire/error.h"
+#include "backend/wire/params/cluster.h"
 
 #include <string.h>
 
@@ -43,14 +44,11 @@ GStrv cluster_recover_missing(const ClusterStore *part)
 
 static gboolean names_all(const Request *request, GStrv missing, GError **error)
 {
-    const json_t *confirm = json_object_get(request->params, "confirm");
-    size_t index, named = 0;
-    const json_t *name;
-    json_array_foreach(confirm, index, name)
-    {
-        named += g_strv_contains((const char *const *)missing, json_string_value(name)) ? 1 : 0;
-    }
-    if (named == g_strv_length(missing) && json_array_size(confirm) == named)
+    WireStrings confirm = cluster_recover_params(request->params).confirm;
+    size_t named = 0;
+    for (char **name = missing; *name; name++)
+        named += wire_strings_contain(confirm, *name) ? 1 : 0;
+    if (named == g_strv_length(missing) && confirm.count == named)
         return TRUE;
     g_autofree char *list = g_strjoinv(",", missing);
     return wire_fail_field(

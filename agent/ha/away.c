@@ -4,6 +4,7 @@
 #include "agent/cluster/settings.h"
 #include "agent/ha/manager.h"
 #include "agent/store/document.h"
+#include "backend/wire/params/ha.h"
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -40,7 +41,7 @@ static StoreTransaction *build(const Store *store, gpointer user, GError **error
 {
     const Request *request = user;
     const Agent *agent = request->agent;
-    const char *how = wire_get_string(request->params, "how", "stay");
+    const char *how = ha_leave_params(request->params).how;
     g_autofree char *path = path_of(agent->node);
     if (g_str_equal(how, "stay"))
         return document_replace(store, path, NULL);
@@ -61,7 +62,7 @@ static void on_said(guint64 revision, const GError *error, gpointer user)
 
 void ha_away_serve(Request *request)
 {
-    gboolean stays = g_str_equal(wire_get_string(request->params, "how", "stay"), "stay");
+    gboolean stays = g_str_equal(ha_leave_params(request->params).how, "stay");
     int mark = stays ? -1 : open(HA_AWAY_MARK, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     if (mark >= 0)
         (void)close(mark);

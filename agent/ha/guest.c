@@ -1,5 +1,6 @@
 #include "agent/ha/guest.h"
 
+#include "agent/ha/reach.h"
 #include "agent/store/document.h"
 #include "backend/wire/message.h"
 
@@ -29,9 +30,24 @@ static json_t *read_names(const json_t *object, const char *key)
     return names;
 }
 
+/* Version 0.1.0 keeps only the names of the nodes. */
+static json_t *read_lacks(const json_t *object)
+{
+    WireStrings unfit = wire_strings(json_object_get(object, "unfit"));
+    json_t *lacks = json_object();
+    const char *node;
+    for (gsize i = 0; (node = wire_strings_at(unfit, i)); i++) {
+        json_t *look = json_object_get(json_object_get(object, "lacks"), node);
+        json_object_set_new(lacks, node,
+                            json_is_object(look)
+                                ? json_incref(look)
+                                : ha_look_json(&(HaLook){.unreached = "its disks"}));
+    }
+    return lacks;
+}
+
 static HaGuestDocument *read_object(GuestKind kind, int number, json_t *object)
 {
-    json_t *lacks = json_object_get(object, "lacks");
     HaGuestDocument *guest = g_new0(HaGuestDocument, 1);
     *guest = (HaGuestDocument){
         .number = number,
@@ -49,8 +65,7 @@ static HaGuestDocument *read_object(GuestKind kind, int number, json_t *object)
         .moves = (guint)CLAMP(wire_get_integer(object, "moves", 1), 0, 100),
         .moved = (guint)MAX(wire_get_integer(object, "moved", 0), 0),
         .memory = (guint64)MAX(wire_get_integer(object, "memory", 0), 0),
-        .unfit = read_names(object, "unfit"),
-        .lacks = json_is_object(lacks) ? json_incref(lacks) : json_object(),
+        .lacks = read_lacks(object),
         .tried = read_names(object, "tried"),
         .relocations = (guint)CLAMP(wire_get_integer(object, "relocations", 0), 0, 100),
         .failure = g_strdup(wire_get_string(object, "failure", "")),
@@ -94,7 +109,6 @@ void ha_guest_free(gpointer data)
     g_free(guest->to);
     g_free(guest->failure);
     g_free(guest->risk);
-    json_decref(guest->unfit);
     json_decref(guest->lacks);
     json_decref(guest->tried);
     json_decref(guest->stored);
@@ -103,6 +117,11 @@ void ha_guest_free(gpointer data)
 
 json_t *ha_guest_json(const HaGuestDocument *guest)
 {
+    g_autoptr(json_t) unfit = json_array();
+    const char *node;
+    json_t *look;
+    json_object_foreach(guest->lacks, node, look)
+        json_array_append_new(unfit, wire_string(node));
     return json_pack(
         "{s:s,s:s,s:s,s:s,s:I,s:s,s:I,s:b,s:i,s:i,s:i,s:i,s:I,s:O,"
         "s:O,s:O,s:i,s:o,s:b,s:o,s:b}",
@@ -110,7 +129,7 @@ json_t *ha_guest_json(const HaGuestDocument *guest)
         "node", guest->node, "session", (json_int_t)guest->session, "to", guest->to, "arrival",
         (json_int_t)guest->arrival, "wanted", guest->wanted, "priority", guest->priority,
         "restarts", (int)guest->restarts, "moves", (int)guest->moves, "moved",
-        (int)guest->moved, "memory", (json_int_t)guest->memory, "unfit", guest->unfit, "lacks",
+        (int)guest->moved, "memory", (json_int_t)guest->memory, "unfit", unfit, "lacks",
         guest->lacks, "tried", guest->tried, "relocations", (int)guest->relocations, "failure",
         wire_string(guest->failure), "failed", guest->failed, "risk", wire_string(guest->risk),
         "autostart", guest->autostart);

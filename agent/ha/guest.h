@@ -8,7 +8,7 @@
  * `session` of its keeper (0: not claimed yet). While it moves `to` is the node that it goes
  * to, which may run it as well, under its lease `arrival`; else "" and 0. wanted: it is to run;
  * people's starts and stops change it. moved counts how often it was given to another node
- * since it ran last. unfit are the nodes that do not reach its disks. Who writes it has the
+ * since it ran last. unfit are the nodes that lack something for it. Who writes it has the
  * revision that was read as a condition: backend/ha/SAFETY.md rests on that.
  *
  * The keys of the third line are written by its node. Version 0.1.0 drops them when it writes,
@@ -31,8 +31,7 @@ typedef struct {
     int priority;
     guint restarts, moves, moved;
     guint64 memory;
-    json_t *unfit;     /* names of nodes, in their order */
-    json_t *lacks;     /* node -> what it lacks, in words */
+    json_t *lacks;     /* unfit node -> what it lacks, a HaLook (reach.h) */
     json_t *tried;     /* names of the nodes on which it failed to start since it ran last, */
     guint relocations; /* and how many of them count against `moves` */
     char *failure;     /* why it does not run or keep running; or "" */

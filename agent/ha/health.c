@@ -2,7 +2,6 @@
  * nodes say the same. */
 #include "agent/cluster/cluster.h"
 #include "agent/core/alarms.h"
-#include "agent/ha/maintenance.h"
 #include "agent/ha/manager_private.h"
 
 #include <string.h>
@@ -15,45 +14,6 @@ static const char PROTECTED[] = "protected", UNPROTECTED[] = "unprotected",
 static gboolean is_lost(const HaManager *manager, const char *node)
 {
     return g_hash_table_contains(cluster_part_lost(manager->agent->cluster), node);
-}
-
-static char *obstacle_at(const HaEntry *entry, const HaView *view, const HaGuest *guest,
-                         guint place)
-{
-    const HaManager *manager = entry->manager;
-    const HaGuestDocument *document = entry->document;
-    const char *node = ha_manager_name(manager, place);
-    const HaOwner *namesake = ha_entry_namesake(entry, node);
-    g_autoptr(json_t) status = ha_status_read(manager, node);
-    if (namesake)
-        return g_strdup_printf("%s has another %s, %s/%d", node, document->name,
-                               guest_kind_name(document->kind), namesake->number);
-    if (!(guest->possible & 1U << place))
-        return g_strdup_printf(
-            "%s does not reach %s", node,
-            wire_get_string(document->lacks, node,
-                            guest->possible ? "its disks" : "its saved memory"));
-    if (is_lost(manager, node))
-        return g_strdup_printf("%s is not seen", node);
-    if (json_object_get(status, "trouble"))
-        return g_strdup_printf("on %s %s", node, wire_get_string(status, "trouble", ""));
-    if (ha_maintenance_since(manager->agent->store, node))
-        return g_strdup_printf("%s is in maintenance", node);
-    return g_strdup_printf(
-        view->nodes[place].takes ? "%s takes no stopped guests" : "%s is going down", node);
-}
-
-char *ha_health_obstacles(const HaEntry *entry, const HaView *view, const HaGuest *guest)
-{
-    GString *text = g_string_new(NULL);
-    guint32 options = ha_guest_options(view, guest);
-    for (guint place = 0; place < view->node_count; place++) {
-        if (place == guest->node || options & 1U << place)
-            continue;
-        g_autofree char *obstacle = obstacle_at(entry, view, guest, place);
-        g_string_append_printf(text, "%s%s", text->len ? "; " : "", obstacle);
-    }
-    return g_string_free(text, FALSE);
 }
 
 G_GNUC_PRINTF(3, 4)
@@ -70,34 +30,35 @@ static HaHealth verdict(const char *state, gboolean alarms, const char *format, 
 static HaHealth judge_stranded(const HaEntry *entry, const HaView *view, const HaGuest *guest,
                                const char *what)
 {
-    const char *node = entry->document->node, *state = guest->wanted ? FAILED : UNPROTECTED;
+    const char *node = entry->document->node, *state = guest->needs.runs ? FAILED : UNPROTECTED;
     if (view->nodes[guest->node].away == HA_RETURNS)
         return verdict(RECOVERING, FALSE, "it waits for %s, which reboots", node);
-    if (view->node_count < HA_NODES_LEAST)
+    if (view->cluster.count < HA_NODES_LEAST)
         return verdict(state, TRUE, "%s %s, and failover needs three nodes", node, what);
-    if (guest->to < LEASE_NODES_MAX || ha_guest_options(view, guest))
+    const Placement placement = placement_choose(&view->cluster, &guest->needs);
+    if (guest->to < LEASE_NODES_MAX || placement.suitable)
         return verdict(RECOVERING, FALSE, "%s %s", node, what);
-    g_autofree char *obstacles = ha_health_obstacles(entry, view, guest);
-    return verdict(state, TRUE, "%s %s, and no other node can take it: %s", node, what,
-                   obstacles);
+    g_autofree char *why = placement_explain(&view->cluster, &guest->needs, &placement);
+    return verdict(state, TRUE, "%s %s, and %s", node, what, why);
 }
 
 /* What would become of it if its node were lost now. */
 static HaHealth judge_protection(const HaEntry *entry, const HaView *view, HaGuest guest)
 {
     guint present = 0;
-    for (guint place = 0; place < view->node_count; place++)
-        present += is_lost(entry->manager, ha_manager_name(entry->manager, place)) ? 0 : 1;
-    guest.to = LEASE_NODES_MAX;
-    guest.wanted = TRUE;
-    if (!ha_guest_options(view, &guest)) {
-        g_autofree char *obstacles = ha_health_obstacles(entry, view, &guest);
-        return verdict(UNPROTECTED, TRUE, "no other node can take it: %s", obstacles);
+    for (guint place = 0; place < view->cluster.count; place++)
+        present += view->cluster.nodes[place].lost ? 0 : 1;
+    guest.needs.here = 1U << guest.node;
+    guest.needs.runs = TRUE;
+    const Placement placement = placement_choose(&view->cluster, &guest.needs);
+    if (!placement.suitable) {
+        g_autofree char *why = placement_explain(&view->cluster, &guest.needs, &placement);
+        return verdict(UNPROTECTED, TRUE, "%s", why);
     }
     if (*entry->document->risk)
         return verdict(UNPROTECTED, TRUE, "%s", entry->document->risk);
     /* The nodes that are missing have an alarm of their own. */
-    if (present - 1 <= view->node_count / 2)
+    if (present - 1 <= view->cluster.count / 2)
         return verdict(UNPROTECTED, FALSE, "the loss of one more node leaves no majority");
     return verdict(PROTECTED, FALSE, "%s", "");
 }
@@ -126,7 +87,7 @@ HaHealth ha_health_judge(const HaEntry *entry, const HaView *view)
                        document->failure, document->id);
     if (*document->failure)
         return verdict(RECOVERING, TRUE, "%s", document->failure);
-    if (view->node_count < HA_NODES_LEAST)
+    if (view->cluster.count < HA_NODES_LEAST)
         return verdict(UNPROTECTED, TRUE,
                        "with two nodes it is stopped when either fails. Add a node, or run "
                        "'gantry ha remove %s'",
@@ -135,8 +96,7 @@ HaHealth ha_health_judge(const HaEntry *entry, const HaView *view)
         ha_entry_is_here(entry) ? guest.runs : owner && guest_state_is_active(owner->state);
     if (!document->wanted || runs || *document->to)
         return judge_protection(entry, view, guest);
-    g_autoptr(json_t) status = ha_status_read(manager, node);
-    if (json_object_get(status, "trouble"))
+    if (view->cluster.nodes[guest.node].ha_trouble)
         return judge_stranded(entry, view, &guest, "has no working keeper or watchdog");
     if (ha_clock_now() > entry->down + STUCK * G_TIME_SPAN_SECOND && entry->down)
         return verdict(RECOVERING, TRUE,
@@ -155,8 +115,9 @@ static gboolean is_speaker(const HaEntry *entry, const HaView *view)
 {
     guint place = ha_manager_place(entry->manager, entry->document->node);
     return ha_entry_is_here(entry) ||
-           (view->manages && (place == LEASE_NODES_MAX || !view->nodes[place].takes_stopped ||
-                              is_lost(entry->manager, entry->document->node)));
+           (view->manages &&
+            (place == LEASE_NODES_MAX || view->cluster.nodes[place].ha_only_running ||
+             is_lost(entry->manager, entry->document->node)));
 }
 
 void ha_health_review(HaManager *manager, const HaView *view)

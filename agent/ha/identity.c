@@ -22,6 +22,8 @@ enum { /* s */ AGAIN = 5, STRAY_AFTER = 1, STRAY_ALARM = 3600 };
 static void owner_free(gpointer data)
 {
     HaOwner *owner = data;
+    g_free(owner->id);
+    g_free(owner->name);
     g_free(owner->native);
     g_free(owner->node);
     g_free(owner->from);
@@ -41,8 +43,13 @@ void ha_owners_read(HaManager *manager, int number)
     if (!native)
         return;
     owner = g_new(HaOwner, 1);
-    *owner = (HaOwner){number, g_strdup(native), g_strdup(wire_get_string(object, "node", "")),
-                       g_strdup(wire_get_string(object, "from", "")), GUEST_STATE_UNKNOWN};
+    *owner = (HaOwner){.number = number,
+                       .name = g_strdup(wire_get_string(object, "name", "")),
+                       .native = g_strdup(native),
+                       .node = g_strdup(wire_get_string(object, "node", "")),
+                       .from = g_strdup(wire_get_string(object, "from", ""))};
+    (void)guest_kind_from_name(wire_get_string(object, "kind", ""), &owner->kind);
+    owner->id = g_strdup_printf("%s/%d", guest_kind_name(owner->kind), number);
     (void)guest_state_from_name(wire_get_string(object, "state", ""), &owner->state);
     g_hash_table_insert(manager->owners, GINT_TO_POINTER(number), owner);
     same = g_hash_table_lookup(manager->natives, native);
@@ -86,19 +93,27 @@ static gboolean is_unique(const HaEntry *entry)
     return guest_driver_of(entry->document->kind)->native_is_unique;
 }
 
-const HaOwner *ha_entry_namesake(const HaEntry *entry, const char *node)
+const HaOwner *ha_owner_namesake(const HaManager *manager, const HaOwner *owner,
+                                 const char *node)
 {
-    const GPtrArray *same =
-        g_hash_table_lookup(entry->manager->natives, entry->document->native);
-    for (guint i = 0; same && !is_unique(entry) && i < same->len; i++) {
-        const HaOwner *owner = same->pdata[i];
-        const HaEntry *other = ha_manager_entry(entry->manager, owner->number);
-        if (owner->number != entry->document->number &&
-            (g_str_equal(owner->node, node) ||
-             (other && g_str_equal(other->document->to, node))))
-            return owner;
+    const GPtrArray *same = g_hash_table_lookup(manager->natives, owner->native);
+    for (guint i = 0; same && !guest_driver_of(owner->kind)->native_is_unique && i < same->len;
+         i++) {
+        const HaOwner *other = same->pdata[i];
+        const HaEntry *entry = ha_manager_entry(manager, other->number);
+        if (other->number != owner->number &&
+            (g_str_equal(other->node, node) ||
+             (entry && g_str_equal(entry->document->to, node))))
+            return other;
     }
     return NULL;
+}
+
+const HaOwner *ha_entry_namesake(const HaEntry *entry, const char *node)
+{
+    const HaGuestDocument *document = entry->document;
+    const HaOwner owner = {document->number, document->kind, .native = document->native};
+    return ha_owner_namesake(entry->manager, &owner, node);
 }
 
 gboolean ha_entry_is_shadowed(const HaEntry *entry)

@@ -3,6 +3,7 @@
 #include "agent/agent.h"
 #include "agent/store/document.h"
 #include "backend/wire/error.h"
+#include "backend/wire/params/ha.h"
 
 #include <string.h>
 
@@ -37,7 +38,7 @@ static StoreTransaction *build(const Store *store, gpointer user, GError **error
 {
     const Request *request = user;
     g_autofree char *path = g_strdup_printf(FOLDER "/%s", request->agent->node);
-    if (!wire_get_boolean(request->params, "on", FALSE))
+    if (!ha_maintain_params(request->params).on)
         return document_replace(store, path, NULL);
     g_autoptr(json_t) object =
         json_pack("{s:I,s:o}", "since", (json_int_t)(g_get_real_time() / G_USEC_PER_SEC), "by",
@@ -54,7 +55,7 @@ void ha_maintenance_serve(Request *request)
 {
     const Agent *agent = request->agent;
     gboolean is = ha_maintenance_since(agent->store, agent->node) > 0;
-    if (is == wire_get_boolean(request->params, "on", FALSE))
+    if (is == ha_maintain_params(request->params).on)
         request_answer(request, json_object());
     else
         document_change(agent->store, NULL, build, on_written, request);

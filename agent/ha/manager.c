@@ -252,8 +252,11 @@ static const char *why_given(const HaEntry *entry)
                                                                 : "could not start it";
 }
 
-static void hand_over(HaEntry *entry, const char *node)
+static void hand_over(HaEntry *entry, const HaView *view, const HaAct *act)
 {
+    const char *node = view->cluster.nodes[act->node].name;
+    g_autofree char *reason =
+        placement_explain(&view->cluster, &view->guests[act->guest].needs, &act->placement);
     HaGuestDocument wish = *entry->document;
     wish.node = (char *)(gintptr)node;
     wish.to = (char *)(gintptr) "";
@@ -269,8 +272,8 @@ static void hand_over(HaEntry *entry, const char *node)
     StoreTransaction *transaction = ha_guest_write(&wish);
     put_owner(entry, node, transaction);
     event_log_add(entry->manager->agent->events, EVENT_WARNING, entry->document->id, "ha",
-                  "%s is given to %s, as %s %s", entry->document->name, node,
-                  entry->document->node, why_given(entry));
+                  "%s is given to %s, as %s %s; %s", entry->document->name, node,
+                  entry->document->node, why_given(entry), reason);
     commit(entry, transaction);
 }
 
@@ -436,7 +439,7 @@ static void follow_plan(HaManager *manager, GPtrArray *entries)
         else if (acts[i].kind == HA_ARRIVE)
             arrive(entry, ha_manager_name(manager, acts[i].node));
         else
-            hand_over(entry, ha_manager_name(manager, acts[i].node));
+            hand_over(entry, &view, &acts[i]);
     }
 }
 
@@ -512,7 +515,7 @@ static void reach_soon(HaManager *manager)
     manager->reach_pause = G_TIME_SPAN_SECOND;
 }
 
-static void on_reach(const json_t *lacks, gpointer user)
+static void on_reach(const json_t *answers, gpointer user)
 {
     HaManager *manager = user;
     GHashTableIter iterator;
@@ -522,31 +525,26 @@ static void on_reach(const json_t *lacks, gpointer user)
     while (g_hash_table_iter_next(&iterator, NULL, &value)) {
         HaEntry *entry = value;
         HaGuestDocument wish = *entry->document;
-        const json_t *seen = json_object_get(lacks, wish.id);
-        if (!seen || entry->adding || !ha_entry_is_here(entry) || *wish.to)
+        g_autoptr(json_t) lacks = wish.lacks = ha_reach_merge(answers, entry->document);
+        if (!lacks || entry->adding || !ha_entry_is_here(entry) || *wish.to)
             continue;
-        ha_reach_merge(seen, entry->document, &wish.unfit, &wish.lacks);
         /* A node that has just come back may still be mounting its storages. */
-        if (json_array_size(wish.unfit) > 0)
+        if (json_object_size(lacks) > 0)
             manager->reached = MIN(manager->reached, ha_clock_now() + manager->reach_pause);
-        if (!json_equal(wish.lacks, entry->document->lacks) ||
-            json_array_size(wish.unfit) != json_array_size(entry->document->unfit)) {
+        if (!json_equal(lacks, entry->document->lacks)) {
             /* Until the store has it. */
             reach_soon(manager);
             if (!entry->busy)
                 ha_entry_write(entry, &wish);
         }
-        json_decref(wish.unfit);
-        json_decref(wish.lacks);
     }
 }
 
 static void reach(HaManager *manager, const HaView *view)
 {
-    GHashTable *lost = cluster_part_lost(manager->agent->cluster);
     guint32 present = 0;
-    for (guint place = 0; place < view->node_count; place++)
-        if (!g_hash_table_contains(lost, ha_manager_name(manager, place)))
+    for (guint place = 0; place < view->cluster.count; place++)
+        if (!view->cluster.nodes[place].lost)
             present |= 1U << place;
     if (present & ~manager->present)
         reach_soon(manager);
@@ -557,8 +555,11 @@ static void reach(HaManager *manager, const HaView *view)
     manager->reach_pause =
         CLAMP(2 * manager->reach_pause, G_TIME_SPAN_SECOND, REACH * G_TIME_SPAN_SECOND);
     manager->is_reaching = TRUE;
-    ha_reach_ask(manager->agent, json_object_get(manager->members, "nodes"), NULL, on_reach,
-                 manager);
+    ha_reach_ask(manager, &(HaQuery){.calls = ha_reach_calls(manager->agent->node, NULL, TRUE),
+                                     .except = manager->agent->node,
+                                     .seconds = HA_REACH_SECONDS,
+                                     .done = on_reach,
+                                     .user = manager});
 }
 
 /* What is left of a guest that was deleted after its node had left, or that an agent of version
@@ -592,7 +593,6 @@ static void review(HaManager *manager, gboolean current)
     g_hash_table_iter_init(&iterator, manager->entries);
     while (g_hash_table_iter_next(&iterator, NULL, &entry))
         ha_starts_report(entry, &view);
-    ha_status_publish(manager);
     ha_firmware_save(manager);
     reach(manager, &view);
 }
@@ -604,6 +604,8 @@ static gboolean on_timer(gpointer user)
     gboolean current = ha_manager_is_current(manager);
     follow_members(manager);
     ha_identity_review(manager);
+    if (manager->ticks % SECOND == 0 && current && manager->members)
+        ha_status_publish(manager);
     if (manager->ticks++ % SECOND == 0 && g_hash_table_size(manager->entries) > 0)
         review(manager, current);
     if (current && manager->ticks % (2 * SECOND) == 0 &&
@@ -674,9 +676,9 @@ static void on_guest_changed(const char *path, const StoreDocument *document, gu
     HaManager *manager = user;
     int number = guest_documents_number_of(path);
     const HaEntry *entry = ha_manager_entry(manager, number);
-    if (number && strchr(path, '/') == strrchr(path, '/'))
-        ha_owners_read(manager, number);
-    else if (entry && ha_entry_is_here(entry))
+    if (number)
+        ha_owners_read(manager, number); /* its memory may be another, too */
+    if (strchr(path, '/') != strrchr(path, '/') && entry && ha_entry_is_here(entry))
         reach_soon(manager);
     if (g_hash_table_size(manager->entries) == 0)
         return;
@@ -705,6 +707,7 @@ HaManager *ha_manager_new(Agent *agent)
     manager->link = keeper_client_new(on_answer, manager);
     manager->roll = ha_roll_new(agent);
     manager->entries = g_hash_table_new_full(NULL, NULL, NULL, entry_free);
+    manager->statuses = json_object();
     manager->lease = ha_lease_time_new(agent);
     ha_owners_init(manager);
     store_each(agent->store, HA_GUEST_FOLDER, load, manager);
@@ -731,6 +734,7 @@ void ha_manager_free(HaManager *manager)
     json_decref(manager->members);
     json_decref(manager->answer);
     json_decref(manager->paths);
+    json_decref(manager->statuses);
     ha_owners_clear(manager);
     ha_lease_time_free(manager->lease);
     g_free(manager);

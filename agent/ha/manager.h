@@ -58,3 +58,6 @@ void ha_manager_shut_down(HaManager *manager);
 gboolean ha_manager_lets_go(const HaManager *manager, const Guest *guest, GError **error);
 /* All, as {id, name, node, state, reason, wanted, priority, ...}: a new array. */
 json_t *ha_manager_list(const HaManager *manager);
+/* Answer guest.place and guest.place_new. */
+void ha_placement_serve(Request *request);
+void ha_placement_serve_new(Request *request);

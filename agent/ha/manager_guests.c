@@ -4,6 +4,7 @@
 #include "agent/store/document.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/ha.h"
 
 #include <string.h>
 
@@ -75,7 +76,7 @@ void ha_manager_let_move(HaManager *manager, Request *request, const Guest *gues
     GError *error = NULL;
     if (entry && !entry->adding && !entry->leaving && ha_entry_is_here(entry)) {
         g_free(entry->target);
-        entry->target = g_strdup(wire_get_string(request->params, "node", ""));
+        entry->target = g_strdup(ha_move_params(request->params).node);
         entry->leaving = request;
         entry->deadline = ha_clock_now() + HA_PATIENCE * G_TIME_SPAN_SECOND;
         ha_manager_ask_soon(manager);
@@ -115,36 +116,41 @@ typedef struct {
     char *id;
 } Adding;
 
-static void read_options(HaGuestDocument *document, const json_t *params)
+/* Of ha.set, or of ha.add, which has the same but for the state. */
+static void read_options(HaGuestDocument *document, HaSetParams params)
 {
-    document->priority = (int)wire_get_integer(params, "priority", document->priority);
-    document->restarts = (guint)wire_get_integer(params, "restarts", document->restarts);
-    document->moves = (guint)wire_get_integer(params, "moves", document->moves);
+    document->priority = (int)WIRE_OR(params, priority, document->priority);
+    document->restarts = (guint)WIRE_OR(params, restarts, document->restarts);
+    document->moves = (guint)WIRE_OR(params, moves, document->moves);
+    document->wanted = params.state ? g_str_equal(params.state, "started") : document->wanted;
 }
 
-/* Of what the other nodes lack, or else of what keeps all of them from taking it. */
-static char *make_warning(const HaEntry *entry, const json_t *seen)
+/* Of the nodes that would not take it; NULL: all would. */
+static char *make_warning(const HaEntry *entry)
 {
-    HaView view;
-    char *warning = ha_reach_warning(seen, entry->document->name, entry->document->node);
-    if (warning)
-        return warning;
-    ha_view_fill(entry->manager, &view);
-    HaGuest guest = ha_view_guest(entry);
-    guest.wanted = TRUE;
-    g_autofree char *obstacles = ha_health_obstacles(entry, &view, &guest);
-    return *obstacles ? g_strdup_printf("%s can't start everywhere: %s", entry->document->name,
-                                        obstacles)
-                      : NULL;
+    const HaGuestDocument *document = entry->document;
+    PlacementCluster cluster;
+    ha_placement_cluster(entry->manager, &cluster);
+    PlacementGuest guest =
+        ha_placement_guest(entry->manager, document->number, PLACEMENT_FAILOVER);
+    guest.runs = TRUE;
+    const Placement placement = placement_choose(&cluster, &guest);
+    g_autofree char *refusals = placement_refusals(&cluster, &guest, &placement);
+    if (!placement.suitable)
+        return g_strdup_printf(
+            "%s could start on no other node: %s. When %s is lost it waits for it",
+            document->name, refusals, document->node);
+    return *refusals
+               ? g_strdup_printf("%s can't start everywhere: %s", document->name, refusals)
+               : NULL;
 }
 
 /* The other nodes have said what they lack for it. */
-static void on_reach(const json_t *lacks, gpointer user)
+static void on_reach(const json_t *answers, gpointer user)
 {
     g_autofree Adding *adding = user;
     g_autofree char *id = adding->id;
     HaManager *manager = adding->manager;
-    const json_t *params = adding->request->params, *seen = json_object_get(lacks, id);
     const Guest *guest = guest_table_find(manager->agent->guests, id);
     if (!guest || ha_manager_has(manager, guest)) {
         GError *error = NULL;
@@ -156,19 +162,22 @@ static void on_reach(const json_t *lacks, gpointer user)
     HaGuestDocument *document =
         ha_guest_new(guest->summary->kind, guest->number, guest->summary->native,
                      guest->summary->name, manager->agent->node);
-    json_t *unfit, *reasons;
-    read_options(document, params);
+    g_autoptr(json_t) lacks = ha_reach_merge(answers, document);
+    read_options(document, ha_set_params(adding->request->params));
     document->wanted = ha_guest_is_active(guest);
     document->memory = guest->summary->memory_max;
     document->autostart = guest->summary->autostart;
-    ha_reach_merge(seen, document, &unfit, &reasons);
-    json_array_extend(document->unfit, unfit);
-    json_object_update_new(document->lacks, reasons);
-    json_decref(unfit);
+    if (lacks)
+        json_object_update(document->lacks, lacks);
     ha_manager_take(manager, guest->number, document);
     HaEntry *entry = g_hash_table_lookup(manager->entries, GINT_TO_POINTER(guest->number));
     entry->adding = adding->request;
-    entry->warning = make_warning(entry, seen);
+    entry->warning =
+        lacks
+            ? make_warning(entry)
+            : g_strdup_printf(
+                  "no other node has said whether it could start %s: see gantry cluster status",
+                  document->name);
     entry->deadline = ha_clock_now() + HA_PATIENCE * G_TIME_SPAN_SECOND;
     ha_manager_ask_soon(manager);
 }
@@ -176,8 +185,7 @@ static void on_reach(const json_t *lacks, gpointer user)
 void ha_manager_add(HaManager *manager, Request *request, const Guest *guest)
 {
     GError *error = NULL;
-    const json_t *nodes = json_object_get(manager->members, "nodes");
-    guint count = (guint)json_array_size(nodes);
+    guint count = (guint)json_array_size(json_object_get(manager->members, "nodes"));
     if (ha_manager_has(manager, guest))
         wire_error_set(&error, WIRE_ERROR_STATE,
                        "%s %s is under high availability already: change its settings with "
@@ -194,7 +202,13 @@ void ha_manager_add(HaManager *manager, Request *request, const Guest *guest)
     }
     Adding *adding = g_new(Adding, 1);
     *adding = (Adding){manager, request, g_strdup(guest->id)};
-    ha_reach_ask(manager->agent, nodes, guest->id, on_reach, adding);
+    ha_reach_ask(manager,
+                 &(HaQuery){.calls = ha_reach_calls(manager->agent->node, guest->id, TRUE),
+                            .except = manager->agent->node,
+                            .awaited = guest->id,
+                            .seconds = HA_REACH_SECONDS,
+                            .done = on_reach,
+                            .user = adding});
 }
 
 /* ---- of any node: its own may be gone for good ---- */
@@ -209,7 +223,7 @@ static gboolean is_named(const HaGuestDocument *document, const char *text)
 /* Sets the request's object. A guest of this node comes first. */
 static gboolean resolve(const HaManager *manager, Request *request, GError **error)
 {
-    const char *text = wire_get_string(request->params, "guest", ""), *id = NULL;
+    const char *text = ha_remove_params(request->params).guest, *id = NULL;
     g_autoptr(GError) failure = NULL;
     const Guest *guest = guest_table_resolve(manager->agent->guests, text, &failure);
     gboolean searches = !guest && wire_error_code(failure) != WIRE_ERROR_AMBIGUOUS;
@@ -248,12 +262,10 @@ static HaGuestDocument *read_meant(const Store *store, const Request *request, G
 static StoreTransaction *build_change(const Store *store, gpointer user, GError **error)
 {
     const Request *request = user;
-    const char *state = wire_get_string(request->params, "state", NULL);
     g_autoptr(HaGuestDocument) document = read_meant(store, request, error);
     if (!document)
         return NULL;
-    read_options(document, request->params);
-    document->wanted = state ? g_str_equal(state, "started") : document->wanted;
+    read_options(document, ha_set_params(request->params));
     document->failed = FALSE;
     document->relocations = 0;
     json_array_clear(document->tried);

@@ -13,6 +13,9 @@
 #define HA_NODES_LEAST     3
 #define HA_STATUS_FOLDER   "ha/status"
 #define HA_FIRMWARE_FOLDER "ha/firmware"
+/* A guest without a memory limit counts as this much, and what it uses beyond in such steps, so
+ * that the store is seldom written. */
+#define HA_MEMORY_STEP (G_GINT64_CONSTANT(256) << 20)
 
 /* A guest under high availability, or one that is to be. */
 typedef struct {
@@ -60,8 +63,10 @@ typedef struct {
 /* What the store says of a guest of any node, under high availability or not. */
 typedef struct {
     int number;
-    char *native, *node, *from;
+    GuestKind kind;
+    char *id, *name, *native, *node, *from;
     GuestState state;
+    gint64 memory; /* bytes; 0: not read from its definition yet */
 } HaOwner;
 
 struct HaManager {
@@ -86,6 +91,7 @@ struct HaManager {
     json_t *answer;        /* the keeper's last; NULL: it does not run */
     gboolean has_answered; /* or was found not to run */
     json_t *paths;         /* for the keeper; NULL: to be made anew */
+    json_t *statuses;      /* node -> its document; a PlacementCluster borrows from them */
     guint32 present;       /* bits of the nodes that were seen at the last review */
     gboolean is_reaching, is_saving, is_publishing; /* under way */
 };
@@ -134,6 +140,8 @@ void ha_owners_read(HaManager *manager, int number);
 const HaOwner *ha_entry_owner(const HaEntry *entry);
 /* Another guest of that node with the same native identifier, or NULL. */
 const HaOwner *ha_entry_namesake(const HaEntry *entry, const char *node);
+const HaOwner *ha_owner_namesake(const HaManager *manager, const HaOwner *owner,
+                                 const char *node);
 /* What this node has under its native identifier is another guest. */
 gboolean ha_entry_is_shadowed(const HaEntry *entry);
 /* It runs here, and is another node's. */
@@ -147,13 +155,20 @@ void ha_identity_review(HaManager *manager);
 
 /* LEASE_NODES_MAX: it is no voter. */
 guint ha_manager_place(const HaManager *manager, const char *name);
+/* "" past the last one. */
 const char *ha_manager_name(const HaManager *manager, guint place);
 /* All but the guests. */
 void ha_view_fill(const HaManager *manager, HaView *view);
 HaGuest ha_view_guest(const HaEntry *entry);
-/* ha/status/NODE, {"trouble","memory"}: why it can't run guests under high availability, and
- * what its other guests may use. A new object, empty of a node of version 0.1.0. */
-json_t *ha_status_read(const HaManager *manager, const char *node);
+
+/* ---- placement.c: the facts of every placement, valid until the main context runs again ----
+ */
+
+void ha_placement_cluster(const HaManager *manager, PlacementCluster *cluster);
+/* Its gaps are known only if it is under high availability; else see reach.h. */
+PlacementGuest ha_placement_guest(const HaManager *manager, int number,
+                                  PlacementPurpose purpose);
+/* Tells the other nodes the facts that only this one has. */
 void ha_status_publish(HaManager *manager);
 
 /* ---- manager_starts.c: starts, the pauses between them, and giving up ---- */
@@ -185,8 +200,6 @@ typedef struct {
 } HaHealth;
 
 HaHealth ha_health_judge(const HaEntry *entry, const HaView *view);
-/* Why other nodes would not take it, node by node; "": all would. The caller frees it. */
-char *ha_health_obstacles(const HaEntry *entry, const HaView *view, const HaGuest *guest);
 /* Sets the states of the entries, and the alarms. */
 void ha_health_review(HaManager *manager, const HaView *view);
 /* It is not under high availability any more. */

@@ -2,6 +2,7 @@
 #include "agent/ha/away.h"
 #include "agent/ha/manager_private.h"
 #include "backend/wire/error.h"
+#include "backend/wire/params/ha.h"
 
 #include <string.h>
 
@@ -61,7 +62,8 @@ static void on_restored(const GError *error, gpointer user)
         on_asked(NULL, error, user);
     else
         request_call(start->manager->agent, "ha", "ha.start",
-                     json_pack("{s:i}", "number", start->number), on_asked, user);
+                     ha_start_params_json(&(HaStartParams){.number = start->number}), on_asked,
+                     user);
 }
 
 void ha_starts_begin(HaEntry *entry)
@@ -147,7 +149,7 @@ void ha_starts_follow(HaEntry *entry, const HaGuestDocument *next)
 static void review_failed(HaEntry *entry, const HaView *view, const HaGuest *guest,
                           HaGuestDocument *next)
 {
-    guint32 options = ha_guest_options(view, guest);
+    guint32 options = placement_choose(&view->cluster, &guest->needs).suitable;
     guint32 gained = options & ~entry->starts.options;
     gboolean is_new = !entry->starts.failed;
     entry->starts.options = options;
@@ -158,10 +160,10 @@ static void review_failed(HaEntry *entry, const HaView *view, const HaGuest *gue
         (!gained && ha_clock_now() < entry->starts.failed + RETRY * G_TIME_SPAN_SECOND);
     if (next->failed)
         return;
-    guint32 tried = guest->tried & ~gained;
+    guint32 tried = guest->needs.tried & ~gained;
     next->relocations = 0;
     json_array_clear(next->tried);
-    for (guint place = 0; options & ~tried && place < view->node_count; place++)
+    for (guint place = 0; options & ~tried && place < view->cluster.count; place++)
         if (tried & 1U << place)
             json_array_append_new(next->tried,
                                   wire_string(ha_manager_name(entry->manager, place)));
@@ -184,7 +186,7 @@ void ha_starts_report(HaEntry *entry, const HaView *view)
     next.risk = entry->firmware.error ? entry->firmware.error : (char *)(gintptr) "";
     next.moved = is_stable(entry) ? 0 : next.moved;
     next.failed = FALSE;
-    if (guest.runs || !(guest.wanted || guest.undefined)) {
+    if (guest.runs || !(guest.needs.runs || guest.undefined)) {
         next.failure = (char *)(gintptr) "";
         next.relocations = 0;
         json_array_clear(tried);

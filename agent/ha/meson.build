@@ -20,6 +20,8 @@ agent_sources += files(
   'manager_view.c',
   'members.c',
   'gate.c',
+  'placement.c',
+  'placement_methods.c',
   'reach.c',
   'roll.c',
   'methods.c',

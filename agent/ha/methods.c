@@ -5,6 +5,7 @@
 #include "agent/ha/manager.h"
 #include "agent/rpc/handlers.h"
 #include "backend/wire/error.h"
+#include "backend/wire/params/ha.h"
 
 static void serve_list(Request *request)
 {
@@ -16,10 +17,9 @@ static void serve_list(Request *request)
     request_answer(request, answer);
 }
 
-static const Guest *find_guest(Request *request, GError **error)
+static const Guest *find_guest(Request *request, const char *text, GError **error)
 {
-    const Guest *guest = guest_table_resolve(
-        request->agent->guests, wire_get_string(request->params, "guest", ""), error);
+    const Guest *guest = guest_table_resolve(request->agent->guests, text, error);
     if (guest)
         request->object = g_strdup(guest->id);
     return guest;
@@ -28,7 +28,7 @@ static const Guest *find_guest(Request *request, GError **error)
 static void serve_add(Request *request)
 {
     GError *error = NULL;
-    const Guest *guest = find_guest(request, &error);
+    const Guest *guest = find_guest(request, ha_add_params(request->params).guest, &error);
     if (guest && !guest->summary->persistent)
         wire_error_set(&error, WIRE_ERROR_STATE,
                        "%s %s has no saved definition, so no other node could start it",
@@ -43,7 +43,7 @@ static void serve_add(Request *request)
 static void serve_move(Request *request)
 {
     GError *error = NULL;
-    const Guest *guest = find_guest(request, &error);
+    const Guest *guest = find_guest(request, ha_move_params(request->params).guest, &error);
     if (guest)
         ha_manager_let_move(request->agent->ha, request, guest);
     else
@@ -61,8 +61,14 @@ static void serve_remove(Request *request)
 }
 
 const HandlerRow handlers_ha[] = {
-    {"ha.list", serve_list},     {"ha.add", serve_add},
-    {"ha.set", serve_set},       {"ha.move", serve_move},
-    {"ha.remove", serve_remove}, {"ha.maintain", ha_maintenance_serve},
-    {"ha.leave", ha_away_serve}, {NULL, NULL},
+    {"ha.list", serve_list},
+    {"ha.add", serve_add},
+    {"ha.set", serve_set},
+    {"ha.move", serve_move},
+    {"ha.remove", serve_remove},
+    {"ha.maintain", ha_maintenance_serve},
+    {"ha.leave", ha_away_serve},
+    {"guest.place", ha_placement_serve},
+    {"guest.place_new", ha_placement_serve_new},
+    {NULL, NULL},
 };

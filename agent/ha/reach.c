@@ -1,176 +1,154 @@
 #include "agent/ha/reach.h"
 
 #include "agent/cluster/cluster.h"
+#include "agent/ha/manager_private.h"
 #include "agent/peer/session.h"
-#include "backend/wire/message.h"
+#include "backend/wire/params/recovery.h"
 
-enum { DEADLINE = 60000, DEFINITION_PATIENCE = 15000, ASK_EVERY = 200 }; /* ms */
+enum { DEFINITION_PATIENCE = 15000, ASK_EVERY = 200 }; /* ms */
 
 typedef struct {
-    char *own, *guest;
+    HaQuery query;
+    json_t *answers;
+    guint open;
+} Round;
+
+/* One node's part. A worker that is late outlives the round. */
+typedef struct {
+    char *own, *node, *awaited;
     guint port;
-    GPtrArray *nodes;
-} Question;
+    json_t *calls;
+} Visit;
 
-static void question_free(gpointer data)
+typedef struct {
+    Round *round;
+    char node[];
+} Reply;
+
+static void visit_free(gpointer data)
 {
-    Question *question = data;
-    g_ptr_array_unref(question->nodes);
-    g_free(question->own);
-    g_free(question->guest);
-    g_free(question);
+    Visit *visit = data;
+    json_decref(visit->calls);
+    g_free(visit->own);
+    g_free(visit->node);
+    g_free(visit->awaited);
+    g_free(visit);
 }
 
-static void note_answer(json_t *lacks, const char *node, const json_t *answer)
+static json_t *call_all(PeerSession *session, json_t *calls, GError **error)
 {
-    const char *id;
-    json_t *guest;
-    json_object_foreach(json_object_get(answer, "guests"), id, guest)
+    g_autoptr(json_t) answer = json_object();
+    const char *method;
+    json_t *params;
+    json_object_foreach(calls, method, params)
     {
-        json_t *known = json_object_get(lacks, id);
-        if (json_object_get(guest, "obstacle"))
-            continue;
-        if (!known)
-            json_object_set_new(lacks, id, known = json_object());
-        /* Version 0.1.0 tells of disks only. */
-        const char *disks = wire_get_string(guest, "unreached", "");
-        json_object_set_new(known, node, wire_string(wire_get_string(guest, "lacks", disks)));
+        g_autoptr(GError) failure = NULL;
+        gboolean refused = FALSE;
+        json_t *result =
+            peer_session_call(session, method, json_incref(params), &refused, &failure);
+        if (result) {
+            json_object_set_new(answer, method, result);
+        } else if (!refused) {
+            g_propagate_error(error, g_steal_pointer(&failure));
+            return NULL;
+        }
     }
+    return g_steal_pointer(&answer);
 }
 
-/* NULL when the node does not answer. A guest that was made a moment ago has no definition in
- * that node's store yet, and the node can't judge the guest before the definition has come. */
-static json_t *ask_node(PeerTarget to, const Question *question, gint64 until)
+static gpointer run(gpointer data, GError **error)
 {
+    const Visit *visit = data;
+    g_autoptr(PeerBook) book = peer_book_read(error);
+    g_auto(PeerSession) session = {.to = {book, visit->own, visit->node, visit->port, "ha"}};
+    gint64 until = g_get_monotonic_time() + DEFINITION_PATIENCE * G_TIME_SPAN_MILLISECOND;
     for (;;) {
-        json_t *params =
-            json_pack("{s:o,s:b}", "node", wire_string(question->own), "managed", TRUE);
-        if (question->guest)
-            json_object_set_new(params, "guest", wire_string(question->guest));
-        json_t *answer = peer_call(to, "recovery.look", params, NULL);
-        if (!answer || !question->guest || g_get_monotonic_time() > until)
-            return answer;
-        const json_t *guest =
-            json_object_get(json_object_get(answer, "guests"), question->guest);
-        if (guest && !json_object_get(guest, "obstacle"))
+        json_t *answer = book ? call_all(&session, visit->calls, error) : NULL;
+        if (json_object_size(answer) == 0 || !visit->awaited ||
+            ha_reach_find(answer, visit->awaited) || g_get_monotonic_time() > until)
             return answer;
         json_decref(answer);
         g_usleep(ASK_EVERY * G_TIME_SPAN_MILLISECOND);
     }
 }
 
-static gpointer run(gpointer data, GError **error)
+static void round_release(Round *round)
 {
-    const Question *question = data;
-
-    g_autoptr(PeerBook) book = peer_book_read(error);
-    gint64 until = g_get_monotonic_time() + DEFINITION_PATIENCE * G_TIME_SPAN_MILLISECOND;
-    json_t *lacks = book ? json_object() : NULL;
-    for (guint i = 0; book && i < question->nodes->len; i++) {
-        const PeerTarget to = {.person = "ha",
-                               .own = question->own,
-                               .node = question->nodes->pdata[i],
-                               .port = question->port,
-                               .book = book};
-        g_autoptr(json_t) answer = ask_node(to, question, until);
-        note_answer(lacks, to.node, answer);
-    }
-    return lacks;
+    if (--round->open > 0)
+        return;
+    round->query.done(round->answers, round->query.user);
+    json_decref(round->query.calls);
+    json_decref(round->answers);
+    g_free(round);
 }
 
-typedef struct {
-    HaReachDone done;
-    gpointer user;
-} Asker;
-
-static void on_answers(gpointer result, const GError *error, gpointer user)
+static void on_answer(gpointer answer, const GError *error, gpointer user)
 {
-    g_autofree Asker *asker = user;
-    g_autoptr(json_t) lacks = result ? result : json_object();
-    asker->done(lacks, asker->user);
+    g_autofree Reply *reply = user;
+    json_object_set_new(reply->round->answers, reply->node,
+                        answer ? answer : wire_string(error->message));
+    round_release(reply->round);
 }
 
-void ha_reach_ask(Agent *agent, const json_t *nodes, const char *guest, HaReachDone done,
-                  gpointer user)
+void ha_reach_ask(const HaManager *manager, const HaQuery *query)
 {
-    size_t index;
-    const json_t *node;
-    Question *question = g_new(Question, 1);
-    Asker *asker = g_new(Asker, 1);
-    *asker = (Asker){done, user};
-    *question = (Question){.own = g_strdup(agent->node),
-                           .guest = g_strdup(guest),
-                           .port = agent->config->cluster_port,
-                           .nodes = g_ptr_array_new_with_free_func(g_free)};
-    json_array_foreach(nodes, index, node)
-    {
-        const char *name = wire_get_string(node, "name", "");
-        if (!g_str_equal(name, agent->node) &&
-            !g_hash_table_contains(cluster_part_lost(agent->cluster), name))
-            g_ptr_array_add(question->nodes, g_strdup(name));
-    }
-    worker_submit(agent->workers, &(WorkerJob){.key = "ha: other nodes",
-                                               .deadline = DEADLINE,
-                                               .run = run,
-                                               .data = question,
-                                               .free_data = question_free,
-                                               .free_result = wire_json_free,
-                                               .done = on_answers,
-                                               .user = asker});
-}
-
-void ha_reach_merge(const json_t *lacks, const HaGuestDocument *before, json_t **unfit,
-                    json_t **reasons)
-{
+    const Agent *agent = manager->agent;
+    Round *round = g_new(Round, 1);
+    *round = (Round){*query, json_object(), 1};
     const char *node;
-    json_t *what;
-    size_t index;
-    *unfit = json_array();
-    *reasons = json_object();
-    json_array_foreach(before->unfit, index, what)
-    {
-        node = json_string_value(what);
-        if (!json_object_get(lacks, node) && !g_str_equal(node, before->node))
-            json_object_set_new(*reasons, node,
-                                wire_string(wire_get_string(before->lacks, node, "its disks")));
-    }
-    json_object_foreach((json_t *)(gintptr)lacks, node, what)
-    {
-        if (*json_string_value(what))
-            json_object_set(*reasons, node, what);
-    }
-    json_object_foreach(*reasons, node, what)
-    {
-        json_array_append_new(*unfit, wire_string(node));
-    }
-}
-
-char *ha_reach_warning(const json_t *lacks, const char *name, const char *own)
-{
-    guint able = 0, unable = 0;
-    const char *node;
-    json_t *what;
-    if (json_object_size(lacks) == 0)
-        return g_strdup_printf("no other node has said whether it could start %s: see gantry "
-                               "cluster status",
-                               name);
-    GString *text = g_string_new(NULL);
-    json_object_foreach((json_t *)(gintptr)lacks, node, what)
-    {
-        if (!*json_string_value(what)) {
-            able++;
+    for (guint i = 0; *(node = ha_manager_name(manager, i)); i++) {
+        if (json_object_size(query->calls) == 0 || g_strcmp0(node, query->except) == 0 ||
+            g_hash_table_contains(cluster_part_lost(agent->cluster), node))
             continue;
-        }
-        g_string_append_printf(text, "%s%s does not reach %s", unable++ ? ", " : "", node,
-                               json_string_value(what));
+        g_autofree char *key = g_strconcat("the agent of ", node, NULL);
+        Reply *reply = g_malloc(sizeof *reply + strlen(node) + 1);
+        Visit *visit = g_new(Visit, 1);
+        *visit = (Visit){g_strdup(agent->node), g_strdup(node), g_strdup(query->awaited),
+                         agent->config->cluster_port, json_deep_copy(query->calls)};
+        reply->round = round;
+        (void)g_stpcpy(reply->node, node);
+        round->open++;
+        worker_submit(agent->workers, &(WorkerJob){.key = key,
+                                                   .deadline = query->seconds * 1000,
+                                                   .run = run,
+                                                   .data = visit,
+                                                   .free_data = visit_free,
+                                                   .free_result = wire_json_free,
+                                                   .done = on_answer,
+                                                   .user = reply});
     }
-    g_string_prepend(text, ": ");
-    if (able)
-        g_string_prepend(text, " can't start everywhere");
-    else
-        g_string_prepend(text, " could start on no other node");
-    g_string_prepend(text, name);
-    if (!able)
-        g_string_append_printf(text, ". When %s is lost it waits for it", own);
-    return g_string_free(text, unable == 0);
+    round_release(round);
+}
+
+json_t *ha_reach_calls(const char *node, const char *guest, gboolean managed)
+{
+    const RecoveryLookParams params = {.node = node, .managed = managed, .guest = guest};
+    return json_pack("{s:o}", "recovery.look", recovery_look_params_json(&params));
+}
+
+const json_t *ha_reach_find(const json_t *answer, const char *guest)
+{
+    const json_t *look = json_object_get(
+        json_object_get(json_object_get(answer, "recovery.look"), "guests"), guest);
+    return ha_look(look).obstacle ? NULL : look;
+}
+
+json_t *ha_reach_merge(const json_t *answers, const HaGuestDocument *before)
+{
+    g_autoptr(json_t) lacks = json_copy(before->lacks);
+    gboolean is_told = FALSE;
+    const char *node;
+    json_t *answer;
+    json_object_del(lacks, before->node);
+    json_object_foreach((json_t *)(gintptr)answers, node, answer)
+    {
+        const json_t *found = ha_reach_find(answer, before->id);
+        HaLook look = ha_look(found);
+        is_told |= found != NULL;
+        if (look.unreached || look.lacks)
+            json_object_set_new(lacks, node, ha_look_json(&look));
+        else if (found)
+            json_object_del(lacks, node);
+    }
+    return is_told ? g_steal_pointer(&lacks) : NULL;
 }

@@ -1,28 +1,39 @@
-/* ha/reach - on which nodes a guest could start if its own were lost.
+/* ha/reach - asks the nodes what they have, for a placement.
  *
- * Each node that is there says what it lacks, from the guest's definition and from what it sees
- * itself (recovery.look). This is asked again when a guest or the cluster changes, and from
- * time to time, as storages and bridges come and go.
+ * Each node says what it lacks for a guest, from the guest's definition and from what it sees
+ * itself (recovery.look). A failover can't wait for that, so for guests under high availability
+ * the answers are kept in their documents (guest.h), and asked for again when a guest or the
+ * cluster changes, and from time to time, as storages and bridges come and go.
  */
 #pragma once
 
-#include "agent/agent.h"
 #include "agent/ha/guest.h"
+#include "agent/ha/manager.h"
+#include "backend/wire/struct.h"
 
-#include <jansson.h>
+/* What recovery.look says of one guest. Version 0.1.0 tells of disks only. */
+#define HA_LOOK(X) X(STRING, obstacle) X(STRING, unreached) X(STRING, lacks)
+WIRE_STRUCT(HaLook, ha_look, HA_LOOK)
 
-/* lacks: guest's id -> {node: what it lacks, "": nothing}, by the nodes that answered.
- * Borrowed. */
-typedef void (*HaReachDone)(const json_t *lacks, gpointer user);
+#define HA_REACH_SECONDS 60
 
-/* nodes: as the keeper is told. guest: the id of one of this node's, or NULL: all of those that
- * are under high availability. done is called once, later. */
-void ha_reach_ask(Agent *agent, const json_t *nodes, const char *guest, HaReachDone done,
-                  gpointer user);
+typedef struct {
+    json_t *calls;       /* method -> parameters; stolen */
+    const char *except;  /* a node that is not asked, as those that are lost; may be NULL */
+    const char *awaited; /* the id of a guest whose definition may not have arrived; or NULL */
+    guint seconds;
+    /* Called once, maybe from within. answers (borrowed): node -> {method: result} without the
+     * calls that it refused; or a string, why it does not answer. */
+    void (*done)(const json_t *answers, gpointer user);
+    gpointer user;
+} HaQuery;
 
-/* Of one guest: the next unfit and lacks of its document, as new values. Whoever did not answer
- * stays as it was. */
-void ha_reach_merge(const json_t *lacks, const HaGuestDocument *before, json_t **unfit,
-                    json_t **reasons);
-/* For people; NULL: at least one node has answered, and all that answered could start it. */
-char *ha_reach_warning(const json_t *lacks, const char *name, const char *own);
+/* All nodes at once. */
+void ha_reach_ask(const HaManager *manager, const HaQuery *query);
+/* The calls that ask about the guests of a node: one (its id), or all (NULL). */
+json_t *ha_reach_calls(const char *node, const char *guest, gboolean managed);
+/* What a node's answer says of that guest, as a HaLook; NULL: nothing. Borrowed. */
+const json_t *ha_reach_find(const json_t *answer, const char *guest);
+/* The next `lacks` of the document, a new object: a node that said nothing stays as it was.
+ * NULL: no node said anything. */
+json_t *ha_reach_merge(const json_t *answers, const HaGuestDocument *before);

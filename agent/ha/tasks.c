@@ -8,16 +8,15 @@
 #include "agent/task/start.h"
 #include "backend/guest/driver.h"
 #include "backend/wire/error.h"
+#include "backend/wire/params/ha.h"
 
-static void put(char **place, const char *text)
-{
-    g_free(*place);
-    *place = g_strdup(text);
-}
+/* What check_start() adds to the task's parameters. */
+#define START_ORDER(X) X(STRING, definition) X(BOOLEAN, stopped) X(BOOLEAN, autostart)
+WIRE_STRUCT(StartOrder, start_order, START_ORDER)
 
 static gboolean check_start(TaskStart *start, GError **error)
 {
-    int number = (int)wire_get_integer(start->params, "number", 0);
+    int number = (int)ha_start_params(start->params).number;
     const Store *store = start->agent->store;
     g_autofree char *path = ha_guest_path(number);
     g_autofree char *definition = g_strdup_printf("guest/%d/definition", number);
@@ -31,14 +30,10 @@ static gboolean check_start(TaskStart *start, GError **error)
     if (!ha_manager_lets_define(start->agent->ha, number, error))
         return FALSE;
     g_autoptr(GBytes) bytes = store_content_bytes(copy->content);
-    gsize size;
-    const char *text = g_bytes_get_data(bytes, &size);
-    json_object_set_new(start->params, "definition", json_stringn(text, size));
-    json_object_set_new(start->params, "stopped", json_boolean(!guest->wanted));
-    json_object_set_new(start->params, "autostart", json_boolean(guest->autostart));
-    put(&start->object, guest->id);
-    put(&start->name, guest->name);
-    put(&start->native, guest->native);
+    g_autofree char *text = g_strndup(g_bytes_get_data(bytes, NULL), g_bytes_get_size(bytes));
+    const StartOrder order = {text ? text : "", !guest->wanted, guest->autostart};
+    json_object_update_new(start->params, start_order_json(&order));
+    task_start_set_object(start, guest->id, guest->name, guest->native);
     return TRUE;
 }
 
@@ -47,15 +42,15 @@ static gboolean run_start(const TaskRequest *request, const Job *job, json_t **r
 {
     GuestSettings settings;
     GuestPresence here;
+    const StartOrder order = start_order(request->params);
     g_autoptr(GPtrArray) paths = guest_task_settings_read(request->settings, &settings);
     const GuestDriver *driver = guest_driver_of_id(request->object);
-    if (!driver->mover->define(&settings, request->native,
-                               wire_get_string(request->params, "definition", ""),
-                               wire_get_boolean(request->params, "autostart", FALSE), error) ||
+    if (!driver->mover->define(&settings, request->native, order.definition, order.autostart,
+                               error) ||
         !driver->mover->look(&settings, request->native, &here, error))
         return FALSE;
     g_autoptr(json_t) none = json_object();
-    return here.active || wire_get_boolean(request->params, "stopped", FALSE) ||
+    return here.active || order.stopped ||
            guest_start(driver, &settings, request->native, none, job, result, error);
 }
 

@@ -3,6 +3,9 @@
 #include "agent/move/drain_private.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
+#include "backend/wire/params/ha.h"
+#include "backend/wire/params/migration.h"
 
 #include <string.h>
 
@@ -31,6 +34,8 @@ static void guest_free(gpointer data)
     g_free(guest->from);
     g_free(guest->to);
     g_free(guest->task);
+    task_watch_clear(&guest->watch);
+    g_free(guest->reason);
     g_free(guest->error);
     g_free(guest);
 }
@@ -40,13 +45,15 @@ static Drain drain_begin(const TaskRequest *request, const Job *job)
     const DrainWay *way = request->variant;
     gboolean lost = *way == DRAIN_FROM_LOST;
     gint64 parallel = lost ? PARALLEL_LOST : PARALLEL_DEFAULT;
+    const NodeDrainParams params = node_drain_params(request->params);
     return (Drain){.request = request,
+                   .params = params,
                    .job = job,
                    .own = wire_get_string(request->settings, "node", ""),
                    .state = wire_get_string(request->settings, "state", ""),
                    .back = *way == DRAIN_BACK,
-                   .lost = lost ? wire_get_string(request->params, "node", "") : NULL,
-                   .parallel = (guint)wire_get_integer(request->params, "parallel", parallel),
+                   .lost = lost ? guest_recover_params(request->params).node : NULL,
+                   .parallel = (guint)WIRE_OR(params, parallel, parallel),
                    .began = g_get_real_time() / G_USEC_PER_SEC,
                    .peers = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, peer_free),
                    .guests = g_ptr_array_new_with_free_func(guest_free)};
@@ -100,15 +107,29 @@ json_t *drain_call(Drain *drain, const char *node, const char *method, json_t *p
     return peer_session_call(&peer->session, method, params, refused, error);
 }
 
-json_t *drain_wish(const Drain *drain, const DrainGuest *guest)
+static json_t *call_watched(const TaskWatch *watch, const char *method, json_t *params,
+                            GError **error)
 {
-    static const char *const same[] = {"with_disks", "storage", "bandwidth", "link"};
-    json_t *wish =
-        json_pack("{s:o,s:o}", "guest", wire_string(guest->id), "node", wire_string(guest->to));
-    for (size_t i = 0; i < G_N_ELEMENTS(same); i++)
-        if (json_object_get(drain->request->params, same[i]))
-            json_object_set(wish, same[i], json_object_get(drain->request->params, same[i]));
-    return wish;
+    return drain_call((Drain *)(gintptr)watch->user, watch->node, method, params, NULL, error);
+}
+
+TaskWatch drain_watch(Drain *drain, const char *node, const char *task, guint patience)
+{
+    return (TaskWatch){
+        .call = call_watched, .user = drain, .node = node, .id = task, .patience = patience};
+}
+
+json_t *drain_migration(const Drain *drain, const DrainGuest *guest, gboolean plan)
+{
+    const NodeDrainParams *params = &drain->params;
+    return migration_send_params_json(&(MigrationSendParams){.guest = guest->id,
+                                                             .node = guest->to,
+                                                             .with_disks = params->with_disks,
+                                                             .storage = params->storage,
+                                                             .bandwidth = params->bandwidth,
+                                                             .link = params->link,
+                                                             .plan = plan,
+                                                             .given.link = params->given.link});
 }
 
 /* ---- what is said of it ---- */
@@ -134,6 +155,8 @@ static json_t *result_json(const Drain *drain)
                       wire_string(moved ? guest->to : guest->from), "moved", moved);
         if (guest->task)
             json_object_set_new(row, "task", wire_string(guest->task));
+        if (moved && guest->reason)
+            json_object_set_new(row, "reason", wire_string(guest->reason));
         if (guest->error)
             json_object_set_new(row, "error", wire_string(guest->error));
         json_array_append_new(rows, row);
@@ -172,7 +195,7 @@ static gboolean tell_blocked(const Drain *drain, GError **error)
 {
     guint blocked = drain_count_blocked(drain);
     g_autoptr(GString) named = g_string_new(NULL);
-    if (blocked == 0 || drain->lost || wire_get_boolean(drain->request->params, "skip", FALSE))
+    if (blocked == 0 || drain->lost || drain->params.skip)
         return TRUE;
     guint shown = 0;
     for (guint i = 0; i < drain->guests->len && shown < NAMED_MAX; i++) {
@@ -197,7 +220,9 @@ static void set_maintenance(Drain *drain)
     g_autoptr(json_t) done =
         drain->lost ? json_object()
                     : drain_call(drain, drain->own, "ha.maintain",
-                                 json_pack("{s:b}", "on", !drain->back), NULL, &failure);
+                                 ha_maintain_params_json(
+                                     &(HaMaintainParams){.on = !drain->back, .given.on = true}),
+                                 NULL, &failure);
     if (!done)
         job_log(drain->job, "the cluster could not be told of the maintenance: %s",
                 failure ? failure->message : "nobody answered");
@@ -208,7 +233,7 @@ gboolean drain_run(const TaskRequest *request, const Job *job, json_t **result, 
     g_auto(Drain) drain = drain_begin(request, job);
     if (!drain_plan(&drain, error))
         return FALSE;
-    if (wire_get_boolean(request->params, "plan", FALSE)) {
+    if (drain.params.plan) {
         *result = plans_json(&drain);
         return TRUE;
     }

@@ -5,7 +5,7 @@
  * A drain moves nothing by itself. It has the agents do guest.plan and guest.migrate, the
  * agent of the node that has the guest always, and follows those tasks:
  *
- *   plan    every guest is planned for the node with the most free memory where nothing
+ *   plan    every guest is planned for the best node of guest.place where nothing
  *           stands in its way. When a guest has none, nothing is moved at all, unless
  *           such guests shall be skipped
  *   move    a few at once; one that fails is said so in the end and stops no other

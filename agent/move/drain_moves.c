@@ -53,8 +53,8 @@ static void say_progress(const Drain *drain)
         if (guest->state == DRAIN_MOVED || guest->state == DRAIN_FAILED) {
             done++;
             moved += guest->bytes;
-        } else if (guest->percent > 0) {
-            moved += (guint64)((double)guest->bytes * guest->percent / 100);
+        } else if (guest->watch.percent > 0) {
+            moved += (guint64)((double)guest->bytes * guest->watch.percent / 100);
         }
     }
     g_autofree char *some = g_format_size_full(moved, G_FORMAT_SIZE_IEC_UNITS);
@@ -97,6 +97,8 @@ static void arrive(Drain *drain, DrainGuest *guest)
         job_log(drain->job, "%s %s runs", guest->id, name);
     guest->taken = drain->lost != NULL;
     guest->state = starts ? DRAIN_WAITS : DRAIN_MOVED;
+    task_watch_clear(&guest->watch);
+    guest->watch = (TaskWatch){0};
     if (starts) /* else the result names it */
         g_clear_pointer(&guest->task, g_free);
 }
@@ -105,25 +107,15 @@ static void arrive(Drain *drain, DrainGuest *guest)
 static gboolean look(Drain *drain, DrainGuest *guest)
 {
     g_autoptr(GError) failure = NULL;
-    gboolean refused = FALSE;
-    g_autoptr(json_t) task =
-        drain_call(drain, drain_doer(drain, guest), "task.show",
-                   json_pack("{s:o}", "task", wire_string(guest->task)), &refused, &failure);
-    if (!task) {
-        if (refused || is_given_up(guest, SILENCE_SECONDS))
-            fail(drain, guest, failure->message);
-        return guest->state == DRAIN_FAILED;
-    }
-    guest->silent = 0;
-    guest->percent = wire_get_number(task, "progress", 0);
-    const char *state = wire_get_string(task, "state", "");
-    if (strcmp(state, "running") == 0 || strcmp(state, "queued") == 0)
-        return FALSE;
-    if (strcmp(state, "done") == 0)
+    if (!guest->watch.id)
+        guest->watch =
+            drain_watch(drain, drain_doer(drain, guest), guest->task, SILENCE_SECONDS);
+    TaskState state = task_poll(&guest->watch, &failure);
+    if (state == TASK_DONE)
         arrive(drain, guest);
-    else
-        fail(drain, guest, wire_get_string(task, "error", "see its log"));
-    return TRUE;
+    else if (failure)
+        fail(drain, guest, failure->message);
+    return task_state_has_ended(state);
 }
 
 /* What the guest needs now: the method that its node's agent is asked for, which starts the
@@ -132,7 +124,7 @@ static const char *next_method(const Drain *drain, const DrainGuest *guest, json
                                const char **work)
 {
     if (!drain->lost) {
-        *params = drain_wish(drain, guest);
+        *params = drain_migration(drain, guest, FALSE);
         *work = "guest.migrate";
         return "migration.send";
     }
@@ -169,6 +161,9 @@ static void begin(Drain *drain, DrainGuest *guest)
     gboolean refused = FALSE;
     json_t *params = NULL;
     const char *work, *method = next_method(drain, guest, &params, &work);
+    if (!guest->tried && guest->reason)
+        job_log(drain->job, "%s %s: %s", guest->id, wire_get_string(guest->object, "name", ""),
+                guest->reason);
     guest->tried = TRUE;
     if (guest->unsure)
         guest->task = find_task(drain, guest, work, &failure);

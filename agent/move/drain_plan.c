@@ -2,8 +2,11 @@
 #include "agent/move/drain_list.h"
 #include "agent/move/drain_private.h"
 #include "backend/corosync/conf.h"
+#include "backend/placement/answer.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
+#include "backend/wire/params/recovery.h"
 
 #include <string.h>
 
@@ -15,39 +18,25 @@ enum {
     SILENCE_SECONDS = 60
 };
 
-typedef struct {
-    char *node;
-    double memory; /* bytes */
-    double cpus;
-    double load; /* how full its memory is, or how busy its processors: the greater, from 0 to
-                  * 1, with what was promised */
-} Target;
-
-/* What any guest adds, at least: many small ones are spread as well. */
-#define LOAD_OF_ONE 0.02
-
-static void target_free(gpointer data)
-{
-    Target *target = data;
-    g_free(target->node);
-    g_free(target);
-}
-
 /* ---- nodes ---- */
 
-/* A call that is made again while its node does not answer: an agent may be starting. */
-static json_t *ask(Drain *drain, const char *node, const char *method, GError **error)
+/* A call that is made again while this node's agent is starting. Steals params. */
+static json_t *ask(Drain *drain, const char *node, const char *method, json_t *params,
+                   GError **error)
 {
     gint64 deadline = g_get_monotonic_time() + (gint64)SILENCE_SECONDS * G_USEC_PER_SEC;
+    g_autoptr(json_t) given = params ? params : json_object();
     for (;;) {
         g_autoptr(GError) failure = NULL;
         gboolean refused = FALSE;
-        json_t *answer = drain_call(drain, node, method, json_object(), &refused, &failure);
+        json_t *answer =
+            drain_call(drain, node, method, json_incref(given), &refused, &failure);
         if (answer)
             return answer;
         if (!job_continue(drain->job, error))
             return NULL;
-        if (refused || strcmp(node, drain->own) != 0 || g_get_monotonic_time() > deadline) {
+        if ((refused && wire_error_code(failure) != WIRE_ERROR_BUSY) ||
+            strcmp(node, drain->own) != 0 || g_get_monotonic_time() > deadline) {
             g_propagate_error(error, g_steal_pointer(&failure));
             return NULL;
         }
@@ -55,7 +44,7 @@ static json_t *ask(Drain *drain, const char *node, const char *method, GError **
     }
 }
 
-/* The other members, in the file's order; for guests of a lost node all others than that. */
+/* The other members, in the file's order. */
 static GPtrArray *other_nodes(const Drain *drain, GError **error)
 {
     g_autoptr(PeerBook) book = peer_book_read(error);
@@ -64,91 +53,30 @@ static GPtrArray *other_nodes(const Drain *drain, GError **error)
     GPtrArray *names = g_ptr_array_new_with_free_func(g_free);
     for (guint i = 0; i < book->nodes->len; i++) {
         const CorosyncNode *node = book->nodes->pdata[i];
-        if (node->name && strcmp(node->name, drain->lost ? drain->lost : drain->own) != 0)
+        if (node->name && strcmp(node->name, drain->own) != 0)
             g_ptr_array_add(names, g_strdup(node->name));
     }
     return names;
 }
 
-static gboolean is_wanted(const json_t *wanted, const char *name)
+/* A PlacementAnswer for each guest that waits, in their order: a new array. */
+static json_t *place_all(Drain *drain, const char *from, GError **error)
 {
-    size_t index;
-    const json_t *one;
-    if (!wanted)
-        return TRUE;
-    json_array_foreach(wanted, index, one)
-    {
-        if (g_strcmp0(json_string_value(one), name) == 0)
-            return TRUE;
+    g_autoptr(json_t) ids = json_array();
+    for (guint i = 0; i < drain->guests->len; i++) {
+        const DrainGuest *guest = drain->guests->pdata[i];
+        if (guest->state == DRAIN_WAITS)
+            json_array_append_new(ids, wire_string(guest->id));
     }
-    return FALSE;
-}
-
-static gboolean check_wanted(const json_t *wanted, GPtrArray *names, GError **error)
-{
-    size_t index;
-    const json_t *one;
-    json_array_foreach(wanted, index, one)
-    {
-        if (g_ptr_array_find_with_equal_func(names, json_string_value(one), g_str_equal, NULL))
-            continue;
-        return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "targets",
-                               "%s is no other member of the cluster", json_string_value(one));
-    }
-    return TRUE;
-}
-
-static gboolean is_in_maintenance(const json_t *list, const char *name)
-{
-    size_t index;
-    const json_t *one;
-    json_array_foreach(list, index, one)
-    {
-        if (strcmp(wire_get_string(one, "node", ""), name) == 0)
-            return TRUE;
-    }
-    return FALSE;
-}
-
-/* The nodes that answer and may take guests, with their load. One in maintenance does when it
- * is named. */
-static GPtrArray *find_targets(Drain *drain, GError **error)
-{
-    const json_t *wanted = json_object_get(drain->request->params, "targets");
-    g_autoptr(GPtrArray) names = other_nodes(drain, error);
-    if (!names || !check_wanted(wanted, names, error))
-        return NULL;
-    g_autoptr(GPtrArray) targets = g_ptr_array_new_with_free_func(target_free);
-    g_autoptr(json_t) managed =
-        drain_call(drain, drain->own, "ha.list", json_object(), NULL, NULL);
-    const json_t *maintenance = json_object_get(managed, "maintenance");
-    for (guint i = 0; i < names->len; i++) {
-        const char *name = names->pdata[i];
-        g_autoptr(GError) failure = NULL;
-        if (!wanted && is_in_maintenance(maintenance, name)) {
-            job_log(drain->job, "%s gets none: it is in maintenance", name);
-            continue;
-        }
-        g_autoptr(json_t) list =
-            is_wanted(wanted, name) ? ask(drain, name, "node.list", &failure) : NULL;
-        const json_t *node = json_array_get(json_object_get(list, "nodes"), 0);
-        if (failure)
-            job_log(drain->job, "%s gets none: %s", name, failure->message);
-        if (!node)
-            continue;
-        Target *target = g_new0(Target, 1);
-        target->node = g_strdup(name);
-        target->memory = MAX(wire_get_number(node, "mem_total", 0), 1);
-        target->cpus = MAX(wire_get_number(node, "cpus", 1), 1);
-        target->load = MAX(wire_get_number(node, "mem_used", 0) / target->memory,
-                           wire_get_number(node, "cpu", 0) / 100);
-        g_ptr_array_add(targets, target);
-    }
-    if (targets->len > 0)
-        return g_steal_pointer(&targets);
-    return wire_fail_null(error, WIRE_ERROR_UNREACHABLE,
-                          "no other node of the cluster that may take guests of %s answers",
-                          drain->own);
+    if (json_array_size(ids) == 0)
+        return json_array();
+    const GuestPlaceParams params = {.from = from,
+                                     .guests = wire_strings(ids),
+                                     .targets = drain->params.targets,
+                                     .places = drain->params.places};
+    g_autoptr(json_t) answer =
+        ask(drain, drain->own, "guest.place", guest_place_params_json(&params), error);
+    return json_incref(json_object_get(answer, "guests"));
 }
 
 /* ---- one plan ---- */
@@ -157,48 +85,24 @@ static json_t *plan_of_failure(const DrainGuest *guest, const char *why)
 {
     return json_pack("{s:o,s:o,s:o,s:o,s:s,s:[{s:o,s:s}]}", "guest", wire_string(guest->id),
                      "name", wire_string(wire_get_string(guest->object, "name", guest->id)),
-                     "from", wire_string(guest->from), "node", wire_string(guest->to), "mode",
-                     "?", "obstacles", "text", wire_string(why), "fix", "");
-}
-
-/* The task as it ended; NULL: it is not known. */
-static json_t *await_plan(Drain *drain, const DrainGuest *guest, const char *task,
-                          GError **error)
-{
-    gint64 deadline = g_get_monotonic_time() + (gint64)PLAN_SECONDS * G_USEC_PER_SEC;
-    for (;;) {
-        g_autoptr(GError) failure = NULL;
-        g_autoptr(json_t) seen =
-            drain_call(drain, guest->from, "task.show",
-                       json_pack("{s:o}", "task", wire_string(task)), NULL, &failure);
-        const char *state = wire_get_string(seen, "state", "running");
-        if (strcmp(state, "running") != 0 && strcmp(state, "queued") != 0)
-            return g_steal_pointer(&seen);
-        if (g_get_monotonic_time() > deadline)
-            return wire_fail_null(error, WIRE_ERROR_TIMEOUT, "its plan %s did not end: %s",
-                                  task, failure ? failure->message : "it still runs");
-        if (!job_continue(drain->job, error))
-            return NULL;
-        g_usleep(LOOK_US);
-    }
+                     "from", wire_string(guest->from), "node",
+                     wire_string(guest->to ? guest->to : "?"), "mode", "?", "obstacles", "text",
+                     wire_string(why), "fix", "");
 }
 
 /* What guest.plan says of it, or NULL and why it says nothing. */
 static json_t *try_plan(Drain *drain, const DrainGuest *guest, char **why)
 {
     g_autoptr(GError) failure = NULL;
-    json_t *wish = drain_wish(drain, guest);
-    json_object_set_new(wish, "plan", json_true());
-    g_autoptr(json_t) begun =
-        drain_call(drain, guest->from, "migration.send", wish, NULL, &failure);
-    g_autoptr(json_t) ended =
-        begun ? await_plan(drain, guest, wire_get_string(begun, "task", ""), &failure) : NULL;
-    json_t *result = json_object_get(ended, "result");
-    if (json_is_array(json_object_get(result, "obstacles")))
-        return json_incref(result);
+    g_autoptr(json_t) begun = drain_call(drain, guest->from, "migration.send",
+                                         drain_migration(drain, guest, TRUE), NULL, &failure);
+    g_auto(TaskWatch) watch =
+        drain_watch(drain, guest->from, wire_get_string(begun, "task", ""), PLAN_SECONDS);
+    if (begun && task_await(&watch, PLAN_SECONDS, drain->job, &failure) &&
+        json_is_array(json_object_get(watch.result, "obstacles")))
+        return json_deep_copy(watch.result);
     g_free(*why);
-    *why = g_strdup(failure ? failure->message
-                            : wire_get_string(ended, "error", "it has no plan"));
+    *why = g_strdup(failure ? failure->message : "it has no plan");
     return NULL;
 }
 
@@ -238,101 +142,71 @@ guint drain_count_blocked(const Drain *drain)
     return count;
 }
 
+static const char *first_obstacle(const DrainGuest *guest)
+{
+    return wire_get_string(json_array_get(json_object_get(guest->plan, "obstacles"), 0), "text",
+                           "?");
+}
+
 /* After its last plan. */
 static void settle(DrainGuest *guest)
 {
-    const json_t *first = json_array_get(json_object_get(guest->plan, "obstacles"), 0);
     guest->bytes = (guint64)MAX(wire_get_integer(guest->plan, "disk_bytes", 0), 0);
     if (strcmp(wire_get_string(guest->plan, "mode", ""), "live") == 0)
         guest->bytes += (guint64)MAX(wire_get_integer(guest->plan, "memory_bytes", 0), 0);
-    if (!first)
+    if (!is_blocked(guest))
         return;
     guest->state = DRAIN_FAILED;
     g_free(guest->error);
-    guest->error = g_strdup(wire_get_string(first, "text", "?"));
+    guest->error = g_strdup(first_obstacle(guest));
 }
 
 /* ---- away ---- */
 
-static gint by_load(gconstpointer a, gconstpointer b)
-{
-    const Target *one = *(Target *const *)a, *two = *(Target *const *)b;
-    return one->load < two->load   ? -1
-           : one->load > two->load ? 1
-                                   : strcmp(one->node, two->node);
-}
-
-static void promise(Target *target, const DrainGuest *guest)
-{
-    double memory = wire_get_number(guest->plan, "memory_bytes", 0) / target->memory;
-    double cpu = wire_get_number(guest->object, "cpu", 0) / 100 / target->cpus;
-    target->load += MAX(MAX(memory, cpu), LOAD_OF_ONE);
-}
-
-/* The node that the person chose for it: "vm/100=node2"; or NULL. */
-static const char *place_of(const Drain *drain, const DrainGuest *guest)
-{
-    size_t index;
-    const json_t *place;
-    json_array_foreach(json_object_get(drain->request->params, "places"), index, place)
-    {
-        const char *text = json_string_value(place);
-        size_t length = strlen(guest->id);
-        if (text && strncmp(text, guest->id, length) == 0 && text[length] == '=')
-            return text + length + 1;
-    }
-    return NULL;
-}
-
-/* The target with the least load that has nothing in the way; else what is in the way at the
- * first. */
-static gboolean choose(Drain *drain, DrainGuest *guest, GPtrArray *targets, GError **error)
+/* The best node whose own check finds nothing in the way; else what is in the way at the best.
+ */
+static gboolean plan_best(Drain *drain, DrainGuest *guest, PlacementAnswer placed,
+                          GError **error)
 {
     g_autoptr(json_t) first = NULL;
-    const char *place = place_of(drain, guest);
-    gboolean known = FALSE;
-    g_ptr_array_sort(targets, by_load);
-    for (guint i = 0; i < targets->len; i++) {
-        Target *target = targets->pdata[i];
-        if (place && strcmp(target->node, place) != 0)
-            continue;
-        known = TRUE;
-        if (!plan_one(drain, guest, target->node, error))
+    g_autoptr(GString) passed = g_string_new(NULL);
+    PlacementOption option;
+    for (size_t i = 0; (option = placement_option(json_array_get(placed.nodes, i))).suitable;
+         i++) {
+        if (!plan_one(drain, guest, option.node, error))
             return FALSE;
         if (!is_blocked(guest)) {
-            promise(target, guest);
+            guest->reason =
+                i == 0 ? g_strdup(placed.reason)
+                       : g_strdup_printf("%s is the next best%s", option.node, passed->str);
+            json_object_set_new(guest->plan, "reason", wire_string(guest->reason));
             return TRUE;
         }
-        if (!first)
-            first = json_incref(guest->plan);
+        g_string_append_printf(passed, "; not %s: %s", option.node, first_obstacle(guest));
+        first = first ? first : json_incref(guest->plan);
     }
-    /* A node that takes none: its own refusal is the reason. */
-    if (!known)
-        return plan_one(drain, guest, place, error);
     json_decref(guest->plan);
-    guest->plan = json_incref(first);
+    guest->plan = first ? json_incref(first) : plan_of_failure(guest, placed.reason);
     return TRUE;
 }
 
 static gboolean plan_away(Drain *drain, GError **error)
 {
-    g_autoptr(GPtrArray) targets = find_targets(drain, error);
-    g_autoptr(json_t) list = targets ? ask(drain, drain->own, "guest.list", error) : NULL;
-    size_t index, count = json_array_size(json_object_get(list, "guests"));
-    const json_t *object;
-    if (!list)
-        return FALSE;
-    json_array_foreach(json_object_get(list, "guests"), index, object)
-    {
-        DrainGuest *guest = drain_add(drain, object, drain->own);
+    g_autoptr(json_t) list = ask(drain, drain->own, "guest.list", NULL, error);
+    const json_t *objects = json_object_get(list, "guests");
+    for (size_t i = 0; i < json_array_size(objects); i++)
+        (void)drain_add(drain, json_array_get(objects, i), drain->own);
+    g_autoptr(json_t) answers = list ? place_all(drain, drain->own, error) : NULL;
+    for (guint i = 0; answers && i < drain->guests->len; i++) {
         g_autofree char *doing =
-            g_strdup_printf("planning, %zu of %zu guests", index + 1, count);
+            g_strdup_printf("planning, %u of %u guests", i + 1, drain->guests->len);
         job_progress(drain->job, -1, doing);
-        if (!choose(drain, guest, targets, error))
+        if (!plan_best(drain, drain->guests->pdata[i],
+                       placement_answer(json_array_get(answers, i)), error))
             return FALSE;
-        settle(guest);
+        settle(drain->guests->pdata[i]);
     }
-    return TRUE;
+    return answers != NULL;
 }
 
 /* ---- and back ---- */
@@ -344,7 +218,7 @@ static json_t *list_cluster(Drain *drain, const GPtrArray *names, gboolean *sile
     for (guint i = 0; i < names->len; i++) {
         const char *name = names->pdata[i];
         g_autoptr(GError) failure = NULL;
-        g_autoptr(json_t) list = ask(drain, name, "guest.list", &failure);
+        g_autoptr(json_t) list = ask(drain, name, "guest.list", NULL, &failure);
         if (list) {
             json_object_set(lists, name, json_object_get(list, "guests"));
             continue;
@@ -396,7 +270,7 @@ static gboolean plan_back(Drain *drain, GError **error)
     g_autoptr(GPtrArray) names = wanted ? other_nodes(drain, error) : NULL;
     if (!names)
         return FALSE;
-    g_autoptr(json_t) own = ask(drain, drain->own, "guest.list", error);
+    g_autoptr(json_t) own = ask(drain, drain->own, "guest.list", NULL, error);
     if (!own)
         return FALSE;
     g_autoptr(json_t) lists = list_cluster(drain, names, &silent);
@@ -429,69 +303,49 @@ static gboolean is_silent(Drain *drain, GError **error)
         drain->lost, drain->own);
 }
 
-/* node -> what recovery.look says there of the lost node's guests; those that say nothing get
- * none. */
-static json_t *look_around(Drain *drain, GPtrArray *targets, GError **error)
+static void take_placement(DrainGuest *guest, PlacementAnswer placed)
 {
-    g_autoptr(json_t) looks = json_object();
-    for (guint i = targets->len; i-- > 0;) {
-        const char *node = ((const Target *)targets->pdata[i])->node;
-        g_autoptr(GError) failure = NULL;
-        g_autoptr(json_t) answer =
-            drain_call(drain, node, "recovery.look",
-                       json_pack("{s:o}", "node", wire_string(drain->lost)), NULL, &failure);
-        if (answer) {
-            json_object_set(looks, node, json_object_get(answer, "guests"));
-            continue;
-        }
-        job_log(drain->job, "%s gets none: %s", node, failure->message);
-        if (targets->len == 1) {
-            g_propagate_error(error, g_steal_pointer(&failure));
-            return NULL;
-        }
-        g_ptr_array_remove_index(targets, i);
+    const char *disks = placement_option(json_array_get(placed.nodes, 0)).unreached;
+    gboolean is_all = TRUE; /* else one that reaches them is refused for another reason */
+    for (size_t i = 0; i < json_array_size(placed.nodes); i++) {
+        PlacementOption option = placement_option(json_array_get(placed.nodes, i));
+        is_all = is_all && (option.unreached || g_str_equal(option.node, guest->from));
     }
-    return g_steal_pointer(&looks);
-}
-
-/* The node with the least load that reaches its disks. */
-static void choose_rescuer(DrainGuest *guest, GPtrArray *targets, const json_t *looks)
-{
-    const char *obstacle = NULL, *unreached = NULL;
-    g_ptr_array_sort(targets, by_load);
-    for (guint i = 0; i < targets->len; i++) {
-        Target *target = targets->pdata[i];
-        const json_t *seen = json_object_get(json_object_get(looks, target->node), guest->id);
-        obstacle = wire_get_string(seen, "obstacle", NULL);
-        unreached = wire_get_string(seen, "unreached", unreached);
-        if (!seen || obstacle || json_object_get(seen, "unreached"))
-            continue;
-        guest->to = g_strdup(target->node);
-        promise(target, guest);
+    guest->to = g_strdup(placed.node);
+    guest->reason = g_strdup(placed.reason);
+    if (placed.node)
         return;
-    }
     guest->state = DRAIN_FAILED;
     guest->error =
-        obstacle ? g_strdup(obstacle)
-                 : g_strdup_printf("no other node reaches its disks, %s: restore a backup, or "
-                                   "start %s again",
-                                   unreached ? unreached : "?", guest->from);
+        disks && is_all
+            ? g_strdup_printf("no other node reaches its disks, %s: restore a backup, or "
+                              "start %s again",
+                              disks, guest->from)
+            : g_strdup(placed.reason);
 }
 
 static gboolean plan_recovery(Drain *drain, GError **error)
 {
-    g_autoptr(GPtrArray) targets = is_silent(drain, error) ? find_targets(drain, error) : NULL;
-    g_autoptr(json_t) looks = targets ? look_around(drain, targets, error) : NULL;
+    const RecoveryLookParams params = {.node = drain->lost};
+    g_autoptr(json_t) list =
+        is_silent(drain, error)
+            ? ask(drain, drain->own, "recovery.look", recovery_look_params_json(&params), error)
+            : NULL;
     const char *id;
-    json_t *guest;
-    if (!looks)
-        return FALSE;
-    /* All have one store, so any of them knows all guests. */
-    json_object_foreach(json_object_iter_value(json_object_iter(looks)), id, guest)
+    json_t *object;
+    json_object_foreach(json_object_get(list, "guests"), id, object)
     {
-        choose_rescuer(drain_add(drain, guest, drain->lost), targets, looks);
+        DrainGuest *guest = drain_add(drain, object, drain->lost);
+        guest->error = g_strdup(wire_get_string(object, "obstacle", NULL));
+        guest->state = guest->error ? DRAIN_FAILED : DRAIN_WAITS;
     }
-    return TRUE;
+    g_autoptr(json_t) answers = list ? place_all(drain, drain->lost, error) : NULL;
+    for (guint i = 0, next = 0; answers && i < drain->guests->len; i++) {
+        DrainGuest *guest = drain->guests->pdata[i];
+        if (guest->state == DRAIN_WAITS)
+            take_placement(guest, placement_answer(json_array_get(answers, next++)));
+    }
+    return answers != NULL;
 }
 
 /* ---- the order ---- */
@@ -509,15 +363,15 @@ static gint by_size_down(gconstpointer a, gconstpointer b)
 
 gboolean drain_plan(Drain *drain, GError **error)
 {
-    const char *order = wire_get_string(drain->request->params, "order", "");
+    const char *order = drain->params.order;
     gboolean planned = drain->lost   ? plan_recovery(drain, error)
                        : drain->back ? plan_back(drain, error)
                                      : plan_away(drain, error);
     if (!planned)
         return FALSE;
-    if (strcmp(order, "small-first") == 0)
+    if (g_strcmp0(order, "small-first") == 0)
         g_ptr_array_sort(drain->guests, by_size);
-    else if (strcmp(order, "large-first") == 0)
+    else if (g_strcmp0(order, "large-first") == 0)
         g_ptr_array_sort(drain->guests, by_size_down);
     return TRUE;
 }

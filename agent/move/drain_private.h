@@ -2,6 +2,8 @@
 #pragma once
 
 #include "agent/move/route.h"
+#include "backend/job/await.h"
+#include "backend/wire/params/node.h"
 
 typedef enum {
     DRAIN_WAITS,
@@ -14,12 +16,13 @@ typedef struct {
     json_t *object; /* as guest.list says it, or the list of drained guests */
     const char *id; /* its own */
     char *from, *to;
-    gboolean runs;  /* it ran when the object was written */
-    gboolean taken; /* a lost node's is at `to`, and is started there if it ran */
-    json_t *plan;   /* what guest.plan said; obstacles alone when it could not */
-    guint64 bytes;  /* that the move takes */
-    char *task;     /* of the move */
-    double percent; /* of it */
+    gboolean runs;   /* it ran when the object was written */
+    gboolean taken;  /* a lost node's is at `to`, and is started there if it ran */
+    json_t *plan;    /* what guest.plan said; obstacles alone when it could not */
+    guint64 bytes;   /* that the move takes */
+    char *task;      /* of the move */
+    TaskWatch watch; /* on it */
+    char *reason;    /* why it goes to `to`; may be NULL */
     DrainState state;
     gboolean tried;  /* it was to move; else what stands in its way keeps it */
     gboolean unsure; /* it was asked to move, and the answer was lost */
@@ -34,6 +37,7 @@ typedef struct {
 
 typedef struct {
     const TaskRequest *request;
+    NodeDrainParams params; /* node.undrain has fewer, guest.recover none of them */
     const Job *job;
     const char *own, *state; /* this node; the directory of its state */
     gboolean back;           /* undrain */
@@ -48,8 +52,10 @@ typedef struct {
 /* Calls the agent of a node, this one's too; steals params. See peer_session_call(). */
 json_t *drain_call(Drain *drain, const char *node, const char *method, json_t *params,
                    gboolean *refused, GError **error);
-/* migration.send's for a guest, but for plan. */
-json_t *drain_wish(const Drain *drain, const DrainGuest *guest);
+/* On a task of that node; both strings are borrowed. */
+TaskWatch drain_watch(Drain *drain, const char *node, const char *task, guint patience);
+/* The parameters of migration.send for a guest. */
+json_t *drain_migration(const Drain *drain, const DrainGuest *guest, gboolean plan);
 DrainGuest *drain_add(Drain *drain, const json_t *object, const char *from);
 /* The node whose agent does the guest's task: the one that has it, if that is there. */
 const char *drain_doer(const Drain *drain, const DrainGuest *guest);

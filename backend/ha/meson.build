@@ -1,7 +1,7 @@
 # High availability: the rule and the decisions, pure (SAFETY.md).
 ha_sources = files('lease.c', 'message.c', 'plan.c')
-ha_lib = static_library('ha', ha_sources, include_directories: root_inc, dependencies: glib)
-ha = declare_dependency(link_with: ha_lib, dependencies: glib)
+ha_lib = static_library('ha', ha_sources, include_directories: root_inc, dependencies: placement)
+ha = declare_dependency(link_with: ha_lib, dependencies: placement)
 
 # How other processes ask the keeper.
 keeper = declare_dependency(dependencies: wire,

@@ -4,8 +4,8 @@
  * happen if a node were lost: give it that view.
  *
  * Each node starts its own guests; which are its own, the store says. One node (the one that
- * leads the store) gives the guests of lost nodes to others. Three rules keep a guest from
- * running twice, and SAFETY.md tells why they do:
+ * leads the store) gives the guests of lost nodes to others; to which, placement.h says. Three
+ * rules keep a guest from running twice, and SAFETY.md tells why they do:
  *
  *   - a node starts a guest only after it has claimed it in the store under its present lease;
  *   - a guest is taken from a node only when that held no lease at a moment since the present
@@ -22,6 +22,9 @@
 #pragma once
 
 #include "backend/ha/lease.h"
+#include "backend/placement/placement.h"
+
+G_STATIC_ASSERT(LEASE_NODES_MAX == PLACEMENT_NODES_MAX);
 
 /* A node whose machine goes down on purpose. */
 typedef enum {
@@ -32,22 +35,16 @@ typedef enum {
 
 typedef struct {
     HaAway away;
-    gboolean takes;         /* it is up, quorate, and takes guests */
-    gboolean takes_stopped; /* also those that are not to run; version 0.1.0 does not */
-    gint64 out_at;          /* lease_out_at() */
-    gint64 free; /* bytes of memory; less than 0: its guests may use more than it has */
+    gint64 out_at; /* lease_out_at() */
 } HaNode;
 
 /* The caller fills `to` always: node 0 is one. */
 typedef struct {
-    guint node;       /* whose it is, by the store; LEASE_NODES_MAX: of no voter */
-    guint to;         /* the node that it is on its way to; LEASE_NODES_MAX: none */
-    gint64 known;     /* when this node had read that */
-    gboolean wanted;  /* it is to run */
-    int priority;     /* the higher one goes first */
-    guint64 memory;   /* bytes */
-    guint32 possible; /* bits of the nodes that could run it */
-    guint32 tried;    /* and of those on which it failed to start since it ran last */
+    guint node;   /* whose it is, by the store; LEASE_NODES_MAX: of no voter */
+    guint to;     /* the node that it is on its way to; LEASE_NODES_MAX: none */
+    gint64 known; /* when this node had read that */
+    /* needs.runs: it is to run. needs.here has `node` and `to` at least. */
+    PlacementGuest needs;
     /* of the node's own guests */
     gboolean claimed; /* under the present lease */
     gboolean runs;
@@ -69,8 +66,9 @@ typedef struct {
     gboolean leased;
     gboolean
         unable; /* to get a lease, for want of a watchdog, and nothing is left of the last */
-    guint node_count, guest_count;
-    HaNode nodes[LEASE_NODES_MAX];
+    PlacementCluster cluster;
+    HaNode nodes[LEASE_NODES_MAX]; /* of the same index */
+    guint guest_count;
     const HaGuest *guests;
 } HaView;
 
@@ -84,13 +82,12 @@ typedef enum {
 typedef struct {
     HaActKind kind;
     guint guest, node;
+    Placement placement; /* of HA_PLACE */
 } HaAct;
 
 /* At most one for each guest, the most urgent first; acts has room for guest_count. Returns how
  * many there are. */
 guint ha_plan(const HaView *view, HaAct *acts);
-/* Bits of the nodes that would take it if its own were lost. */
-guint32 ha_guest_options(const HaView *view, const HaGuest *guest);
 /* It could not be started here as often as is borne, and may not try another node or has none
  * left to try. */
 gboolean ha_guest_has_failed(const HaView *view, const HaGuest *guest);

@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """test_ha_states.py - a guest under high availability that is down says why, is tried again with
-pauses, and there is a way on whatever becomes of its node."""
+pauses, and there is a way on whatever becomes of its node. Whoever places a guest names the same node."""
 import json
 
 import lib
 from ha_site import NODES, Site
 from lib import becomes, check, eventually, holds, same, until
+from terminal import Terminal
 
 
 def starts(site, node):
@@ -54,6 +55,39 @@ def retries(lab, site):
     holds("ha ls says why", "did not start", site.run("node1", "ha ls"))
 
 
+def suggestions(lab, site, home, full, roomy):
+    """What is said while home is still there. It has box, under high availability, and plain."""
+    plans = json.loads(site.run(home, f"-o json node drain {home} --plan"))
+    same("a drain plans for the node with the most free memory, and says so", {"box": roomy, "plain": roomy},
+         {plan["name"]: plan["node"] for plan in plans if f"{roomy} has the most free memory" in plan["reason"]})
+    with Terminal(home, size=(120, 30)) as console, lib.proves("the console names the same node, and creates there"):
+        console.shows("3/3 nodes")
+        console.go("2", "^ Guests", "plain")
+        console.type("/", "plain", "Enter")
+        console.lacks("large")
+        console.go("m", "Where shall", f"{roomy} has the most free memory")
+        console.go("Enter", f"Migrate to {roomy}")
+        console.escape()
+        console.go("+", f"Create a guest: {roomy}", f"{roomy} has the most free memory")
+    site.run(full, f"storage add scarce dir --path /srv/local/scarce --nodes {full}")
+    becomes("a new guest goes where its storage is", full,
+            lambda: site.call(home, "guest.place_new", storage="scarce").get("node"))
+
+
+def hardware(lab, site, home):
+    lab.sh("""echo "<domain type='qemu'><name>picky</name><memory>65536</memory><os><type>hvm</type></os>
+        <cpu mode='custom' check='partial'><model fallback='forbid'>Skylake-Server</model></cpu><devices>
+        <interface type='bridge'><source bridge='nowhere'/></interface>
+        <hostdev mode='subsystem' type='pci'><source><address domain='0' bus='0x7f' slot='0x1e' function='7'/></source>
+        </hostdev></devices></domain>" | virsh define /dev/stdin""", node=home)
+    until(lambda: site.attempt(home, "guest show picky").returncode == 0, "the VM is known")
+    warning = site.call(home, "ha.add", guest="picky")["warning"]
+    for words in ("could start on no other node", "the bridge nowhere", "the CPU", "0000:7f:1e.7"):
+        holds("nodes say what they lack for a VM: " + words, words, warning)
+    site.run(home, "ha remove picky")
+    lab.run("virsh", "undefine", "picky", node=home)
+
+
 def stopped_on_lost_node(lab, site):
     lab.sh("sed -i /bin.false/d /var/lib/lxc/box/config", node=(home := site.row("box")["node"]))
     asker = next(node for node in NODES if node != home)
@@ -62,6 +96,10 @@ def stopped_on_lost_node(lab, site):
     site.run(asker, f"guest create ct large {site.container} --memory 20G --start")
     site.run(home, "guest stop box")
     until(lambda: not site.row("box", asker)["wanted"], "it is not to run")
+    roomy = next(node for node in NODES if node not in (home, asker))
+    site.run(home, f"guest create ct plain {site.container} --memory 4G --start")
+    suggestions(lab, site, home, asker, roomy)
+    hardware(lab, site, home)
     site.run(home, "guest create ct local " + site.container.replace("common", "local") + " --start")
     site.run(home, "ha add local")
     site.state_becomes("a guest on local storage is unprotected", "local", "unprotected", "does not reach", asker)
@@ -69,6 +107,13 @@ def stopped_on_lost_node(lab, site):
     until(lambda: site.row("box", asker)["node"] != home, "box is given away")
     there = site.row("box", asker)["node"]
     check("the memory of guests without high availability counts", there != asker, there)
+    holds("the failover's event says why", f"{roomy} has the most free memory",
+          json.dumps([site.call(node, "event.list") for node in (asker, roomy)]))
+    holds("a recovery names the same node", f"plain is on {roomy}",
+          site.attempt(asker, f"guest recover {home} --confirm {home}").stdout)
+    task = next(task for task in site.call(asker, "task.list")["tasks"] if task["method"] == "guest.recover")
+    holds("and its log says why", f"{roomy} has the most free memory",
+          site.attempt(asker, f"task log {task['id']}").stdout)
     becomes("a stopped guest of a lost node is moved, and stays stopped", "STOPPED",
             lambda: lab.lxc_state("box", node=there))
     check("it starts there", eventually(lambda: site.attempt(there, "guest start box").returncode == 0))

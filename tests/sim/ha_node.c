@@ -275,6 +275,11 @@ static void do_act(HaWorld *world, guint node, const HaAct *act)
     write_claim(world, node, act->guest, claim_for(machine, node, act));
 }
 
+static guint32 bit_of(guint place)
+{
+    return place < LEASE_NODES_MAX ? 1U << place : 0;
+}
+
 static gboolean fill_view(HaWorld *world, guint node, HaView *view, HaGuest *guests)
 {
     const Machine *machine = &world->nodes[node];
@@ -284,18 +289,20 @@ static gboolean fill_view(HaWorld *world, guint node, HaView *view, HaGuest *gue
                      .manages = ha_world_is_quorate(world, node),
                      .leased = machine->keeper_runs && lease_is_held(&machine->lease, now),
                      .unable = machine->lacks_watchdog && machine->keeper_runs,
-                     .node_count = machine->lease.voters.count,
+                     .cluster.count = machine->lease.voters.count,
                      .guest_count = HA_GUESTS,
                      .guests = guests};
-    for (guint place = 0; place < view->node_count; place++) {
+    for (guint place = 0; place < view->cluster.count; place++) {
         guint other = node_at(machine->members, place);
         view->nodes[place].away = machine->away[other];
-        view->nodes[place].takes =
-            machine->away[other] == HA_STAYS && ha_world_hears(world, node, other) &&
-            world->nodes[other].state == MACHINE_ON && !world->nodes[other].lacks_watchdog;
-        view->nodes[place].takes_stopped = !world->nodes[other].is_old;
         view->nodes[place].out_at = lease_out_at(&machine->lease, place);
-        view->nodes[place].free = 1 + random_below(&world->random, 1000);
+        view->cluster.nodes[place] = (PlacementNode){
+            .lost =
+                !ha_world_hears(world, node, other) || world->nodes[other].state != MACHINE_ON,
+            .leaving = machine->away[other] != HA_STAYS,
+            .ha_trouble = world->nodes[other].lacks_watchdog ? "no watchdog" : NULL,
+            .ha_only_running = world->nodes[other].is_old,
+            .memory = 1 + random_below(&world->random, 1000)};
     }
     for (guint guest = 0; guest < HA_GUESTS; guest++) {
         const Place *place = &machine->guests[guest];
@@ -303,9 +310,10 @@ static gboolean fill_view(HaWorld *world, guint node, HaView *view, HaGuest *gue
             (HaGuest){.node = place_of(machine->members, place->claim.node),
                       .to = place_of(machine->members, place->claim.to),
                       .known = place->known,
-                      .wanted = place->claim.wanted,
-                      .memory = 1,
-                      .possible = G_MAXUINT32,
+                      .needs = {.number = (int)guest,
+                                .ha = TRUE,
+                                .runs = place->claim.wanted,
+                                .memory = 1},
                       .claimed = place->session == machine->lease.session && place->session > 0,
                       .runs = place->runs,
                       .gone = place->gone,
@@ -315,15 +323,11 @@ static gboolean fill_view(HaWorld *world, guint node, HaView *view, HaGuest *gue
                       .restarts = 1,
                       .moved = place->moved,
                       .moves = 1000};
+        guests[guest].needs.here = bit_of(guests[guest].node) | bit_of(guests[guest].to);
         needs = needs || place->runs || guests[guest].to == view->own ||
                 guests[guest].node == view->own;
     }
     return needs && !machine->lacks_watchdog;
-}
-
-static guint32 bit_of(guint place)
-{
-    return place < LEASE_NODES_MAX ? 1U << place : 0;
 }
 
 static void tell_keeper(HaWorld *world, guint node, gboolean needs, const HaGuest *guests)
@@ -331,7 +335,7 @@ static void tell_keeper(HaWorld *world, guint node, gboolean needs, const HaGues
     guint32 nodes = 0;
     const Machine *machine = &world->nodes[node];
     for (guint guest = 0; guest < HA_GUESTS; guest++)
-        nodes |= bit_of(guests[guest].node) | bit_of(guests[guest].to);
+        nodes |= guests[guest].needs.here;
     if (!machine->keeper_runs)
         return;
     step(world, node, (LeaseEvent){.kind = LEASE_NEED, .need = needs});

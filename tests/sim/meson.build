@@ -22,7 +22,7 @@ endforeach
 ha_sim_sources = files('ha.c', 'ha_away.c', 'ha_node.c', 'ha_world.c', 'random.c')
 ha_sim = executable('ha', ha_sim_sources, include_directories: root_inc, dependencies: ha)
 ha_sim_faults = executable('ha-faults', ha_sim_sources, ha_sources, c_args: '-DHA_MUTANTS',
-  include_directories: root_inc, dependencies: glib)
+  include_directories: root_inc, dependencies: placement)
 
 test('ha', ha_sim, args: ['--events', '100000', '--nodes', '5'], suite: ['unit', 'sim'], timeout: 300)
 test('ha-million', ha_sim, args: ['--events', '1000000', '--seed', '1000'], suite: 'sim', timeout: 600)

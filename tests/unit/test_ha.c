@@ -11,9 +11,9 @@
 static HaView three_nodes(const HaGuest *guest)
 {
     HaView view = {
-        .manages = TRUE, .leased = TRUE, .node_count = 3, .guest_count = 1, .guests = guest};
-    for (guint i = 0; i < view.node_count; i++)
-        view.nodes[i] = (HaNode){.takes = TRUE, .takes_stopped = TRUE, .free = (gint64)i + 1};
+        .manages = TRUE, .leased = TRUE, .cluster.count = 3, .guest_count = 1, .guests = guest};
+    for (guint i = 0; i < view.cluster.count; i++)
+        view.cluster.nodes[i].memory = (gint64)i + 1;
     return view;
 }
 
@@ -21,8 +21,7 @@ static HaGuest guest_of(guint node)
 {
     return (HaGuest){.node = node,
                      .to = LEASE_NODES_MAX,
-                     .wanted = TRUE,
-                     .possible = G_MAXUINT32,
+                     .needs = {.ha = TRUE, .runs = TRUE, .here = 1U << node},
                      .claimed = TRUE,
                      .moves = 3};
 }
@@ -40,9 +39,9 @@ static void test_retries_try_each_node_once(void)
     HaView view = three_nodes(&guest);
     guest.failures = 1;
     g_assert_cmpint(placed_on(&view), ==, 2);
-    guest.tried = 1U << 2;
+    guest.needs.tried = 1U << 2;
     g_assert_cmpint(placed_on(&view), ==, 1);
-    guest.tried |= 1U << 1;
+    guest.needs.tried |= 1U << 1;
     g_assert_cmpint(placed_on(&view), ==, -1);
     g_assert_true(ha_guest_has_failed(&view, &guest));
 }
@@ -72,8 +71,8 @@ static void test_least_overcommitted_node(void)
     HaGuest guest = guest_of(1);
     HaView view = three_nodes(&guest);
     view.nodes[1].out_at = LEASE_S(10);
-    view.nodes[0].free = -500;
-    view.nodes[2].free = -100;
+    view.cluster.nodes[0].running = 500;
+    view.cluster.nodes[2].running = 100;
     g_assert_cmpint(placed_on(&view), ==, 2);
 }
 
@@ -81,9 +80,9 @@ static void test_stopped_guest_avoids_old_nodes(void)
 {
     HaGuest guest = guest_of(1);
     HaView view = three_nodes(&guest);
-    guest.wanted = FALSE;
+    guest.needs.runs = FALSE;
     view.nodes[1].out_at = LEASE_S(10);
-    view.nodes[2].takes_stopped = FALSE;
+    view.cluster.nodes[2].ha_only_running = TRUE;
     g_assert_cmpint(placed_on(&view), ==, 0);
 }
 

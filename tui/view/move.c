@@ -1,23 +1,37 @@
-/* Guests to another node: the choice of the node, from what each offers. A node that is
- * drained chooses by itself. */
+/* Guests to another node: the choice of the node, in the order of the cluster's placement. A
+ * node that is drained chooses by itself. */
 #include "tui/app/console_private.h"
 
+#include "backend/placement/answer.h"
+#include "backend/wire/params/guest.h"
+#include "backend/wire/version.h"
 #include "tui/model/units.h"
 
-#include <math.h>
-#include <string.h>
+enum { NODE_SECONDS = 5, DEADLINE = 10000 /* ms */ };
 
 typedef struct {
     Console *console;
     const Action *action;
     GArray *subjects; /* Subject of the guests that may move */
+    char *title;
+    Overlay *waiting; /* takes the keys until the cluster has answered */
+    Ask *ask;
+    bool accepts;   /* Enter was pressed meanwhile */
+    json_t *placed; /* the PlacementAnswer for the first guest; NULL: there is none */
 } Choice;
 
-static void choice_free(gpointer user)
+static void choice_clear(gpointer user)
 {
     Choice *choice = user;
+    ask_drop(&choice->ask);
     g_array_unref(choice->subjects);
-    g_free(choice);
+    json_decref(choice->placed);
+    g_free(choice->title);
+}
+
+static void choice_release(gpointer user)
+{
+    g_rc_box_release_full(user, choice_clear);
 }
 
 /* The node that the first guest is on; NULL when it is gone. */
@@ -59,50 +73,55 @@ static char *refusal_of(const Choice *choice, const ModelNode *node)
     return node->quorate == FALSE ? g_strdup("it is not quorate") : NULL;
 }
 
-static double free_memory(const ModelNode *node)
-{
-    double left = (double)node->mem_total - (double)node->mem_used;
-    return isnan(left) ? -1 : left;
-}
-
-static char *describe_node(const ModelNode *node)
+static char *describe_node(const ModelNode *node, PlacementOption option)
 {
     char left[32], all[32];
-    if (free_memory(node) < 0)
-        return g_strdup_printf("%d guests", MAX(node->guests, 0));
-    units_bytes(free_memory(node), left, sizeof left);
-    units_bytes(node->mem_total, all, sizeof all);
-    return g_strdup_printf("%s of %s free   %d guests", left, all, MAX(node->guests, 0));
+    GString *text = g_string_new(NULL);
+    units_bytes((double)MAX(option.free, 0), left, sizeof left);
+    units_bytes((double)option.memory, all, sizeof all);
+    if (option.memory)
+        g_string_printf(text, "%s of %s free   ", left, all);
+    g_string_append_printf(text, "%d guests", MAX(node->guests, 0));
+    if (option.objection && *option.objection)
+        g_string_append_printf(text, "   %s", option.objection);
+    return g_string_free(text, FALSE);
 }
 
-static gint by_room(gconstpointer a, gconstpointer b)
+/* Its place among the options; behind them when the cluster has said nothing of it. */
+static size_t rank_of(const json_t *options, const ModelNode *node)
 {
-    const ModelNode *one = *(ModelNode *const *)a, *two = *(ModelNode *const *)b;
-    double more = free_memory(two) - free_memory(one);
-    return more > 0 ? 1 : more < 0 ? -1 : g_strcmp0(one->name, two->name);
+    size_t rank = 0;
+    while (rank < json_array_size(options) &&
+           g_strcmp0(placement_option(json_array_get(options, rank)).node, node->name) != 0)
+        rank++;
+    return rank;
 }
 
-/* Those that could take them first, by their free memory. */
+static gint by_rank(gconstpointer a, gconstpointer b)
+{
+    const PickerItem *one = *(PickerItem *const *)a, *two = *(PickerItem *const *)b;
+    int refused = (one->refusal != NULL) - (two->refusal != NULL);
+    return refused ? refused : GPOINTER_TO_INT(one->data) - GPOINTER_TO_INT(two->data);
+}
+
+/* A person may choose a node that the cluster would not: the plan then says what is in the way.
+ */
 static GPtrArray *node_items(const char *typed, gpointer user)
 {
     const Choice *choice = user;
-    const GPtrArray *all = model_objects(console_model(choice->console), OBJECT_NODE);
-    g_autoptr(GPtrArray) nodes = g_ptr_array_new();
+    const GPtrArray *nodes = model_objects(console_model(choice->console), OBJECT_NODE);
+    const json_t *options = placement_answer(choice->placed).nodes;
     GPtrArray *items = picker_items_new();
-    for (guint i = 0; i < all->len; i++)
-        g_ptr_array_add(nodes, all->pdata[i]);
-    g_ptr_array_sort(nodes, by_room);
-    for (int pass = 0; pass < 2; pass++) {
-        for (guint i = 0; i < nodes->len; i++) {
-            const ModelNode *node = nodes->pdata[i];
-            g_autofree char *why = refusal_of(choice, node);
-            if ((why != NULL) != (pass == 1))
-                continue;
-            g_autofree char *note = describe_node(node);
-            PickerItem *item = picker_add(items, (int)node->base.node, node->name, note);
-            item->refusal = g_steal_pointer(&why);
-        }
+    for (guint i = 0; i < nodes->len; i++) {
+        const ModelNode *node = nodes->pdata[i];
+        size_t rank = rank_of(options, node);
+        g_autofree char *note =
+            describe_node(node, placement_option(json_array_get(options, rank)));
+        PickerItem *item = picker_add(items, (int)node->base.node, node->name, note);
+        item->refusal = refusal_of(choice, node);
+        item->data = GSIZE_TO_POINTER(rank);
     }
+    g_ptr_array_sort(items, by_rank);
     return items;
 }
 
@@ -118,6 +137,70 @@ static bool node_picked(PickerWhat what, const PickerItem *item, gpointer user)
     }
     console_plan_move(console, choice->action, choice->subjects, item->label);
     return true;
+}
+
+static Overlay *push_picker(Choice *choice, PickerSetup setup)
+{
+    setup.user = g_rc_box_acquire(choice);
+    setup.free_user = choice_release;
+    Overlay *picker = picker_new(&setup);
+    console_push(choice->console, picker);
+    return picker;
+}
+
+static void on_placed(const json_t *result, const GError *error, gpointer user)
+{
+    Choice *choice = user;
+    Console *console = choice->console;
+    choice->ask = NULL;
+    if (!console->screen) /* the console is going down */
+        return;
+    choice->placed = json_deep_copy(json_array_get(json_object_get(result, "guests"), 0));
+    const PlacementAnswer placed = placement_answer(choice->placed);
+    if (choice->accepts && placed.node)
+        console_plan_move(console, choice->action, choice->subjects, placed.node);
+    else
+        (void)push_picker(
+            choice,
+            (PickerSetup){.title = choice->title, .items = node_items, .picked = node_picked});
+    if (error)
+        console_say(console, ROLE_WARNING, "No node is suggested: %s", error->message);
+    else
+        console_say(console, placed.node ? ROLE_TEXT : ROLE_WARNING, "%s: %s", placed.guest,
+                    placed.reason);
+    console_remove(console, choice->waiting);
+}
+
+static GPtrArray *waiting_items(const char *typed, gpointer user)
+{
+    GPtrArray *items = picker_items_new();
+    (void)picker_add(items, 0, "the node that the cluster suggests", NULL);
+    return items;
+}
+
+static bool waiting_picked(PickerWhat what, const PickerItem *item, gpointer user)
+{
+    ((Choice *)user)->accepts = what == PICKER_CHOSEN;
+    return what != PICKER_CHOSEN;
+}
+
+/* Any node of the cluster gives the same answer, but one of an older release gives none. */
+static void ask_cluster(Choice *choice, const ModelNode *source)
+{
+    const GPtrArray *nodes = model_objects(console_model(choice->console), OBJECT_NODE);
+    const ModelNode *asked = source;
+    for (guint i = 0; i < nodes->len && wire_version_is_older(asked->agent); i++) {
+        g_autofree char *refusal = refusal_of(choice, nodes->pdata[i]);
+        asked = refusal ? asked : nodes->pdata[i];
+    }
+    g_autoptr(json_t) ids = json_pack("[s]", g_array_index(choice->subjects, Subject, 0).id);
+    const GuestPlaceParams params = {
+        .from = source->name, .guests = wire_strings(ids), .timeout = NODE_SECONDS};
+    choice->waiting = push_picker(choice, (PickerSetup){.title = "Asking the nodes",
+                                                        .items = waiting_items,
+                                                        .picked = waiting_picked});
+    choice->ask = cluster_ask(console_cluster(choice->console), asked->base.node, "guest.place",
+                              guest_place_params_json(&params), DEADLINE, on_placed, choice);
 }
 
 /* Nodes are chosen already, and where each guest goes is for the node to say. */
@@ -162,16 +245,13 @@ void console_move(Console *console, const Action *action, GPtrArray *targets)
         g_array_unref(subjects);
         return;
     }
-    g_autofree char *title =
-        subjects->len == 1 ? g_strdup_printf("Where shall %s %s go", model_object_id(last),
-                                             model_object_name(model, last))
-                           : g_strdup_printf("Where shall %u guests go", subjects->len);
-    Choice *choice = g_new(Choice, 1);
-    *choice = (Choice){console, action, subjects};
-    PickerSetup setup = {.title = title,
-                         .items = node_items,
-                         .picked = node_picked,
-                         .user = choice,
-                         .free_user = choice_free};
-    console_push(console, picker_new(&setup));
+    char *title = subjects->len == 1
+                      ? g_strdup_printf("Where shall %s %s go", model_object_id(last),
+                                        model_object_name(model, last))
+                      : g_strdup_printf("Where shall %u guests go", subjects->len);
+    Choice *choice = g_rc_box_new0(Choice);
+    *choice =
+        (Choice){.console = console, .action = action, .subjects = subjects, .title = title};
+    ask_cluster(choice, source_of(choice));
+    choice_release(choice);
 }

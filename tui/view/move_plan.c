@@ -170,6 +170,13 @@ static void put_end(Page *page, const MovePlan *plan)
             "There is no guest to move; the node's maintenance begins or ends all the same.");
     for (guint i = 0; i < nodes->len; i++)
         put_memory(page, plan, nodes->pdata[i]);
+    for (guint i = 0; i < plan->rows->len; i++) {
+        const Row *row = plan->rows->pdata[i];
+        const char *reason = wire_get_string(row->plan, "reason", NULL);
+        g_autofree char *line = g_strconcat(row->title, ": ", reason, NULL);
+        if (reason)
+            page_line(page, ROLE_DIM, line);
+    }
 }
 
 static void show(MovePlan *plan)

@@ -1,4 +1,4 @@
-/* Methods: high availability. */
+/* Methods: high availability, and the choice of a node for a guest. */
 #include "backend/wire/methods/table.h"
 
 static const WireParameter add_parameters[] = {
@@ -46,7 +46,39 @@ static const WireParameter start_parameters[] = {{"number", WIRE_TYPE_INTEGER, t
                                                   .help = "the guest's number"},
                                                  END_OF_PARAMETERS};
 
+static const WireParameter place_parameters[] = {
+    {"from", WIRE_TYPE_STRING, true, 1, 63, .names = WIRE_NAMES_NODE,
+     .help = "the node that the guests leave, or that was lost"},
+    {"guests", WIRE_TYPE_STRINGS, true, 1, 65536, .help = "the guests' ids, e.g. vm/100"},
+    {"targets", WIRE_TYPE_STRINGS, false, 1, 31,
+     .help = "the nodes that may receive guests; default: all that are not in maintenance"},
+    {"places", WIRE_TYPE_STRINGS, false, 1, 4096,
+     .help = "targets for specific guests, e.g. vm/100=node2"},
+    {"timeout", WIRE_TYPE_INTEGER, false, 1, 50, .unit = "s",
+     .help = "how long to wait for each node's answer; default: 30"},
+    END_OF_PARAMETERS};
+
+static const WireParameter place_new_parameters[] = {
+    {"type", WIRE_TYPE_STRING, false, .choices = "vm|ct",
+     .help = "the guest's type; default: vm"},
+    {"memory", WIRE_TYPE_BYTES, false, 0, G_GINT64_CONSTANT(1) << 50,
+     .help = "the guest's memory size"},
+    {"storage", WIRE_TYPE_STRING, false, 1, 64, .help = "the storage for its disks"},
+    {"bridge", WIRE_TYPE_STRING, false, 1, 64, .help = "the bridge for its NIC"},
+    {"image", WIRE_TYPE_STRING, false, 1, 1024, .help = "the disk image that it is made from"},
+    {"iso", WIRE_TYPE_STRING, false, 1, 1024, .help = "the ISO image for its CD drive"},
+    {"template", WIRE_TYPE_STRING, false, 1, 1024, .help = "the template that it is made from"},
+    END_OF_PARAMETERS};
+
 const WireMethod wire_methods_ha[] = {
+    READ_STORE(
+        "guest.place", place_parameters,
+        "tells to which nodes a failover, a drain or a recovery would send guests, and why",
+        "guests, each with node (absent if none can take it), reason, and nodes: all members, "
+        "the best first, with suitable, objection, unreached, memory and free"),
+    READ_STORE("guest.place_new", place_new_parameters,
+               "tells on which node the cluster would create a guest, and why",
+               "node, reason and nodes, as guest.place has them for each guest"),
     READ_STORE(
         "ha.list", NULL, "the guests under high availability, of all nodes",
         "guests, each with its state (protected, unprotected, recovering, failed or unknown) "

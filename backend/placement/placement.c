@@ -1,0 +1,185 @@
+#include "backend/placement/placement.h"
+
+enum { NAMED_MAX = 8 /* nodes in one explanation */ };
+
+/* ---- the choice ---- */
+
+static PlacementVerdict judge_gaps(const PlacementGuest *guest, guint index)
+{
+    const PlacementGaps *gaps = &guest->gaps[index];
+    gboolean copies = guest->purpose == PLACEMENT_MIGRATION;
+    gboolean attended = copies || guest->purpose == PLACEMENT_RECOVERY;
+    if ((gaps->disks && !copies) || (gaps->others && !attended))
+        return PLACEMENT_LACKS;
+    if (gaps->others)
+        return PLACEMENT_INCOMPLETE;
+    if (guest->tried & 1U << index)
+        return PLACEMENT_TRIED;
+    return gaps->unknown ? PLACEMENT_UNKNOWN : gaps->disks ? PLACEMENT_COPIES : PLACEMENT_FITS;
+}
+
+static PlacementVerdict judge(const PlacementNode *node, const PlacementGuest *guest,
+                              guint index)
+{
+    if (guest->here & 1U << index || (guest->named && !(guest->named & 1U << index)))
+        return PLACEMENT_EXCLUDED;
+    if (guest->gaps[index].namesake)
+        return PLACEMENT_NAMESAKE;
+    if (node->lost)
+        return PLACEMENT_LOST;
+    if (node->silence)
+        return PLACEMENT_SILENT;
+    if (node->leaving)
+        return PLACEMENT_LEAVING;
+    if (node->ha_trouble && guest->ha)
+        return PLACEMENT_HA_TROUBLE;
+    if (node->maintenance && !guest->named)
+        return PLACEMENT_MAINTENANCE;
+    if (node->ha_only_running && guest->purpose == PLACEMENT_FAILOVER && !guest->runs)
+        return PLACEMENT_ONLY_RUNNING;
+    return judge_gaps(guest, index);
+}
+
+static gboolean is_better(const PlacementRank *rank, const PlacementRank *than)
+{
+    return rank->verdict != than->verdict ? rank->verdict < than->verdict
+                                          : rank->free > than->free;
+}
+
+Placement placement_choose(const PlacementCluster *cluster, const PlacementGuest *guest)
+{
+    Placement placement = {0};
+    for (guint index = 0; index < cluster->count; index++) {
+        const PlacementNode *node = &cluster->nodes[index];
+        PlacementRank rank = {index, judge(node, guest, index),
+                              node->memory - node->running - (guest->runs ? 0 : node->stopped)};
+        guint at = index;
+        for (; at > 0 && is_better(&rank, &placement.ranks[at - 1]); at--)
+            placement.ranks[at] = placement.ranks[at - 1];
+        placement.ranks[at] = rank;
+        placement.suitable |= rank.verdict < PLACEMENT_LACKS ? 1U << index : 0;
+    }
+    placement.node = placement.suitable ? placement.ranks[0].node : PLACEMENT_NONE;
+    return placement;
+}
+
+void placement_assign(PlacementCluster *cluster, const PlacementGuest *guest, guint node)
+{
+    *(guest->runs ? &cluster->nodes[node].running : &cluster->nodes[node].stopped) +=
+        guest->memory;
+}
+
+int placement_compare(const PlacementGuest *first, const PlacementGuest *second)
+{
+    if (first->priority != second->priority)
+        return first->priority > second->priority ? -1 : 1;
+    if (first->memory != second->memory)
+        return first->memory > second->memory ? -1 : 1;
+    return (first->number > second->number) - (first->number < second->number);
+}
+
+/* ---- in words ---- */
+
+char *placement_objection(const PlacementCluster *cluster, const PlacementGuest *guest,
+                          const PlacementRank *rank)
+{
+    static const char *const plain[] = {
+        [PLACEMENT_FITS] = "",
+        [PLACEMENT_COPIES] = "needs a copy of the disks",
+        [PLACEMENT_UNKNOWN] = "could not tell whether it has what the guest needs",
+        [PLACEMENT_TRIED] = "has failed to start the guest",
+        [PLACEMENT_ONLY_RUNNING] = "takes no stopped guests until it is upgraded",
+        [PLACEMENT_MAINTENANCE] = "is in maintenance",
+        [PLACEMENT_LEAVING] = "is going down",
+        [PLACEMENT_LOST] = "is not seen"};
+    const PlacementNode *node = &cluster->nodes[rank->node];
+    const PlacementGaps *gaps = &guest->gaps[rank->node];
+    switch (rank->verdict) {
+    case PLACEMENT_INCOMPLETE:
+    case PLACEMENT_LACKS:
+        if (gaps->disks && gaps->others && rank->verdict == PLACEMENT_LACKS)
+            return g_strdup_printf("does not reach %s, and lacks %s", gaps->disks,
+                                   gaps->others);
+        return gaps->others ? g_strdup_printf("lacks %s", gaps->others)
+                            : g_strdup_printf("does not reach %s", gaps->disks);
+    case PLACEMENT_NAMESAKE:
+        return g_strdup_printf("has another %s, %s", guest->name, gaps->namesake);
+    case PLACEMENT_HA_TROUBLE:
+        return g_strdup_printf("can't run guests under high availability: %s",
+                               node->ha_trouble);
+    case PLACEMENT_SILENT:
+        return g_strdup_printf("does not answer: %s", node->silence);
+    case PLACEMENT_EXCLUDED:
+        return g_strdup(guest->here & 1U << rank->node ? "has the guest" : "was not named");
+    default:
+        return g_strdup(plain[rank->verdict]);
+    }
+}
+
+/* Of the nodes whose verdict is that one or worse. Frees the text, and returns its string. */
+static char *add_objections(GString *text, const PlacementCluster *cluster,
+                            const PlacementGuest *guest, const Placement *placement,
+                            PlacementVerdict from)
+{
+    guint count = 0;
+    for (guint i = 0; i < cluster->count; i++) {
+        const PlacementRank *rank = &placement->ranks[i];
+        if (rank->verdict < from || rank->verdict == PLACEMENT_EXCLUDED || count++ >= NAMED_MAX)
+            continue;
+        g_autofree char *objection = placement_objection(cluster, guest, rank);
+        g_string_append_printf(text, "%s%s %s", text->len ? "; " : "",
+                               cluster->nodes[rank->node].name, objection);
+    }
+    if (count > NAMED_MAX)
+        g_string_append_printf(text, "; and %u more", count - NAMED_MAX);
+    return g_string_free(text, FALSE);
+}
+
+char *placement_refusals(const PlacementCluster *cluster, const PlacementGuest *guest,
+                         const Placement *placement)
+{
+    return add_objections(g_string_new(NULL), cluster, guest, placement, PLACEMENT_LACKS);
+}
+
+static void add_memory(GString *text, const PlacementCluster *cluster,
+                       const PlacementGuest *guest, const PlacementRank *best)
+{
+    gboolean competes = cluster->count > 1 && best[1].verdict == best->verdict;
+    g_autofree char *size =
+        g_format_size_full((guint64)ABS(best->free), G_FORMAT_SIZE_IEC_UNITS);
+    g_autofree char *needed =
+        g_format_size_full((guint64)guest->memory, G_FORMAT_SIZE_IEC_UNITS);
+    if (best->free < 0)
+        g_string_append_printf(text, " is %sovercommitted (%s", competes ? "the least " : "",
+                               size);
+    else
+        g_string_append_printf(text, " has %sfree memory (%s", competes ? "the most " : "",
+                               size);
+    if (!guest->runs && cluster->nodes[best->node].stopped)
+        g_string_append(text, " if all its guests run");
+    if (best->free >= 0 && best->free < guest->memory)
+        g_string_append_printf(text, ", less than the guest's %s", needed);
+    g_string_append_c(text, ')');
+}
+
+char *placement_explain(const PlacementCluster *cluster, const PlacementGuest *guest,
+                        const Placement *placement)
+{
+    const PlacementRank *best = &placement->ranks[0];
+    if (placement->node == PLACEMENT_NONE) {
+        g_autofree char *refusals = placement_refusals(cluster, guest, placement);
+        return g_strdup_printf("no %snode can take it%s%s", guest->here ? "other " : "",
+                               *refusals ? ": " : "", refusals);
+    }
+    GString *text = g_string_new(cluster->nodes[best->node].name);
+    g_autofree char *objection = placement_objection(cluster, guest, best);
+    if (guest->named == 1U << best->node)
+        g_string_append(text, " was named");
+    else if (cluster->nodes[best->node].memory)
+        add_memory(text, cluster, guest, best);
+    else
+        g_string_append(text, " can take it");
+    if (*objection)
+        g_string_append_printf(text, ", but %s", objection);
+    return add_objections(text, cluster, guest, placement, best->verdict + 1);
+}

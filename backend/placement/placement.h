@@ -1,0 +1,107 @@
+/* placement/placement - which node a guest goes to, and why.
+ *
+ * The one rule for failover, drain, recovery, creation and the console's suggestion. Each node
+ * gets a verdict; the best verdict wins, then the most free memory, then the lowest index. Too
+ * little memory refuses nobody: guests seldom use all of theirs. A new rule is a verdict.
+ *
+ * Pure. agent/ha/placement.c gathers the facts. A fact that is zero or NULL speaks against no
+ * node, so one of an older release, which tells less, is never ruled out for that. Strings are
+ * borrowed, sizes are bytes, and sets of nodes are bits by index.
+ */
+#pragma once
+
+#include <glib.h>
+
+#define PLACEMENT_NODES_MAX 32
+#define PLACEMENT_NONE      PLACEMENT_NODES_MAX
+
+typedef struct {
+    const char *name;
+    gboolean lost, leaving, maintenance;
+    const char *silence;      /* why its agent did not answer */
+    const char *ha_trouble;   /* why it can't run guests under high availability: no watchdog */
+    gboolean ha_only_running; /* a failover may give it no stopped guest: version 0.1.0 */
+    gint64 memory;
+    gint64 running, stopped; /* the memory of its guests that are to run, and of the others */
+} PlacementNode;
+
+typedef struct {
+    guint count;
+    PlacementNode nodes[PLACEMENT_NODES_MAX];
+} PlacementCluster;
+
+/* What a node lacks for a guest, as lists for people. */
+typedef struct {
+    const char *disks;    /* that it does not reach */
+    const char *others;   /* media, bridges, a CPU, devices */
+    const char *namesake; /* the id of another guest that has this one's path there */
+    gboolean unknown;     /* it was asked, and could not tell */
+} PlacementGaps;
+
+/* Decides which gaps refuse a node. The others only put it behind the nodes without them. */
+typedef enum {
+    PLACEMENT_FAILOVER,  /* all */
+    PLACEMENT_CREATION,  /* all */
+    PLACEMENT_RECOVERY,  /* disks and namesakes: a person is there to fix the rest */
+    PLACEMENT_MIGRATION, /* namesakes: it may copy, and its own check has the last word */
+} PlacementPurpose;
+
+typedef struct {
+    const char *name;
+    int number, priority;
+    PlacementPurpose purpose;
+    gboolean ha;   /* it is under high availability */
+    gboolean runs; /* else it goes where most memory is free if all guests run */
+    gint64 memory;
+    guint32 here;  /* where it is, or is migrating to */
+    guint32 named; /* a person allows only these, in maintenance too; 0: any */
+    guint32 tried; /* its start has failed there */
+    PlacementGaps gaps[PLACEMENT_NODES_MAX];
+} PlacementGuest;
+
+/* From best to worst. */
+typedef enum {
+    PLACEMENT_FITS,
+    PLACEMENT_COPIES,
+    PLACEMENT_UNKNOWN,
+    PLACEMENT_TRIED,
+    PLACEMENT_INCOMPLETE,
+    PLACEMENT_LACKS, /* this one and all after it refuse */
+    PLACEMENT_NAMESAKE,
+    PLACEMENT_ONLY_RUNNING,
+    PLACEMENT_MAINTENANCE,
+    PLACEMENT_HA_TROUBLE,
+    PLACEMENT_LEAVING,
+    PLACEMENT_SILENT,
+    PLACEMENT_LOST,
+    PLACEMENT_EXCLUDED, /* the guest is there, or others were named */
+} PlacementVerdict;
+
+typedef struct {
+    guint node;
+    PlacementVerdict verdict;
+    gint64 free; /* before the guest comes; below 0: overcommitted */
+} PlacementRank;
+
+typedef struct {
+    guint node;                               /* the choice, or PLACEMENT_NONE */
+    guint32 suitable;                         /* the nodes that are not refused */
+    PlacementRank ranks[PLACEMENT_NODES_MAX]; /* one for each node, the best first */
+} Placement;
+
+Placement placement_choose(const PlacementCluster *cluster, const PlacementGuest *guest);
+/* Counts the guest as that node's, for the choices that follow. */
+void placement_assign(PlacementCluster *cluster, const PlacementGuest *guest, guint node);
+/* Several guests are placed in this order: by priority, then the largest first. */
+int placement_compare(const PlacementGuest *first, const PlacementGuest *second);
+
+/* For people; the caller frees each. What speaks against a node, without its name: "is in
+ * maintenance"; "" for one that fits. */
+char *placement_objection(const PlacementCluster *cluster, const PlacementGuest *guest,
+                          const PlacementRank *rank);
+/* Why that node was chosen and not the others, or why none was. */
+char *placement_explain(const PlacementCluster *cluster, const PlacementGuest *guest,
+                        const Placement *placement);
+/* The refusals alone; "": there is none. */
+char *placement_refusals(const PlacementCluster *cluster, const PlacementGuest *guest,
+                         const Placement *placement);
