@@ -1,4 +1,5 @@
 subdir('wire')
+subdir('placement')
 if build_agent
   subdir('ha')
   subdir('job')

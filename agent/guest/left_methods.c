@@ -5,6 +5,7 @@
 #include "agent/rpc/handlers.h"
 #include "agent/store/paths.h"
 #include "backend/guest/driver.h"
+#include "backend/guest/lacks.h"
 #include "backend/guest/needs.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
@@ -32,20 +33,6 @@ static void look_free(gpointer data)
     g_free(look);
 }
 
-/* All that a start needs and that is missing here, the disks that are not reached too. */
-static void add_lacks(json_t *guest, GuestKind kind, const char *definition, GPtrArray *missing)
-{
-    guint disks = missing->len;
-    guest_driver_of(kind)->mover->lacks(definition, missing);
-    for (guint i = missing->len, first; i-- > disks;)
-        if (g_ptr_array_find_with_equal_func(missing, missing->pdata[i], g_str_equal, &first) &&
-            first < i)
-            g_ptr_array_remove_index(missing, i);
-    g_autofree char *text = guest_left_join(missing);
-    if (*text)
-        json_object_set_new(guest, "lacks", wire_string(text));
-}
-
 static gpointer run_look(gpointer data, GError **error)
 {
     const Look *look = data;
@@ -68,8 +55,10 @@ static gpointer run_look(gpointer data, GError **error)
         if (disks->len > 0)
             json_object_set_new(json_object_get(look->guests, id), "unreached",
                                 wire_string(text));
-        add_lacks(json_object_get(look->guests, id), kind, json_string_value(definition),
-                  disks);
+        g_autofree char *lacks =
+            guest_lacks(&settings, kind, json_string_value(definition), disks);
+        if (lacks)
+            json_object_set_new(json_object_get(look->guests, id), "lacks", wire_string(lacks));
     }
     return json_pack("{s:O}", "guests", look->guests);
 }

@@ -10,6 +10,7 @@ guest_sources = files(
   'drivers.c',
   'file.c',
   'guard.c',
+  'lacks.c',
   'move_offer.c',
   'needs.c',
   'report.c',

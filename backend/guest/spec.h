@@ -46,6 +46,7 @@ typedef struct GuestDiskSpec {
     const char *type;   /* libvirt's: file, block, network, volume */
     const char *device; /* libvirt's: disk, cdrom, floppy, lun */
     bool own;           /* the guest's data or seed: snapshots, clones and backups have it */
+    bool optional;      /* the guest starts without it too */
     gint64 boot_order;  /* 0: none */
     struct GuestDiskSpec *backing; /* the image below, if the definition names it */
     const char *archive; /* for GuestDriver.create: the path of the template for this root */
@@ -65,6 +66,7 @@ typedef struct GuestNicSpec {
 typedef struct GuestDeviceSpec {
     struct GuestDeviceSpec *next;
     GUEST_SPEC_MEMBERS(SPEC_DEVICE_FIELDS);
+    bool optional; /* as a disk's; not in the JSON form */
 } GuestDeviceSpec;
 
 typedef struct GuestSpec {

@@ -3,6 +3,7 @@ unit_tests = [
   ['conf', [conf]],
   ['conf_console', [conf]],
   ['io', [wire]],
+  ['placement', [placement]],
   ['wire', [wire]],
 ]
 if build_agent

@@ -226,12 +226,13 @@ static void test_methods_have_commands(void)
         "cluster.device_remove", "cluster.address", "cluster.link_add", "cluster.link_remove",
         "cluster.rename", "guest.plan", /* guest migrate */
         "guest.migrate", "cluster.settings", "cluster.console", "cluster.console_set",
-        "image.put",                                        /* after a file's sum is known */
-        "backup.settings",                                  /* each backup calls it */
-        "ha.start",                                         /* the manager calls it */
-        "guest.unused",                                     /* guest disks */
-        "network.plan",                                     /* network set, add and remove */
-        "guest.configure", "guest.set",                     /* guest set */
+        "image.put",                      /* after a file's sum is known */
+        "backup.settings",                /* each backup calls it */
+        "ha.start",                       /* the manager calls it */
+        "guest.place", "guest.place_new", /* node drain, guest recover and guest create */
+        "guest.unused",                   /* guest disks */
+        "network.plan",                   /* network set, add and remove */
+        "guest.configure", "guest.set",   /* guest set */
         "guest.agent", "guest.agent_info", "task.sequence", /* Proxmox's API */
         NULL};
     for (const WireMethod *m = wire_methods(); m->name; m++) {

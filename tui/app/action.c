@@ -118,8 +118,9 @@ static const Action table[] = {
        .synonyms = "logs journal dmesg"),
     DO("retry", "connect now", "Ctrl-R", IN_ANY, RETRY, "try lost nodes again at once"),
     {"guest.create", "create a guest", "+", NULL, IN_ANY, DO_FORM, -1, DANGER_NONE,
-     "guest.create", NULL, NULL, NULL, "create a VM or container on the selected node",
-     RUN_ON_NODE | RUN_AT_NODE, NULL, .synonyms = "new"},
+     "guest.create", NULL, NULL, NULL,
+     "create a VM or container on the selected node, or the best one",
+     RUN_ON_NODE | RUN_AT_NODE, NULL, .synonyms = "new", .places = true},
 
     {"storage.add", "add a storage", NULL, "A", ON_STORAGE | IN_ANY, DO_FORM, -1, DANGER_NONE,
      "storage.add", NULL, NULL, NULL, "add a place for disks, images and backups",

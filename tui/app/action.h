@@ -127,6 +127,7 @@ typedef struct {
                 * takes: then the words of a command are in params, too */
     const char
         *synonyms; /* words that people know from elsewhere, for the palette; may be NULL */
+    bool places;   /* of DO_FORM: the cluster chooses the node, unless one is selected */
     bool retired;  /* only settings files name it: the palette and the help leave it out */
 } Action;
 

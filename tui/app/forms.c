@@ -10,6 +10,7 @@
  */
 #include "tui/app/results.h"
 
+#include "backend/placement/answer.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/task.h"
@@ -28,9 +29,10 @@ enum { DEADLINE = 30000, HELD_KEYS_MAX = 16384 };
 typedef struct Asking {
     Console *console;
     const Action *action;
-    char *node;  /* by name: its place may be another's when the person is through */
-    char *about; /* "vm/100 web", or the node */
-    char *guest; /* the name of the guest that the form is about, or NULL */
+    char *node;   /* by name: its place may be another's when the person is through */
+    char *about;  /* "vm/100 web", or the node */
+    char *guest;  /* the name of the guest that the form is about, or NULL */
+    char *reason; /* why the cluster has chosen the node, or NULL */
     json_t *given, *facts, *now, *running, *offers, *known, *typed; /* see MethodFormSetup */
     const struct Source
         *source; /* tells what only the agent knows; NULL: the form needs none */
@@ -55,6 +57,7 @@ static void asking_free(gpointer data)
     g_free(asking->node);
     g_free(asking->about);
     g_free(asking->guest);
+    g_free(asking->reason);
     g_free(asking);
 }
 
@@ -550,6 +553,8 @@ static void on_source(const json_t *result, const GError *error, gpointer user)
         g_clear_pointer(&asking->previous, asking_free);
         show_form(asking);
         g_clear_pointer(&console->message, g_free);
+        if (asking->reason && held)
+            console_say(console, ROLE_TEXT, "%s", asking->reason);
         console->pasting &= !held;
         for (guint i = 0; held && i < held->len; i++)
             console_key(console, g_array_index(held, Key, i));
@@ -622,6 +627,46 @@ static void on_next_node(json_t *typed, gpointer user)
     open_form(asking, node->base.node);
 }
 
+/* The form opens on the chosen node if this console can use it, else on the one that was asked.
+ */
+static void on_placed(const json_t *result, const GError *error, gpointer user)
+{
+    Asking *waiting = user;
+    Console *console = waiting->console;
+    const PlacementAnswer placed = placement_answer(result);
+    console->pending -= console->pending > 0;
+    if (!console->screen || console->opening != waiting) {
+        asking_free(waiting);
+        return;
+    }
+    const Model *model = console_model(console);
+    int chosen = placed.node ? find_node(model, placed.node) : -1;
+    const ModelNode *node = chosen >= 0 ? model_node(model, (guint)chosen) : NULL;
+    g_autofree char *refusal =
+        node ? action_refusal(waiting->action, model, &node->base, false) : NULL;
+    Asking *asking = waiting;
+    if (node && !refusal) {
+        asking = console->opening =
+            asking_new(console, waiting->action, node, g_strdup(node->name));
+        asking->held = g_steal_pointer(&waiting->held);
+        asking_free(waiting);
+    }
+    asking->reason =
+        error     ? g_strconcat("The cluster has chosen no node: ", error->message, NULL)
+        : refusal ? g_strdup_printf("The cluster would choose %s: %s", placed.node, refusal)
+                  : g_strdup(placed.reason);
+    ask_source(asking, (guint)MAX(find_node(model, asking->node), 0));
+}
+
+static void open_placed(Asking *asking, guint node)
+{
+    asking->held = g_array_new(FALSE, FALSE, sizeof(Key));
+    asking->console->opening = asking;
+    asking->console->pending++;
+    (void)cluster_ask(console_cluster(asking->console), node, "guest.place_new", json_object(),
+                      DEADLINE, on_placed, asking);
+}
+
 /* What the rows' `when` may ask about a guest. */
 static json_t *facts_of(const ModelGuest *guest)
 {
@@ -635,8 +680,16 @@ void console_fill_in(Console *console, const Action *action, const GPtrArray *ta
 {
     const ModelObject *object = targets->len ? targets->pdata[0] : NULL;
     const Model *model = console_model(console);
-    const ModelNode *node =
-        object ? model_node(model, object->node) : action_member(model, NULL);
+    const ModelNode *member = action_member(model, NULL);
+    bool places = action->places && member && member->cluster &&
+                  !(object && (object->kind == OBJECT_NODE || object->kind == OBJECT_STORAGE ||
+                               object->kind == OBJECT_LINK));
+    const Asking *draft = console->draft;
+    int drafted =
+        places && draft && draft->action == action ? find_node(model, draft->node) : -1;
+    const ModelNode *node = drafted >= 0        ? model_node(model, (guint)drafted)
+                            : object && !places ? model_node(model, object->node)
+                                                : member;
     bool guest = (action->where & ON_GUEST) != 0, link = (action->needs & RUN_ON_LINK) != 0;
     const ModelObject *about = guest || link ? object : node ? &node->base : NULL;
     g_autofree char *refusal = action_refusal(action, model, about, console->options->readonly);
@@ -660,7 +713,7 @@ void console_fill_in(Console *console, const Action *action, const GPtrArray *ta
         asking->guest = g_strdup(model_object_name(model, object));
         asking->facts = facts_of((const ModelGuest *)object);
     }
-    open_form(asking, object ? object->node : node->base.node);
+    (places && drafted < 0 ? open_placed : open_form)(asking, node->base.node);
 }
 
 void console_fill_in_about(Console *console, const Action *action, const char *name,

@@ -43,6 +43,9 @@ int act_open_stream(Connection *connection, const json_t *answer, GError **error
 json_t *act_end_stream(const Act *act, Connection *connection, const json_t *answer,
                        GError **error);
 
+/* place.c: the node on which the cluster of that connection would create the command's guest.
+ * Says why on standard error. The caller frees the name. */
+char *act_choose_node(const Act *act, Connection *connection, GError **error);
 /* audit.c */
 gboolean act_audit(const Act *act, GError **error);
 /* show.c: over all nodes where nothing names an object */

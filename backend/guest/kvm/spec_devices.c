@@ -145,6 +145,12 @@ static void read_source(xmlNode *element, const char *format, GuestSpec *spec,
     read_source(below, attribute_at(below, "format", "type"), spec, disk->backing);
 }
 
+static bool is_optional(xmlNode *device)
+{
+    const char *policy = attribute_at(device, "source", "startupPolicy");
+    return policy && !g_str_equal(policy, "mandatory");
+}
+
 static void read_disk(xmlNode *element, GuestSpec *spec)
 {
     GuestDiskSpec *disk = guest_spec_add_disk(spec);
@@ -157,6 +163,7 @@ static void read_disk(xmlNode *element, GuestSpec *spec)
                   (g_str_equal(disk->device, "cdrom") || g_str_equal(disk->device, "floppy"));
     disk->own = disk->seed || (!disk->readonly && g_str_equal(disk->device, "disk"));
     disk->label = disk->seed ? NULL : guest_spec_keep(spec, label_of(element));
+    disk->optional = is_optional(element);
     disk->boot_order = boot_order_of(element);
 }
 
@@ -197,6 +204,7 @@ static void read_device(xmlNode *element, GuestSpec *spec)
     device->source = guest_spec_take(spec, shared ? g_strdup(source_of(element, sources))
                                                   : host_address(element));
     device->target = guest_spec_keep(spec, attribute_at(element, "target", "dir"));
+    device->optional = is_optional(element);
     device->managed = g_strcmp0(kvm_xml_attribute(element, "managed"), "yes") == 0;
 }
 

@@ -275,6 +275,7 @@ static void read_disk(const LxcMount *mount, GuestSpec *spec)
         else if (g_str_has_prefix(*option, LABEL))
             disk->label =
                 guest_spec_take(spec, g_uri_unescape_string(*option + strlen(LABEL), NULL));
+    disk->optional = mount->entry && strstr(mount->entry, "optional");
 }
 
 static gboolean is_mounted(const GPtrArray *mounts, const char *key, const char *value)

@@ -84,7 +84,7 @@ static const WireParameter drain_parameters[] = {
      .help = "the nodes that may receive guests; default: all other members"},
     {"places", WIRE_TYPE_STRINGS, false, 1, 4096,
      .help =
-         "targets for specific guests, e.g. vm/100=node2; others go to the least loaded node"},
+         "targets for specific guests, e.g. vm/100=node2; the cluster chooses for the others"},
     DRAIN_PARAMETERS,
     END_OF_PARAMETERS};
 
