@@ -163,7 +163,7 @@ static void serve_address(Request *request)
                  all_reachable(params.also, "also", &error))
             (void)connects_the_rest(request, &params, &error);
     }
-    cluster_submit(request, request->params, name, error, cluster_on_submitted, request);
+    cluster_submit(request, request->params, name, error);
 }
 
 /* NODE=ADDRESS for each node, once. */
@@ -201,7 +201,7 @@ static void serve_link_add(Request *request)
     const WireStrings addresses = cluster_link_add_params(request->params).addresses;
     if (cluster_needs_quorum(request, &error) && names_all_nodes(request, addresses, &error))
         (void)all_reachable(addresses, "addresses", &error);
-    cluster_submit(request, request->params, "link", error, cluster_on_submitted, request);
+    cluster_submit(request, request->params, "link", error);
 }
 
 static void serve_link_remove(Request *request)
@@ -210,7 +210,7 @@ static void serve_link_remove(Request *request)
     guint link = (guint)cluster_link_remove_params(request->params).link;
     if (cluster_needs_quorum(request, &error) && needs_spare_link(request, link, &error))
         (void)others_carry(request, link, &error);
-    cluster_submit(request, request->params, "link", error, cluster_on_submitted, request);
+    cluster_submit(request, request->params, "link", error);
 }
 
 /* ---- the name ---- */
@@ -234,15 +234,14 @@ static void serve_rename(Request *request)
                            "name: remove the device, rename, and add it again",
                            device->host);
     }
-    cluster_submit(request, request->params, name, error, cluster_on_submitted, request);
+    cluster_submit(request, request->params, name, error);
 }
 
 static void serve_restart(Request *request)
 {
     GError *error = NULL;
     (void)cluster_needs_view(request, &error);
-    cluster_submit(request, request->params, request->agent->node, error, cluster_on_submitted,
-                   request);
+    cluster_submit(request, request->params, request->agent->node, error);
 }
 
 const HandlerRow handlers_cluster_change[] = {

@@ -447,9 +447,7 @@ void cluster_part_free(ClusterPart *part)
     membership_free(part->membership);
     quorum_device_free(part->device);
     for (guint i = 0; i < part->waiting->len; i++) {
-        GError *error = NULL;
-        wire_error_set(&error, WIRE_ERROR_CANCELLED, "the agent stops");
-        request_fail(part->waiting->pdata[i], error);
+        request_refuse(part->waiting->pdata[i], WIRE_ERROR_CANCELLED, NULL, "the agent stops");
     }
     g_ptr_array_unref(part->waiting);
     g_hash_table_unref(part->alarms);

@@ -99,7 +99,7 @@ static void on_added(gpointer result, const GError *error, gpointer user)
     else if (adding->known)
         on_add_submitted(NULL, NULL, adding);
     else
-        cluster_submit(request, request->params, adding->node, NULL, on_add_submitted, adding);
+        cluster_submit_then(request, request->params, adding->node, on_add_submitted, adding);
 }
 
 /* A node with another file would not hear the new one, or the cluster it. */
@@ -243,7 +243,7 @@ static void on_accepting(gpointer result, const GError *error, gpointer user)
 {
     g_autoptr(json_t) params = json_object();
     cluster_submit(user, params, ((const Request *)user)->agent->node,
-                   error ? g_error_copy(error) : NULL, cluster_on_submitted, user);
+                   error ? g_error_copy(error) : NULL);
 }
 
 /* The same cluster once more is how a node that missed changes comes back. */

@@ -82,7 +82,7 @@ static void serve_rekey(Request *request)
     GError *error = NULL;
     if (cluster_needs_quorum(request, &error))
         (void)sees_all(request, &error);
-    cluster_submit(request, request->params, "key", error, cluster_on_submitted, request);
+    cluster_submit(request, request->params, "key", error);
 }
 
 const HandlerRow handlers_cluster_key[] = {

@@ -9,6 +9,7 @@
 #include "agent/cluster/tasks.h"
 #include "agent/rpc/handlers.h"
 #include "agent/task/board.h"
+#include "agent/task/start.h"
 #include "backend/net/link.h"
 #include "backend/wire/error.h"
 
@@ -98,20 +99,10 @@ static gboolean needs_confirm(const char *confirm, const char *name, GError **er
 
 /* ---- tasks ---- */
 
-void cluster_on_submitted(const char *task, const GError *error, gpointer user)
+/* One at a time: they all are about the same files. */
+void cluster_submit_then(Request *request, const json_t *params, const char *name,
+                         TaskSubmitted done, gpointer user)
 {
-    request_finish(user, error ? NULL : json_pack("{s:s}", "task", task),
-                   error ? g_error_copy(error) : NULL);
-}
-
-/* One at a time: they all are about the same files. Takes error. */
-void cluster_submit(Request *request, const json_t *params, const char *name, GError *error,
-                    TaskSubmitted done, gpointer user)
-{
-    if (error) {
-        request_fail(request, error);
-        return;
-    }
     request->object = g_strdup("cluster");
     task_engine_submit(task_board_engine(request->agent->tasks),
                        &(TaskSubmission){.method = request->method->name,
@@ -122,6 +113,14 @@ void cluster_submit(Request *request, const json_t *params, const char *name, GE
                                          .owner = request->user,
                                          .uid = request->uid},
                        done, user);
+}
+
+void cluster_submit(Request *request, const json_t *params, const char *name, GError *error)
+{
+    if (error)
+        request_fail(request, error);
+    else
+        cluster_submit_then(request, params, name, task_start_answer, request);
 }
 
 /* ---- create ---- */
@@ -182,7 +181,7 @@ static void serve_create(Request *request)
     g_autofree char *store =
         g_strdup_printf("%" G_GUINT64_FORMAT, store_cluster(request->agent->store));
     json_object_update_new(params, cluster_founding_json(&(ClusterFounding){.store = store}));
-    cluster_submit(request, params, name, error, cluster_on_submitted, request);
+    cluster_submit(request, params, name, error);
 }
 
 /* ---- remove, leave, expected ---- */
@@ -203,7 +202,7 @@ static void serve_remove(Request *request)
                                  "cluster leave",
                                  name, name);
     }
-    cluster_submit(request, request->params, name, error, cluster_on_submitted, request);
+    cluster_submit(request, request->params, name, error);
 }
 
 /* One that was just removed may be in the view for a moment longer than in the file. */
@@ -236,8 +235,7 @@ static gboolean rest_is_quorate(const Request *request, GError **error)
 
 static void submit_leave(Request *request, GError *error)
 {
-    cluster_submit(request, request->params, request->agent->node, error, cluster_on_submitted,
-                   request);
+    cluster_submit(request, request->params, request->agent->node, error);
 }
 
 static void on_let_out(guint64 revision, const GError *error, gpointer user)
@@ -326,7 +324,7 @@ static void serve_expected(Request *request)
                                  "%u votes are seen: expect at least %u and fewer than %u",
                                  view->total, view->total, view->total * 2);
     }
-    cluster_submit(request, request->params, "votes", error, cluster_on_submitted, request);
+    cluster_submit(request, request->params, "votes", error);
 }
 
 const HandlerRow handlers_cluster[] = {

@@ -50,11 +50,6 @@ static gpointer run_accept(gpointer data, GError **error)
                                                                                : NULL;
 }
 
-static void on_step(gpointer answer, const GError *error, gpointer request)
-{
-    request_finish(request, answer, error ? g_error_copy(error) : NULL);
-}
-
 gboolean cluster_needs_no_quorum_device(const Request *request, GError **error)
 {
     g_autoptr(CorosyncQuorumDevice) device =
@@ -85,7 +80,7 @@ static void serve_step(Request *request, gpointer (*run)(gpointer step, GError *
                                                         .data = step,
                                                         .free_data = step_free,
                                                         .free_result = wire_json_free,
-                                                        .done = on_step,
+                                                        .done = request_on_worked,
                                                         .user = request});
 }
 
@@ -114,7 +109,7 @@ static void serve_add(Request *request)
         g_autoptr(CorosyncText) trial = corosync_text_copy(cluster_conf_of(request));
         (void)corosync_quorum_device_add(trial, params.host, params.algorithm, &error);
     }
-    cluster_submit(request, complete, params.host, error, cluster_on_submitted, request);
+    cluster_submit(request, complete, params.host, error);
 }
 
 /* Without it those that are seen must be a majority. */
@@ -152,7 +147,7 @@ static void serve_remove(Request *request)
         else
             (void)rest_is_quorate(request, &error);
     }
-    cluster_submit(request, request->params, confirm, error, cluster_on_submitted, request);
+    cluster_submit(request, request->params, confirm, error);
 }
 
 const HandlerRow handlers_quorum_device[] = {

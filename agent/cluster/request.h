@@ -18,12 +18,12 @@ gboolean cluster_needs_none(const Request *request, GError **error);
 gboolean cluster_needs_view(const Request *request, GError **error);
 gboolean cluster_needs_quorum(const Request *request, GError **error);
 
-/* Starts the task of the request's method, one of the cluster's at a time; or answers with
- * error, which is taken. */
-void cluster_submit(Request *request, const json_t *params, const char *name, GError *error,
-                    TaskSubmitted done, gpointer user);
-/* Answers the request, which is user, with its task. */
-void cluster_on_submitted(const char *task, const GError *error, gpointer user);
+/* Starts the task of the request's method, one of the cluster's at a time, and answers with it;
+ * or with error, which is taken. */
+void cluster_submit(Request *request, const json_t *params, const char *name, GError *error);
+/* The same for a caller that answers itself. */
+void cluster_submit_then(Request *request, const json_t *params, const char *name,
+                         TaskSubmitted done, gpointer user);
 
 /* A device's certificates are not on a node that joins, nor may they be written over. In
  * quorum_device_methods.c. */

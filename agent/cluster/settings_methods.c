@@ -28,11 +28,6 @@ static void serve_settings(Request *request)
                              (json_int_t)document_revision(store, CLUSTER_SETTINGS_PATH)));
 }
 
-static void on_written(guint64 revision, const GError *error, gpointer user)
-{
-    request_finish(user, error ? NULL : json_object(), error ? g_error_copy(error) : NULL);
-}
-
 static StoreTransaction *build_settings(const Store *store, gpointer user, GError **error)
 {
     const Request *request = user;
@@ -42,7 +37,7 @@ static StoreTransaction *build_settings(const Store *store, gpointer user, GErro
 
 static void serve_settings_set(Request *request)
 {
-    audit_change(request, build_settings, on_written);
+    audit_change(request, build_settings, request_on_stored);
 }
 
 /* ---- for consoles ---- */
@@ -85,7 +80,7 @@ static void serve_console_set(Request *request)
     if (!parsed)
         request_fail(request, error);
     else
-        audit_change(request, build_console, on_written);
+        audit_change(request, build_console, request_on_stored);
 }
 
 const HandlerRow handlers_settings[] = {

@@ -35,11 +35,6 @@ static void question_free(gpointer data)
     g_free(question);
 }
 
-static void on_answer(gpointer result, const GError *error, gpointer user)
-{
-    request_finish(user, result, error ? g_error_copy(error) : NULL);
-}
-
 static void ask(Request *request, const Guest *guest, WorkerFunction run)
 {
     Question *question = g_new0(Question, 1);
@@ -58,7 +53,7 @@ static void ask(Request *request, const Guest *guest, WorkerFunction run)
                                .data = question,
                                .free_data = question_free,
                                .free_result = wire_json_free,
-                               .done = on_answer,
+                               .done = request_on_worked,
                                .user = request});
 }
 

@@ -83,21 +83,16 @@ static StoreTransaction *build_remove(const Store *store, gpointer user, GError 
         request->object, json_string_value(json_array_get(members, 0)));
 }
 
-static void on_written(guint64 revision, const GError *error, gpointer user)
-{
-    request_finish(user, error ? NULL : json_object(), error ? g_error_copy(error) : NULL);
-}
-
 static void serve_add(Request *request)
 {
     request->object = g_strdup(pool_add_params(request->params).pool);
-    audit_change(request, build_add, on_written);
+    audit_change(request, build_add, request_on_stored);
 }
 
 static void serve_remove(Request *request)
 {
     request->object = g_strdup(pool_remove_params(request->params).pool);
-    audit_change(request, build_remove, on_written);
+    audit_change(request, build_remove, request_on_stored);
 }
 
 const HandlerRow handlers_pool[] = {

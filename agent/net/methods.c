@@ -26,11 +26,6 @@ static void ask_free(gpointer data)
     g_free(ask);
 }
 
-static void on_answer(gpointer result, const GError *error, gpointer user)
-{
-    request_finish(user, result, error ? g_error_copy(error) : NULL);
-}
-
 static void serve_in_worker(Request *request, WorkerFunction run)
 {
     Ask *ask = g_new(Ask, 1);
@@ -42,7 +37,7 @@ static void serve_in_worker(Request *request, WorkerFunction run)
                                                         .data = ask,
                                                         .free_data = ask_free,
                                                         .free_result = wire_json_free,
-                                                        .done = on_answer,
+                                                        .done = request_on_worked,
                                                         .user = request});
 }
 

@@ -54,15 +54,11 @@ static void serve_history(Request *request)
     request_finish(request, answer, error);
 }
 
-typedef struct {
-    guint lines;
-} LogAsk;
-
 static gpointer read_log(gpointer data, GError **error)
 {
     const char *source;
     g_autoptr(GPtrArray) lines =
-        node_log_read(((const LogAsk *)data)->lines, LOG_DEADLINE / 1000, &source, error);
+        node_log_read(GPOINTER_TO_UINT(data), LOG_DEADLINE / 1000, &source, error);
     if (!lines)
         return NULL;
     json_t *list = json_array();
@@ -71,22 +67,15 @@ static gpointer read_log(gpointer data, GError **error)
     return json_pack("{s:s,s:o}", "source", source, "lines", list);
 }
 
-static void on_log(gpointer result, const GError *error, gpointer user)
-{
-    request_finish(user, result, error ? g_error_copy(error) : NULL);
-}
-
 static void serve_syslog(Request *request)
 {
-    LogAsk *ask = g_new(LogAsk, 1);
-    ask->lines = (guint)WIRE_OR(node_syslog_params(request->params), lines, LOG_LINES);
+    guint count = (guint)WIRE_OR(node_syslog_params(request->params), lines, LOG_LINES);
     worker_submit(request->agent->workers, &(WorkerJob){.key = "the system's log",
                                                         .deadline = LOG_DEADLINE + 1000,
                                                         .run = read_log,
-                                                        .data = ask,
-                                                        .free_data = g_free,
+                                                        .data = GUINT_TO_POINTER(count),
                                                         .free_result = wire_json_free,
-                                                        .done = on_log,
+                                                        .done = request_on_worked,
                                                         .user = request});
 }
 

@@ -82,11 +82,6 @@ static gpointer remove_key(gpointer data, GError **error)
 
 /* ---- serving ---- */
 
-static void on_done(gpointer result, const GError *error, gpointer user)
-{
-    request_finish(user, result, error ? g_error_copy(error) : NULL);
-}
-
 static void in_worker(Request *request, WorkerFunction run, WorkerDone done)
 {
     worker_submit(request->agent->workers, &(WorkerJob){.key = "the machine's settings",
@@ -112,51 +107,48 @@ static void on_renamed(gpointer result, const GError *error, gpointer user)
 {
     if (!error)
         g_timeout_add(ANSWER, on_answered, ((Request *)user)->agent);
-    on_done(result, error, user);
+    request_on_worked(result, error, user);
 }
 
 static void serve_rename(Request *request)
 {
-    GError *error = NULL;
-    if (!cluster_part_conf(request->agent->cluster)) {
+    if (cluster_part_conf(request->agent->cluster))
+        request_refuse(request, WIRE_ERROR_STATE, NULL,
+                       "%s is in a cluster, whose nodes know it by its name: it can have "
+                       "another after gantry cluster leave",
+                       request->agent->node);
+    else
         in_worker(request, rename_machine, on_renamed);
-        return;
-    }
-    wire_error_set(&error, WIRE_ERROR_STATE,
-                   "%s is in a cluster, whose nodes know it by its name: it can have another "
-                   "after gantry cluster leave",
-                   request->agent->node);
-    request_fail(request, error);
 }
 
 static void serve_setup(Request *request)
 {
-    in_worker(request, read_setup, on_done);
+    in_worker(request, read_setup, request_on_worked);
 }
 
 static void serve_zones(Request *request)
 {
-    in_worker(request, offer_zones, on_done);
+    in_worker(request, offer_zones, request_on_worked);
 }
 
 static void serve_keys(Request *request)
 {
-    in_worker(request, offer_keys, on_done);
+    in_worker(request, offer_keys, request_on_worked);
 }
 
 static void serve_time(Request *request)
 {
-    in_worker(request, set_time, on_done);
+    in_worker(request, set_time, request_on_worked);
 }
 
 static void serve_key_add(Request *request)
 {
-    in_worker(request, add_key, on_done);
+    in_worker(request, add_key, request_on_worked);
 }
 
 static void serve_key_remove(Request *request)
 {
-    in_worker(request, remove_key, on_done);
+    in_worker(request, remove_key, request_on_worked);
 }
 
 const HandlerRow handlers_node_setup[] = {

@@ -99,19 +99,14 @@ static StoreTransaction *build_removal(const Store *store, gpointer user, GError
                                 "nobody called %s is notified", name);
 }
 
-static void on_written(guint64 revision, const GError *error, gpointer user)
-{
-    request_finish(user, error ? NULL : json_object(), error ? g_error_copy(error) : NULL);
-}
-
 static void serve_add(Request *request)
 {
-    audit_change(request, build_new, on_written);
+    audit_change(request, build_new, request_on_stored);
 }
 
 static void serve_remove(Request *request)
 {
-    audit_change(request, build_removal, on_written);
+    audit_change(request, build_removal, request_on_stored);
 }
 
 const HandlerRow handlers_notify[] = {

@@ -107,3 +107,25 @@ void request_finish(Request *request, json_t *result, GError *error)
     else
         request_answer(request, result);
 }
+
+void request_refuse(Request *request, WireErrorCode code, const char *field, const char *format,
+                    ...)
+{
+    GError *error = NULL;
+    va_list arguments;
+    va_start(arguments, format);
+    g_autofree char *message = g_strdup_vprintf(format, arguments);
+    va_end(arguments);
+    wire_error_set_field(&error, code, field, "%s", message);
+    request_fail(request, error);
+}
+
+void request_on_worked(gpointer answer, const GError *error, gpointer request)
+{
+    request_finish(request, answer, error ? g_error_copy(error) : NULL);
+}
+
+void request_on_stored(guint64 revision, const GError *error, gpointer request)
+{
+    request_on_worked(error ? NULL : json_object(), error, request);
+}

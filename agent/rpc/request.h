@@ -10,6 +10,7 @@
 
 #include "agent/agent.h"
 #include "agent/rpc/identity.h"
+#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/method.h"
 
@@ -74,3 +75,11 @@ void request_answer_list(Request *request, const char *member, GString *list);
 void request_fail(Request *request, GError *error);
 /* Either: with what a GError * function left. */
 void request_finish(Request *request, json_t *result, GError *error);
+/* Fails it with a new error; field may be NULL. */
+void request_refuse(Request *request, WireErrorCode code, const char *field, const char *format,
+                    ...) G_GNUC_PRINTF(4, 5);
+
+/* Callbacks whose user is the request, which they answer: a WorkerDone whose result is the
+ * answer, and a StoreDone that answers with an empty object. */
+void request_on_worked(gpointer answer, const GError *error, gpointer request);
+void request_on_stored(guint64 revision, const GError *error, gpointer request);

@@ -171,11 +171,6 @@ static void check_free(gpointer data)
     g_free(check);
 }
 
-static void on_written(guint64 revision, const GError *error, gpointer user)
-{
-    request_finish(user, error ? NULL : json_object(), error ? g_error_copy(error) : NULL);
-}
-
 static gpointer run_check(gpointer data, GError **error)
 {
     gint64 next;
@@ -192,7 +187,7 @@ static void on_checked(gpointer result, const GError *error, gpointer user)
 {
     const Check *check = user;
     if (result)
-        audit_change(check->request, check->build, on_written);
+        audit_change(check->request, check->build, request_on_stored);
     else
         request_fail(check->request, g_error_copy(error));
 }
@@ -202,15 +197,13 @@ void schedule_change(Request *request, DocumentBuild build)
     const ScheduleSetParams params = schedule_set_params(request->params);
     request->object = g_strdup(params.name);
     if (params.ping && *params.ping && !notify_is_url(params.ping)) {
-        GError *error = NULL;
-        wire_error_set_field(&error, WIRE_ERROR_PARAMS, "ping",
-                             "a monitor's address begins with https:// or http:// and has no "
-                             "spaces");
-        request_fail(request, error);
+        request_refuse(request, WIRE_ERROR_PARAMS, "ping",
+                       "a monitor's address begins with https:// or http:// and has no "
+                       "spaces");
         return;
     }
     if (!params.when) {
-        audit_change(request, build, on_written);
+        audit_change(request, build, request_on_stored);
         return;
     }
     Check *check = g_new(Check, 1);

@@ -7,9 +7,7 @@
 
 static void serve_hello(Request *request)
 {
-    GError *error = NULL;
-    wire_error_set(&error, WIRE_ERROR_STATE, "this session has said hello already");
-    request_fail(request, error);
+    request_refuse(request, WIRE_ERROR_STATE, NULL, "this session has said hello already");
 }
 
 static void serve_ping(Request *request)

@@ -15,11 +15,6 @@ static void serve_list(Request *request)
     request_answer(request, json_pack("{s:o}", "roles", roles_list(request->agent->store)));
 }
 
-static void on_written(guint64 revision, const GError *error, gpointer user)
-{
-    request_finish(user, error ? NULL : json_object(), error ? g_error_copy(error) : NULL);
-}
-
 /* Whoever gives roles must still be able to afterwards. */
 static gboolean stays_admin(const Request *request, const char *path, WireRole role,
                             GError **error)
@@ -69,7 +64,7 @@ static void change(Request *request, const char *who, WireRole role, DocumentBui
     if (!path || !stays_admin(request, path, role, &error))
         request_fail(request, error);
     else
-        audit_change(request, build, on_written);
+        audit_change(request, build, request_on_stored);
 }
 
 static void serve_set(Request *request)

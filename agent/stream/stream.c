@@ -57,9 +57,8 @@ static void stream_free(gpointer data)
         if (*descriptors[i] >= 0)
             close(*descriptors[i]);
     for (guint i = 0; i < stream->waiting->len; i++) {
-        GError *error = NULL;
-        wire_error_set(&error, WIRE_ERROR_CANCELLED, "the agent stops");
-        request_fail(stream->waiting->pdata[i], error);
+        request_refuse(stream->waiting->pdata[i], WIRE_ERROR_CANCELLED, NULL,
+                       "the agent stops");
     }
     g_ptr_array_unref(stream->waiting);
     json_decref(stream->request);

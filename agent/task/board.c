@@ -40,9 +40,7 @@ static void waiter_free(gpointer data)
     Waiter *waiter = data;
     g_clear_handle_id(&waiter->deadline, g_source_remove);
     if (waiter->request) {
-        GError *error = NULL;
-        wire_error_set(&error, WIRE_ERROR_CANCELLED, "the agent stops");
-        request_fail(waiter->request, error);
+        request_refuse(waiter->request, WIRE_ERROR_CANCELLED, NULL, "the agent stops");
     }
     g_free(waiter->id);
     g_free(waiter);
@@ -51,9 +49,8 @@ static void waiter_free(gpointer data)
 static gboolean on_waited_too_long(gpointer user)
 {
     Waiter *waiter = user;
-    GError *error = NULL;
-    wire_error_set(&error, WIRE_ERROR_TIMEOUT, "task %s has not ended yet", waiter->id);
-    request_fail(g_steal_pointer(&waiter->request), error);
+    request_refuse(g_steal_pointer(&waiter->request), WIRE_ERROR_TIMEOUT, NULL,
+                   "task %s has not ended yet", waiter->id);
     waiter->deadline = 0;
     g_ptr_array_remove(waiter->board->waiters, waiter);
     return G_SOURCE_REMOVE;
@@ -79,11 +76,9 @@ static void answer_waiters(TaskBoard *board, const TaskInfo *info)
 
 void task_board_wait(TaskBoard *board, const char *id, guint timeout, Request *request)
 {
-    GError *error = NULL;
     const TaskInfo *info = task_engine_find(board->engine, id);
     if (!info) {
-        wire_error_set_field(&error, WIRE_ERROR_NOT_FOUND, "task", "there is no task %s", id);
-        request_fail(request, error);
+        request_refuse(request, WIRE_ERROR_NOT_FOUND, "task", "there is no task %s", id);
         return;
     }
     if (task_info_ended(info) && !g_hash_table_contains(board->ending, id)) {
