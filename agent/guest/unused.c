@@ -2,6 +2,7 @@
 
 #include "agent/guest/volumes.h"
 #include "backend/guest/disks.h"
+#include "backend/storage/handle.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
@@ -118,7 +119,7 @@ static json_t *list(const GuestOwner *guest, const json_t *disks, const json_t *
                     gboolean everywhere)
 {
     json_t *unused = json_array();
-    g_autoptr(GPtrArray) storages = guest_volumes_storages(guest->catalog);
+    g_autoptr(GPtrArray) storages = storage_names(guest->catalog);
     for (guint i = 0; i < storages->len; i++)
         if (everywhere || names_storage(record, storages->pdata[i]))
             list_storage(guest, storages->pdata[i], disks, record, unused);

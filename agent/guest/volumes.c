@@ -20,40 +20,13 @@ enum { VOLUMES_MAX = 1000 /* of one use, of one guest */, LAYERS_MAX = 64 };
 
 /* ---- storages ---- */
 
-static gboolean holds(const json_t *storage, const StorageDriver *driver,
-                      StorageContent content)
-{
-    const json_t *names = json_object_get(storage, "content");
-    unsigned held = names ? storage_content_from_names(names) : driver->contents;
-    return (held & (unsigned)content) != 0;
-}
-
-static gint compare_storages(gconstpointer a, gconstpointer b, gpointer catalog)
-{
-    const char *one = *(const char *const *)a, *other = *(const char *const *)b;
-    gint64 first = wire_get_integer(json_object_get(catalog, one), STORAGE_CATALOG_ADDED, 0);
-    gint64 second = wire_get_integer(json_object_get(catalog, other), STORAGE_CATALOG_ADDED, 0);
-    return first != second ? (first < second ? -1 : 1) : strcmp(one, other);
-}
-
-GPtrArray *guest_volumes_storages(const json_t *catalog)
-{
-    GPtrArray *names = g_ptr_array_new();
-    const char *name;
-    json_t *storage;
-    json_object_foreach((json_t *)(gintptr)catalog, name, storage)
-        g_ptr_array_add(names, (gpointer)(gintptr)name);
-    g_ptr_array_sort_with_data(names, compare_storages, (gpointer)(gintptr)catalog);
-    return names;
-}
-
 const StorageDriver *guest_volumes_place(const json_t *catalog, const char *name,
                                          StorageContent content, StoragePlace *place,
                                          GError **error)
 {
     if (name) {
         const StorageDriver *driver = storage_place_find(catalog, name, place, error);
-        if (!driver || holds(json_object_get(catalog, name), driver, content))
+        if (!driver || storage_holds(json_object_get(catalog, name), driver, content))
             return driver;
         return wire_fail_field_null(
             error, WIRE_ERROR_PARAMS, "storage",
@@ -61,10 +34,11 @@ const StorageDriver *guest_volumes_place(const json_t *catalog, const char *name
             "storage add",
             name, storage_content_name(content));
     }
-    g_autoptr(GPtrArray) names = guest_volumes_storages(catalog);
+    g_autoptr(GPtrArray) names = storage_names(catalog);
     for (guint i = 0; i < names->len; i++) {
         const StorageDriver *driver = storage_place_find(catalog, names->pdata[i], place, NULL);
-        if (driver && holds(json_object_get(catalog, names->pdata[i]), driver, content) &&
+        if (driver &&
+            storage_holds(json_object_get(catalog, names->pdata[i]), driver, content) &&
             driver->activate(place, NULL))
             return driver;
     }
@@ -230,7 +204,7 @@ gboolean guest_volumes_release(const TaskRequest *request, const json_t *note, c
                 g_propagate_error(error, g_steal_pointer(&user));
                 return FALSE;
             }
-            job_log(job, "%s:%s stays: %s", place.name, volume, user->message);
+            job_warn(job, "%s:%s stays: %s", place.name, volume, user->message);
             continue;
         }
         if (!driver->release(&place, volume, error))
@@ -266,14 +240,6 @@ gboolean guest_volumes_is_of_snapshot(const char *volume)
         0);
 }
 
-/* What a definition calls the address: a path, or the end of one where it is no file. */
-static char *needed_name(const StorageAddress *address)
-{
-    return address->kind == STORAGE_AT_NETWORK
-               ? g_strconcat("/", wire_get_string(address->network, "name", ""), NULL)
-               : g_strdup(address->path);
-}
-
 static gboolean allow(const TaskRequest *request, const StorageAddress *address,
                       GuestNeedsQuestion question, GError **error)
 {
@@ -282,7 +248,7 @@ static gboolean allow(const TaskRequest *request, const StorageAddress *address,
     g_autoptr(GPtrArray) lxc_paths = guest_task_settings_read(request->settings, &settings);
     g_autoptr(GPtrArray) paths = g_ptr_array_new_with_free_func(g_free);
     settings.needs = &door;
-    g_ptr_array_add(paths, needed_name(address));
+    g_ptr_array_add(paths, storage_address_needed(address));
     question.paths = paths;
     return guest_needs_allow(&settings, &question, error);
 }
@@ -489,7 +455,7 @@ static void search_storage(Search *search, const StorageDriver *driver,
 static gboolean search_all(const json_t *catalog, Search *search, const char *storage,
                            StorageAddress *address, GError **error)
 {
-    g_autoptr(GPtrArray) names = guest_volumes_storages(catalog);
+    g_autoptr(GPtrArray) names = storage_names(catalog);
     StoragePlace place;
     if (storage && !storage_place_find(catalog, storage, &place, error))
         return FALSE;
@@ -497,8 +463,8 @@ static gboolean search_all(const json_t *catalog, Search *search, const char *st
         const StorageDriver *driver =
             storage_place_find(catalog, names->pdata[i], &place, NULL);
         if (driver && (storage ? strcmp(storage, names->pdata[i]) == 0
-                               : holds(json_object_get(catalog, names->pdata[i]), driver,
-                                       search->content)))
+                               : storage_holds(json_object_get(catalog, names->pdata[i]),
+                                               driver, search->content)))
             search_storage(search, driver, &place, address);
     }
     if (search->found && !search->several)
@@ -612,7 +578,7 @@ static void add_media(json_t *media, const json_t *storage, const StorageDriver 
         for (size_t k = 0; k < G_N_ELEMENTS(kinds) && !has_owner(last); k++)
             for (const char *const *ending = kinds[k].endings; *ending; ending++)
                 if (g_str_has_suffix(last, *ending) &&
-                    holds(storage, driver, kinds[k].content)) {
+                    storage_holds(storage, driver, kinds[k].content)) {
                     g_autofree char *word = g_strdup_printf("%s:%s", place->name, last);
                     json_array_append_new(json_object_get(media, kinds[k].parameter),
                                           wire_string(word));
@@ -624,7 +590,7 @@ static void add_media(json_t *media, const json_t *storage, const StorageDriver 
 json_t *guest_volumes_media(const json_t *catalog)
 {
     json_t *media = json_pack("{s:[],s:[],s:[]}", "image", "iso", "template");
-    g_autoptr(GPtrArray) names = guest_volumes_storages(catalog);
+    g_autoptr(GPtrArray) names = storage_names(catalog);
     for (guint i = 0; i < names->len; i++) {
         StoragePlace place;
         const StorageDriver *driver =

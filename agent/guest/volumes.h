@@ -17,9 +17,6 @@ typedef struct {
     json_t *note;      /* an object that has "volumes"; others may keep more in it */
 } GuestVolumes;
 
-/* The names of a catalog, borrowed from it, the oldest storage first: adding one changes no
- * default. */
-GPtrArray *guest_volumes_storages(const json_t *catalog);
 /* The storage of that name, or the oldest that may hold such things and is there. place borrows
  * from the catalog. */
 const StorageDriver *guest_volumes_place(const json_t *catalog, const char *name,

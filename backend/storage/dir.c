@@ -275,9 +275,16 @@ gboolean storage_dir_snapshot_check(const StorageHandle *volume, gboolean runnin
 
 GPtrArray *storage_dir_snapshots(const StorageHandle *volume, GError **error)
 {
-    return is_tree(volume)    ? tree_snapshots(volume->address.path, '.')
-           : is_qcow2(volume) ? qcow2_snapshots(volume->address.path, error)
-                              : g_ptr_array_new_with_free_func(g_free);
+    if (!is_tree(volume))
+        return is_qcow2(volume) ? qcow2_snapshots(volume->address.path, error)
+                                : g_ptr_array_new_with_free_func(g_free);
+    GPtrArray *names = tree_snapshots(volume->address.path, '.');
+    guint index;
+    /* liblxc keeps a container's devices in rootfs.dev. */
+    if (g_str_has_suffix(volume->address.path, "/rootfs") &&
+        g_ptr_array_find_with_equal_func(names, "dev", g_str_equal, &index))
+        g_ptr_array_remove_index(names, index);
+    return names;
 }
 
 gboolean storage_dir_snapshot(const StorageHandle *volume, const char *snapshot, const Job *job,

@@ -1,6 +1,7 @@
 #include "backend/storage/files.h"
 
 #include "backend/storage/copy.h"
+#include "backend/storage/handle.h"
 #include "backend/storage/tool.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
@@ -60,6 +61,27 @@ int storage_files_open(const StoragePlace *place, GError **error)
         return -1;
     }
     return directory;
+}
+
+gboolean storage_place_is_shared(const StorageDriver *driver, const StoragePlace *place)
+{
+    return driver->shared || wire_get_boolean(place->parameters, "shared", FALSE);
+}
+
+const StorageDriver *storage_files_choose(const json_t *catalog, gboolean shared,
+                                          StoragePlace *place)
+{
+    g_autoptr(GPtrArray) names = storage_names(catalog);
+    for (guint i = 0; i < 2 * names->len; i++) {
+        const char *name = names->pdata[i % names->len];
+        const StorageDriver *driver = storage_place_find(catalog, name, place, NULL);
+        if (driver && (driver->contents & STORAGE_ISO) &&
+            (i >= names->len || storage_place_is_shared(driver, place) == shared) &&
+            storage_holds(json_object_get(catalog, name), driver, STORAGE_IMAGES) &&
+            driver->activate(place, NULL))
+            return driver;
+    }
+    return NULL;
 }
 
 static gboolean make_marker(const StoragePlace *place, const char *path, const char *fresh,

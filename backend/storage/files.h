@@ -17,6 +17,13 @@ char *storage_files_path(const StoragePlace *place);
 /* The same, opened; -1 when it is not there, or nothing is mounted where it should be. */
 int storage_files_open(const StoragePlace *place, GError **error);
 
+/* Whether all nodes that have the storage reach the same one. */
+gboolean storage_place_is_shared(const StorageDriver *driver, const StoragePlace *place);
+/* A storage of a catalog that answers and keeps images as files: the oldest that is shared or
+ * not, as asked, or else the oldest. NULL: there is none. Blocks. */
+const StorageDriver *storage_files_choose(const json_t *catalog, gboolean shared,
+                                          StoragePlace *place);
+
 /* As the driver's functions. */
 gboolean storage_files_marker(const StoragePlace *place, const char *fresh, char **marker,
                               GError **error);

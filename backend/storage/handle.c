@@ -10,6 +10,11 @@ const char *storage_address_where(const StorageAddress *address)
     return address->path ? address->path : wire_get_string(address->network, "name", NULL);
 }
 
+char *storage_address_needed(const StorageAddress *address)
+{
+    return g_strconcat(address->path ? "" : "/", storage_address_where(address), NULL);
+}
+
 StorageAddress storage_address_copy(const StorageAddress *address)
 {
     StorageAddress copy = *address;
@@ -59,6 +64,35 @@ gboolean storage_handle_open(const json_t *catalog, const char *storage, const c
         json_object_iter_key(json_object_iter_at((json_t *)(gintptr)catalog, storage));
     *handle = found;
     return TRUE;
+}
+
+/* ---- the catalog ---- */
+
+static gint compare_ages(gconstpointer a, gconstpointer b, gpointer catalog)
+{
+    const char *one = *(const char *const *)a, *other = *(const char *const *)b;
+    gint64 first = wire_get_integer(json_object_get(catalog, one), "added", 0);
+    gint64 second = wire_get_integer(json_object_get(catalog, other), "added", 0);
+    return first != second ? (first < second ? -1 : 1) : strcmp(one, other);
+}
+
+GPtrArray *storage_names(const json_t *catalog)
+{
+    GPtrArray *names = g_ptr_array_new();
+    const char *name;
+    json_t *document;
+    json_object_foreach((json_t *)(gintptr)catalog, name, document)
+        g_ptr_array_add(names, (gpointer)(gintptr)name);
+    g_ptr_array_sort_with_data(names, compare_ages, (gpointer)(gintptr)catalog);
+    return names;
+}
+
+gboolean storage_holds(const json_t *document, const StorageDriver *driver,
+                       StorageContent content)
+{
+    const json_t *names = json_object_get(document, "content");
+    unsigned held = names ? storage_content_from_names(names) : driver->contents;
+    return (held & (unsigned)content) != 0;
 }
 
 /* ---- by address ---- */

@@ -34,6 +34,15 @@ char *storage_handle_name(const StorageHandle *handle);
  * storages within each other, the inner one), and *volume, to be freed. NULL: none. */
 const char *storage_name_at(const json_t *catalog, const char *where, char **volume);
 
+/* The names of a catalog, borrowed from it, the oldest storage first: adding one changes no
+ * default. */
+GPtrArray *storage_names(const json_t *catalog);
+/* Whether the storage, which has that driver, is meant for such things. */
+gboolean storage_holds(const json_t *document, const StorageDriver *driver,
+                       StorageContent content);
+
 /* Its path, or pool/image; borrowed. NULL: an empty drive. */
 const char *storage_address_where(const StorageAddress *address);
+/* What backend/guest/needs.h is asked about: the path, or /pool/image. The caller frees it. */
+char *storage_address_needed(const StorageAddress *address);
 StorageAddress storage_address_copy(const StorageAddress *address);

@@ -11,16 +11,19 @@
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
-#include <stdio.h>
+#include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
 
 #define SNAPSHOT "snap_"
 #define SPARE    "+spare" /* no snapshot has that in its name */
 
 extern const StorageDriver storage_driver_lvmthin;
 
-enum { LOOK = STORAGE_TOOL_LOOK, CHANGE = STORAGE_TOOL_CHANGE };
+enum { LOOK = STORAGE_TOOL_LOOK };
 
 static const StorageToolWord known[] = {
     {"Volume group \"", WIRE_ERROR_UNAVAILABLE,
@@ -37,6 +40,36 @@ static const StorageToolWord known[] = {
 #define RUN(place, seconds, output, error, ...)                                                \
     storage_tool_run(place, known, (const char *const[]){__VA_ARGS__, NULL}, seconds, output,  \
                      error)
+
+/* LVM suspends a volume while it changes it, and one that is killed then leaves the guest's
+ * disk hanging. So a change runs to its end in a session of its own, even when the task is
+ * killed, and holds this lock, for which the task's recovery waits. */
+#define LOCK "/run/gantry-lvm.lock"
+
+static gboolean change(const StoragePlace *place, const char *const *argv, GError **error)
+{
+    g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
+    int lock = open(LOCK, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
+    if (lock >= 0)
+        (void)close(lock);
+    g_strv_builder_add_many(builder, "setsid", "--fork", "--wait", "flock", "--shared",
+                            "--close", LOCK, NULL);
+    g_strv_builder_addv(builder, (const char **)(gintptr)argv);
+    g_auto(GStrv) all = g_strv_builder_end(builder);
+    return storage_tool_run(place, known, (const char *const *)all, STORAGE_TOOL_CHANGE, NULL,
+                            error);
+}
+#define CHANGE(place, error, ...) change(place, (const char *const[]){__VA_ARGS__, NULL}, error)
+
+static void await_changes(void)
+{
+    int lock = open(LOCK, O_RDONLY | O_CLOEXEC);
+    if (lock < 0)
+        return;
+    while (flock(lock, LOCK_EX) < 0 && errno == EINTR)
+        ;
+    (void)close(lock);
+}
 
 static const char *parameter(const StoragePlace *place, const char *name)
 {
@@ -213,8 +246,8 @@ static gboolean create(const StoragePlace *place, const char *name, const Volume
     g_autofree char *text = g_strdup_printf("%" G_GUINT64_FORMAT "b", spec->size);
     return lvmthin_measure(place, &room, error) &&
            storage_room_suffices(place, room.total - room.used, spec, error) &&
-           RUN(place, CHANGE, NULL, error, "lvcreate", "--yes", "--wipesignatures", "y",
-               "--virtualsize", text, "--name", name, "--thinpool", pool);
+           CHANGE(place, error, "lvcreate", "--yes", "--wipesignatures", "y", "--virtualsize",
+                  text, "--name", name, "--thinpool", pool);
 }
 
 static gboolean lvmthin_allocate(const StoragePlace *place, const VolumeSpec *spec,
@@ -231,7 +264,7 @@ static gboolean remove_volume(const StoragePlace *place, const char *name, GErro
 {
     g_autofree char *full = full_name(place, name);
     g_autoptr(GError) failure = NULL;
-    if (RUN(place, CHANGE, NULL, &failure, "lvremove", "--yes", full) ||
+    if (CHANGE(place, &failure, "lvremove", "--yes", full) ||
         g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND))
         return TRUE;
     g_propagate_error(error, g_steal_pointer(&failure));
@@ -280,6 +313,7 @@ static gboolean remove_snapshots(const StoragePlace *place, const json_t *rows,
 
 static json_t *read_group(const StoragePlace *place, GError **error)
 {
+    await_changes();
     return read_rows(place, parameter(place, "group"), error);
 }
 
@@ -317,7 +351,7 @@ static gboolean lvmthin_resize(const StorageHandle *volume, guint64 size, GError
     g_autoptr(json_t) rows = read_rows(&volume->place, full, error);
     /* It may have grown before a crash, with the QEMU that has it open still to be told. */
     return rows && (number(json_array_get(rows, 0), "lv_size") == (double)size ||
-                    RUN(&volume->place, CHANGE, NULL, error, "lvextend", "--size", text, full));
+                    CHANGE(&volume->place, error, "lvextend", "--size", text, full));
 }
 
 /* ---- snapshots ---- */
@@ -326,13 +360,13 @@ static gboolean take(const StoragePlace *place, const char *from, const char *na
                      GError **error)
 {
     g_autofree char *full = full_name(place, from);
-    return RUN(place, CHANGE, NULL, error, "lvcreate", "--snapshot", "--name", name, full);
+    return CHANGE(place, error, "lvcreate", "--snapshot", "--name", name, full);
 }
 
 static gboolean rename_volume(const StoragePlace *place, const char *from, const char *to,
                               GError **error)
 {
-    return RUN(place, CHANGE, NULL, error, "lvrename", parameter(place, "group"), from, to);
+    return CHANGE(place, error, "lvrename", parameter(place, "group"), from, to);
 }
 
 /* A spare stands for the snapshot that a rollback has used up. */
@@ -375,9 +409,9 @@ static gboolean lvmthin_roll_back(const StorageHandle *volume, const char *snaps
                                         : rename_volume(place, spare, name, error))))
         return FALSE;
     return take(place, name, spare, error) &&
-           RUN(place, CHANGE, NULL, error, "lvchange", "--activate", "n", full, from) &&
-           RUN(place, CHANGE, NULL, error, "lvconvert", "--yes", "--merge", from) &&
-           RUN(place, CHANGE, NULL, error, "lvchange", "--activate", "y", full) &&
+           CHANGE(place, error, "lvchange", "--activate", "n", full, from) &&
+           CHANGE(place, error, "lvconvert", "--yes", "--merge", from) &&
+           CHANGE(place, error, "lvchange", "--activate", "y", full) &&
            rename_volume(place, spare, name, error);
 }
 

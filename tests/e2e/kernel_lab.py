@@ -54,6 +54,18 @@ class KernelLab(lib.Lab):
         return self.sh('file=$(mktemp -p /run) && truncate -s "$1" "$file" && losetup --find --show "$file"', size)
 
 
+def serve_nfs(lab, exports):
+    """Each export is a file system of its own, with that mode and those options."""
+    lab.sh("modprobe nfsd && mount -t nfsd nfsd /proc/fs/nfsd && rm -rf /etc/exports.d")
+    with open("/etc/exports", "w") as file:
+        file.write("/run/nfs 127.0.0.1(ro,fsid=0,no_subtree_check)\n")
+        for number, (name, (mode, options)) in enumerate(exports.items(), 1):
+            lab.sh('mkdir -p "$1" && mount -t tmpfs -o "mode=$2" export "$1"', f"/run/nfs/{name}", mode)
+            file.write(f"/run/nfs/{name} 127.0.0.1(rw,fsid={number},no_subtree_check{options})\n")
+    lab.sh("chmod 755 /run/nfs && exportfs -r && rpc.mountd -N 2 -N 3 && rpc.nfsd -N 3 --grace-time 10 2 && "
+           "echo Y >/proc/fs/nfsd/v4_end_grace")
+
+
 def run(test):
     if "KERNEL_LAB" not in os.environ:
         os.execv(BOOT, [BOOT, sys.executable, os.path.realpath(sys.argv[0])])

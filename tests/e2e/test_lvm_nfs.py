@@ -51,22 +51,10 @@ def lvm_thin(lab, rpc):
     return volume
 
 
-def serve(lab, exports):
-    """Each export is a file system of its own, with that mode and those options."""
-    lab.sh("modprobe nfsd && mount -t nfsd nfsd /proc/fs/nfsd && rm -rf /etc/exports.d")
-    with open("/etc/exports", "w") as file:
-        file.write("/run/nfs 127.0.0.1(ro,fsid=0,no_subtree_check)\n")
-        for number, (name, (mode, options)) in enumerate(exports.items(), 1):
-            lab.sh('mkdir -p "$1" && mount -t tmpfs -o "mode=$2" export "$1"', f"/run/nfs/{name}", mode)
-            file.write(f"/run/nfs/{name} 127.0.0.1(rw,fsid={number},no_subtree_check{options})\n")
-    lab.sh("chmod 755 /run/nfs && exportfs -r && rpc.mountd -N 2 -N 3 && rpc.nfsd -N 3 --grace-time 10 2 && "
-           "echo Y >/proc/fs/nfsd/v4_end_grace")
-
-
 def nfs(lab, rpc, source):
     exports = {"nas": ("755", ",no_root_squash"), "stock": ("755", ""), "open": ("777", ""),
                "oneuser": ("777", ",all_squash")}
-    serve(lab, exports)
+    kernel_lab.serve_nfs(lab, exports)
 
     def export(path, name=None):
         return dict(storage=name or path, kind="nfs", server="127.0.0.1", export=f"/{path}", options="vers=4.2")

@@ -90,17 +90,20 @@ static guint64 size_of(KvmDomain *domain, const char *target)
     return virDomainGetBlockInfo(domain, target, &info, 0) == 0 ? info.capacity : 0;
 }
 
-static json_t *describe(const Subject *subject, const KvmXmlDisk *disk, const xmlNode *element)
+static json_t *describe(const Subject *subject, const GuestDiskSpec *disk)
 {
-    const char *where = disk->network ? disk->network : disk->path ? disk->path : disk->volume;
+    const char *where = disk->source;
     guint64 size =
-        where && !guest_needs_avoids(where) ? size_of(subject->domain, disk->target) : 0;
-    return json_pack("{s:o,s:s,s:o,s:o,s:o,s:o,s:o}", "disk", wire_string(disk->target), "kind",
-                     kind_of(disk), "where", where ? wire_string(where) : json_null(), "format",
+        where && !guest_needs_avoids(where) ? size_of(subject->domain, disk->name) : 0;
+    return json_pack("{s:o,s:s,s:o,s:o,s:o,s:o,s:o}", "disk", wire_string(disk->name), "kind",
+                     disk->seed    ? "seed"
+                     : disk->cdrom ? "cd"
+                                   : "disk",
+                     "where", where ? wire_string(where) : json_null(), "format",
                      where && disk->format ? wire_string(disk->format) : json_null(), "size",
                      size ? json_integer((json_int_t)size) : json_null(), "bus",
-                     wire_string(kvm_xml_attribute(kvm_xml_child(element, "target"), "bus")),
-                     "backing", kvm_image_chain(disk->path, disk->format));
+                     wire_string(disk->bus), "backing",
+                     kvm_image_chain(disk->address.path, disk->format));
 }
 
 static json_t *disks_list(const GuestSettings *settings, const char *native, GError **error)
@@ -108,20 +111,16 @@ static json_t *disks_list(const GuestSettings *settings, const char *native, GEr
     g_auto(Subject) subject = {0};
     if (!subject_open(&subject, settings, native, error))
         return NULL;
-    g_autoptr(GPtrArray) disks = kvm_xml_disks(effective(&subject));
+    g_autoptr(GuestSpec) now = kvm_spec_read(effective(&subject));
+    g_autoptr(GuestSpec) next =
+        subject.live && subject.saved ? kvm_spec_read(subject.saved) : NULL;
     json_t *list = json_array();
-    for (guint i = 0; i < disks->len; i++) {
-        const KvmXmlDisk *disk = disks->pdata[i];
-        json_array_append_new(
-            list, describe(&subject, disk, kvm_disk_find(effective(&subject), disk->target)));
-    }
-    g_autoptr(GPtrArray) saved =
-        subject.live && subject.saved ? kvm_xml_disks(subject.saved) : NULL;
-    for (guint i = 0; saved && i < saved->len; i++) {
-        const KvmXmlDisk *disk = saved->pdata[i];
-        if (kvm_disk_find(subject.live, disk->target))
+    for (const GuestDiskSpec *disk = now->disks; disk; disk = disk->next)
+        json_array_append_new(list, describe(&subject, disk));
+    for (const GuestDiskSpec *disk = next ? next->disks : NULL; disk; disk = disk->next) {
+        if (kvm_disk_find(subject.live, disk->name))
             continue;
-        json_t *pending = describe(&subject, disk, kvm_disk_find(subject.saved, disk->target));
+        json_t *pending = describe(&subject, disk);
         json_object_set(pending, "pending", json_true());
         json_array_append_new(list, pending);
     }
@@ -149,19 +148,19 @@ static gboolean disks_find(const GuestSettings *settings, const char *native, co
     g_auto(Subject) subject = {0};
     if (!subject_open(&subject, settings, native, error))
         return FALSE;
-    g_autoptr(GPtrArray) disks = kvm_xml_disks(effective(&subject));
-    const KvmXmlDisk *disk = find_disk(disks, name);
+    g_autoptr(GuestSpec) spec = kvm_spec_read(effective(&subject));
+    const GuestDiskSpec *disk = guest_spec_disk(spec, name);
     if (!disk) {
         set_unknown(&subject, name, error);
         return FALSE;
     }
-    found->name = g_strdup(name);
-    found->role = disk->seed                           ? GUEST_VOLUME_SEED
-                  : strcmp(kind_of(disk), "disk") == 0 ? GUEST_VOLUME_DISK
-                                                       : GUEST_VOLUME_CD;
+    found->name = g_strdup(disk->name);
+    found->role = disk->seed    ? GUEST_VOLUME_SEED
+                  : disk->cdrom ? GUEST_VOLUME_CD
+                                : GUEST_VOLUME_DISK;
     found->runs = subject.runs;
-    found->size = size_of(subject.domain, name);
-    kvm_disk_locate(subject.connection, effective(&subject), disk, &found->address);
+    found->size = size_of(subject.domain, disk->name);
+    found->address = kvm_disk_address(subject.connection, disk);
     return TRUE;
 }
 
@@ -453,15 +452,14 @@ static gboolean disks_move(const GuestSettings *settings, const char *native,
 /* Where the VM writes now is where it must start from next time. */
 static gboolean follow_live(Subject *subject, const char *name, GError **error)
 {
-    g_autoptr(GPtrArray) live = kvm_xml_disks(subject->live);
-    g_autoptr(GPtrArray) saved = subject->saved ? kvm_xml_disks(subject->saved) : NULL;
-    const KvmXmlDisk *now = find_disk(live, name);
-    const KvmXmlDisk *next = saved ? find_disk(saved, name) : NULL;
+    g_autoptr(GuestSpec) live = subject->live ? kvm_spec_read(subject->live) : NULL;
+    g_autoptr(GuestSpec) saved = subject->saved ? kvm_spec_read(subject->saved) : NULL;
+    const GuestDiskSpec *now = guest_spec_disk(live, name),
+                        *next = guest_spec_disk(saved, name);
     g_auto(GuestDisk) disk = {.name = g_strdup(name)};
-    if (!now || !next ||
-        (g_strcmp0(now->path, next->path) == 0 && g_strcmp0(now->network, next->network) == 0))
+    if (!now || !next || g_strcmp0(now->source, next->source) == 0)
         return TRUE;
-    kvm_disk_locate(subject->connection, subject->live, now, &disk.address);
+    disk.address = kvm_disk_address(subject->connection, now);
     return redefine(subject, &disk, &disk.address, error);
 }
 

@@ -8,7 +8,7 @@
 #include "backend/guest/kvm/snapshots.h"
 
 #include "backend/guest/kvm/monitor.h"
-#include "backend/guest/kvm/stream.h"
+#include "backend/wire/io.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>
@@ -48,7 +48,7 @@ static gpointer run_copy(gpointer data)
         ssize_t got = read(copy->from, buffer, PIECE);
         if (got < 0 && errno == EINTR)
             continue;
-        if (got == 0 || (got > 0 && kvm_write_all(copy->to, buffer, (size_t)got))) {
+        if (got == 0 || (got > 0 && io_write_all(copy->to, buffer, (size_t)got))) {
             if (got > 0)
                 continue;
             break;
@@ -70,8 +70,8 @@ static gboolean write_header(KvmDomain *domain, int file, GError **error)
     SaveHeader header = {
         .version = 2, .xml_length = (guint32)strlen(xml) + 1, .was_running = 1};
     memcpy(header.magic, "LibvirtQemudSave", sizeof header.magic);
-    gboolean written = kvm_write_all(file, &header, sizeof header) &&
-                       kvm_write_all(file, xml, header.xml_length);
+    gboolean written = io_write_all(file, &header, sizeof header) &&
+                       io_write_all(file, xml, header.xml_length);
     if (!written)
         wire_error_set(error, WIRE_ERROR_STORAGE, "its memory can't be written: %s",
                        g_strerror(errno));

@@ -1,31 +1,43 @@
 #include "backend/guest/kvm/needs.h"
 
 #include "backend/guest/kvm/image.h"
+#include "backend/storage/handle.h"
 
 #include <libxml/parser.h>
 #include <string.h>
 
 enum { CHAIN_MAX = 64, DEPTH_MAX = 64 };
 
+StorageAddress kvm_disk_address(KvmConnection *connection, const GuestDiskSpec *disk)
+{
+    StorageAddress address = storage_address_copy(&disk->address);
+    virStoragePoolPtr pool = connection && disk->pool && disk->source && !address.path
+                                 ? virStoragePoolLookupByName(connection, disk->pool)
+                                 : NULL;
+    virStorageVolPtr volume = pool ? virStorageVolLookupByName(pool, disk->source) : NULL;
+    virStorageVolInfo info;
+    if (volume) {
+        address.path = virStorageVolGetPath(volume);
+        address.kind =
+            virStorageVolGetInfo(volume, &info) == 0 && info.type == VIR_STORAGE_VOL_FILE
+                ? STORAGE_AT_FILE
+                : STORAGE_AT_BLOCK;
+        (void)virStorageVolFree(volume);
+    }
+    if (pool)
+        (void)virStoragePoolFree(pool);
+    return address;
+}
+
 char *kvm_disk_path(KvmConnection *connection, const KvmXmlDisk *disk, gboolean *file_volume)
 {
     if (disk->path || !disk->pool || !disk->volume)
         return g_strdup(disk->path);
-    virStoragePoolPtr pool =
-        connection ? virStoragePoolLookupByName(connection, disk->pool) : NULL;
-    virStorageVolPtr volume = pool ? virStorageVolLookupByName(pool, disk->volume) : NULL;
-    char *found = volume ? virStorageVolGetPath(volume) : NULL;
-    virStorageVolInfo info;
+    StorageAddress address = kvm_disk_address(
+        connection, &(GuestDiskSpec){.pool = disk->pool, .source = disk->volume});
     if (file_volume)
-        *file_volume = found && virStorageVolGetInfo(volume, &info) == 0 &&
-                       info.type == VIR_STORAGE_VOL_FILE;
-    char *path = g_strdup(found);
-    free(found);
-    if (volume)
-        (void)virStorageVolFree(volume);
-    if (pool)
-        (void)virStoragePoolFree(pool);
-    return path;
+        *file_volume = address.path && address.kind == STORAGE_AT_FILE;
+    return address.path;
 }
 
 /* An image and what its header says that it stands on. */
@@ -47,20 +59,20 @@ static void add_chain(GuestNeeds *needs, const char *path, const char *format)
     }
 }
 
-void kvm_needs_disk(GuestNeeds *needs, KvmConnection *connection, const KvmXmlDisk *disk)
+void kvm_needs_disk(GuestNeeds *needs, KvmConnection *connection, const GuestDiskSpec *disk)
 {
-    g_autofree char *path = kvm_disk_path(connection, disk, NULL);
-    if (path)
-        add_chain(needs, path, disk->format);
-    else if (disk->volume)
-        guest_needs_add(needs, disk->volume);
-    if (disk->network) { /* pool/image: a question about it has it as the end of a path */
-        g_autofree char *image = g_path_get_basename(disk->network);
-        guest_needs_add(needs, disk->network);
+    g_auto(StorageAddress) address = kvm_disk_address(connection, disk);
+    if (address.path)
+        add_chain(needs, address.path, disk->format);
+    else if (disk->source)
+        guest_needs_add(needs, disk->source);
+    if (address.network && disk->source) { /* a question has pool/image as the end of a path */
+        g_autofree char *image = g_path_get_basename(disk->source);
         guest_needs_add(needs, image);
     }
-    for (guint i = 0; i < disk->backing->len; i++)
-        guest_needs_add(needs, disk->backing->pdata[i]);
+    for (const GuestDiskSpec *below = disk->backing; below; below = below->backing)
+        if (below->source)
+            guest_needs_add(needs, below->source);
 }
 
 /* What people write about a guest is no path of it. */
@@ -79,6 +91,9 @@ static void add_values(GuestNeeds *needs, const xmlNode *node, int depth)
             guest_needs_add_value(needs, (const char *)node->content);
         if (node->type != XML_ELEMENT_NODE || is_prose(node))
             continue;
+        /* An image of Ceph, also in the definition that a snapshot keeps. */
+        if (kvm_xml_attribute(node, "protocol") && kvm_xml_attribute(node, "name"))
+            guest_needs_add(needs, kvm_xml_attribute(node, "name"));
         for (const xmlAttr *one = node->properties; one; one = one->next)
             if (one->children && one->children->content)
                 guest_needs_add_value(needs, (const char *)one->children->content);
@@ -99,11 +114,11 @@ static void add_shared(GuestNeeds *needs, const xmlNode *root)
 
 static void add_definition(GuestNeeds *needs, KvmConnection *connection, const KvmXml *xml)
 {
-    g_autoptr(GPtrArray) disks = kvm_xml_disks(xml);
+    g_autoptr(GuestSpec) spec = kvm_spec_read(xml);
     add_values(needs, kvm_xml_root(xml), 0);
     add_shared(needs, kvm_xml_root(xml));
-    for (guint i = 0; i < disks->len; i++)
-        kvm_needs_disk(needs, connection, disks->pdata[i]);
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        kvm_needs_disk(needs, connection, disk);
 }
 
 gboolean kvm_definition_needs(const char *definition, GuestNeeds *needs, GError **error)
@@ -130,16 +145,16 @@ gboolean kvm_unreached(const GuestSettings *settings, const GuestNeeds *here,
         xml ? kvm_connect(settings->libvirt_uri, error) : NULL;
     if (!connection)
         return FALSE;
-    g_autoptr(GPtrArray) all = kvm_xml_disks(xml);
-    for (guint i = 0; i < all->len; i++) {
-        const KvmXmlDisk *disk = all->pdata[i];
-        if (!kvm_disk_is_own(disk))
+    g_autoptr(GuestSpec) spec = kvm_spec_read(xml);
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        if (!disk->own)
             continue;
-        g_autofree char *path = kvm_disk_path(connection, disk, NULL);
-        if (!path && disk->volume)
-            g_ptr_array_add(disks, g_strdup_printf("%s/%s", disk->pool, disk->volume));
-        else if (path && !guest_needs_reaches(disk->shareable ? NULL : here, path))
-            g_ptr_array_add(disks, g_steal_pointer(&path));
+        g_auto(StorageAddress) address = kvm_disk_address(connection, disk);
+        if (!address.path && disk->pool)
+            g_ptr_array_add(disks, g_strdup_printf("%s/%s", disk->pool, disk->source));
+        else if (address.path &&
+                 !guest_needs_reaches(disk->shareable ? NULL : here, address.path))
+            g_ptr_array_add(disks, g_steal_pointer(&address.path));
     }
     return TRUE;
 }

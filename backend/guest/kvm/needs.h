@@ -6,6 +6,7 @@
 #pragma once
 
 #include "backend/guest/kvm/kvm.h"
+#include "backend/guest/kvm/spec.h"
 #include "backend/guest/kvm/xml.h"
 
 /* GuestDriver.needs. Without libvirt's daemon it is TRUE where no domain can be: none is
@@ -21,7 +22,11 @@ gboolean kvm_unreached(const GuestSettings *settings, const GuestNeeds *here,
 gboolean kvm_disk_is_own(const KvmXmlDisk *disk);
 
 /* One disk and the images below it; connection may be NULL. */
-void kvm_needs_disk(GuestNeeds *needs, KvmConnection *connection, const KvmXmlDisk *disk);
+void kvm_needs_disk(GuestNeeds *needs, KvmConnection *connection, const GuestDiskSpec *disk);
+
+/* A copy of the disk's address, with the path of a volume of libvirt's pools. It has neither
+ * path nor network when a drive is empty, or the pool is not active. connection may be NULL. */
+StorageAddress kvm_disk_address(KvmConnection *connection, const GuestDiskSpec *disk);
 
 /* The path of a disk of any type that has one: a volume's is asked for. NULL when
  * it has none; *file_volume (may be NULL) is FALSE for a volume that is not a

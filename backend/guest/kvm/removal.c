@@ -10,6 +10,7 @@
 #include "backend/guest/kvm/snapshots.h"
 
 #include "backend/wire/message.h"
+#include "backend/wire/struct.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -17,46 +18,36 @@
 
 enum { CHAIN_MAX = 64 };
 
+/* Those of guest.delete, and "leave": see agent/guest/removal.h. */
+#define REMOVAL_PARAMS(X) X(STRINGS, disks) X(BOOLEAN, all_disks) X(STRINGS, leave)
+WIRE_STRUCT(RemovalParams, removal_params, REMOVAL_PARAMS)
+
 typedef struct {
     const KvmAct *act;
-    GPtrArray *disks;  /* of KvmXmlDisk */
+    RemovalParams params;
+    const GuestDiskSpec *disks;
     GPtrArray *layers; /* paths of its snapshots */
     json_t *files, *kept;
 } Removal;
 
-static gboolean is_named(const json_t *names, const char *target)
+static gboolean is_named(WireStrings names, const GuestDiskSpec *disk)
 {
-    size_t index;
-    json_t *name;
-    json_array_foreach((json_t *)(gintptr)names, index, name)
-    {
-        if (target && g_strcmp0(json_string_value(name), target) == 0)
-            return TRUE;
-    }
-    return FALSE;
+    return disk->name && wire_strings_contain(names, disk->name);
 }
 
-/* What the VM alone has: disks that it writes to, and its seed. */
-static gboolean is_own_disk(const KvmXmlDisk *disk)
+static gboolean is_wanted(const Removal *removal, const GuestDiskSpec *disk)
 {
-    return disk->seed || (!disk->readonly && strcmp(disk->device, "disk") == 0);
+    return is_named(removal->params.disks, disk) ||
+           (removal->params.all_disks && disk->own && !is_named(removal->params.leave, disk));
 }
 
-/* Whether the parameters ask for this disk to be deleted. "leave": agent/guest/removal.h. */
-static gboolean is_wanted(const json_t *params, const KvmXmlDisk *disk)
-{
-    return is_named(json_object_get(params, "disks"), disk->target) ||
-           (wire_get_boolean(params, "all_disks", FALSE) && is_own_disk(disk) &&
-            !is_named(json_object_get(params, "leave"), disk->target));
-}
-
-static gboolean refuse(const Removal *removal, const KvmXmlDisk *disk, GError **error,
+static gboolean refuse(const Removal *removal, const GuestDiskSpec *disk, GError **error,
                        const char *why)
 {
     return wire_fail_field(
         error, WIRE_ERROR_PARAMS, "disks",
         "disk %s of vm %s can't be deleted: %s; name only the disks to delete",
-        disk->target ? disk->target : "without a name", removal->act->name, why);
+        disk->name ? disk->name : "without a name", removal->act->name, why);
 }
 
 static void keep(const Removal *removal, const char *path, const char *why)
@@ -99,19 +90,19 @@ static gboolean is_layer(const Removal *removal, const char *path)
     return FALSE;
 }
 
-static void plan_layers(const Removal *removal, const KvmXmlDisk *disk, const char *path)
+static void plan_layers(const Removal *removal, const GuestDiskSpec *disk, const char *path)
 {
     g_autofree char *kind = NULL;
     g_autofree char *below = kvm_image_backing(path, disk->format, &kind);
     for (int depth = 0; below && depth < CHAIN_MAX; depth++) {
         char *real = *below == '/' ? realpath(below, NULL) : NULL;
         if (!real || !is_layer(removal, real)) {
-            g_autofree char *why = g_strdup_printf("%s stands on it", disk->target);
+            g_autofree char *why = g_strdup_printf("%s stands on it", disk->name);
             keep(removal, below, why);
             free(real);
             return;
         }
-        add_file(removal, disk->target, real, TRUE);
+        add_file(removal, disk->name, real, TRUE);
         char *next_kind = NULL, *next = kvm_image_backing(below, kind, &next_kind);
         free(real);
         g_free(below);
@@ -125,35 +116,35 @@ static void plan_layers(const Removal *removal, const KvmXmlDisk *disk, const ch
 
 /* No file: only the storage that has it can remove it, which it does once the guest is gone
  * (agent/guest/delete.h). Whoever names one wants to know that it goes, so that is refused. */
-static gboolean leave_to_storage(const Removal *removal, const KvmXmlDisk *disk,
+static gboolean leave_to_storage(const Removal *removal, const GuestDiskSpec *disk,
                                  const char *where, const char *why, GError **error)
 {
-    if (!where || is_named(json_object_get(removal->act->params, "disks"), disk->target))
+    if (!where || is_named(removal->params.disks, disk))
         return refuse(removal, disk, error, why);
     keep(removal, where, "it is no file: it goes only if it is a volume of a storage");
     return TRUE;
 }
 
 /* Adds the disk's file, or refuses. A file that does not exist needs no deleting. */
-static gboolean plan_disk(const Removal *removal, const KvmXmlDisk *disk, GError **error)
+static gboolean plan_disk(const Removal *removal, const GuestDiskSpec *disk, GError **error)
 {
-    gboolean file_volume = TRUE, regular;
+    gboolean regular;
     GuestFile file;
-    if (!is_own_disk(disk))
+    if (!disk->own)
         return refuse(removal, disk, error, "it is read-only or removable");
     if (g_strcmp0(disk->type, "file") != 0 && g_strcmp0(disk->type, "volume") != 0) {
         g_autofree char *why = g_strdup_printf("it is no file but of type %s",
                                                disk->type ? disk->type : "unknown");
-        return leave_to_storage(removal, disk, disk->network ? disk->network : disk->path, why,
-                                error);
+        return leave_to_storage(removal, disk, disk->source, why, error);
     }
-    g_autofree char *path = kvm_disk_path(removal->act->connection, disk, &file_volume);
+    g_auto(StorageAddress) address = kvm_disk_address(removal->act->connection, disk);
+    const char *path = address.path;
     if (!path && g_strcmp0(disk->type, "volume") == 0)
         return refuse(removal, disk, error,
                       "its storage pool is not active or does not have it");
     if (!path)
         return TRUE;
-    if (!file_volume)
+    if (address.kind != STORAGE_AT_FILE)
         return refuse(removal, disk, error, "its volume is no file");
     if (guest_needs_avoids(path)) {
         keep(removal, path, "its storage does not answer");
@@ -161,12 +152,12 @@ static gboolean plan_disk(const Removal *removal, const KvmXmlDisk *disk, GError
     }
     char *resolved = realpath(path, NULL);
     if (!resolved || !guest_file_read(resolved, &file, &regular)) {
-        job_log(removal->act->job, "%s: %s does not exist", disk->target, path);
+        job_log(removal->act->job, "%s: %s does not exist", disk->name, path);
         free(resolved);
         return TRUE;
     }
     if (regular) {
-        add_file(removal, disk->target, resolved, FALSE);
+        add_file(removal, disk->name, resolved, FALSE);
         plan_layers(removal, disk, path);
     }
     free(resolved);
@@ -175,18 +166,15 @@ static gboolean plan_disk(const Removal *removal, const KvmXmlDisk *disk, GError
 
 static gboolean check_names(const Removal *removal, GError **error)
 {
-    size_t index;
-    json_t *name;
-    json_array_foreach(json_object_get(removal->act->params, "disks"), index, name)
-    {
+    const char *name;
+    for (gsize i = 0; (name = wire_strings_at(removal->params.disks, i)); i++) {
         gboolean known = FALSE;
-        for (guint i = 0; i < removal->disks->len; i++)
-            known |= g_strcmp0(((const KvmXmlDisk *)removal->disks->pdata[i])->target,
-                               json_string_value(name)) == 0;
+        for (const GuestDiskSpec *disk = removal->disks; disk; disk = disk->next)
+            known |= g_strcmp0(disk->name, name) == 0;
         if (known)
             continue;
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "disks", "vm %s has no disk '%s'",
-                               removal->act->name, json_string_value(name));
+                               removal->act->name, name);
     }
     return TRUE;
 }
@@ -195,16 +183,15 @@ static gboolean plan_disks(const Removal *removal, GError **error)
 {
     if (!check_names(removal, error))
         return FALSE;
-    for (guint i = 0; i < removal->disks->len; i++) {
-        const KvmXmlDisk *disk = removal->disks->pdata[i];
-        if (is_wanted(removal->act->params, disk)) {
+    for (const GuestDiskSpec *disk = removal->disks; disk; disk = disk->next) {
+        if (is_wanted(removal, disk)) {
             if (!plan_disk(removal, disk, error))
                 return FALSE;
-        } else if (is_own_disk(disk)) {
-            g_autofree char *path = kvm_disk_path(removal->act->connection, disk, NULL);
-            g_autofree char *why = g_strdup_printf("disk %s is kept", disk->target);
-            if (path)
-                keep(removal, path, why);
+        } else if (disk->own) {
+            g_auto(StorageAddress) address = kvm_disk_address(removal->act->connection, disk);
+            g_autofree char *why = g_strdup_printf("disk %s is kept", disk->name);
+            if (address.path)
+                keep(removal, address.path, why);
         }
     }
     return TRUE;
@@ -229,9 +216,9 @@ static GPtrArray *find_users(const Removal *removal, GError **error)
         .paths = paths, .kind = GUEST_KIND_VM, .native = removal->act->native};
     GPtrArray *users = guest_needs_ask(removal->act->settings, &question, error);
     guest_needs_begin_other(own, "another of its disks, which is kept");
-    for (guint i = 0; users && i < removal->disks->len; i++)
-        if (!is_wanted(removal->act->params, removal->disks->pdata[i]))
-            kvm_needs_disk(own, removal->act->connection, removal->disks->pdata[i]);
+    for (const GuestDiskSpec *disk = removal->disks; users && disk; disk = disk->next)
+        if (!is_wanted(removal, disk))
+            kvm_needs_disk(own, removal->act->connection, disk);
     for (guint i = 0; users && i < users->len; i++)
         if (!users->pdata[i])
             users->pdata[i] = guest_needs_find(own, paths->pdata[i]);
@@ -265,9 +252,8 @@ static gboolean sort_out(const Removal *removal, GError **error)
 
 static gboolean keeps_disk(const Removal *removal)
 {
-    for (guint i = 0; i < removal->disks->len; i++) {
-        const KvmXmlDisk *disk = removal->disks->pdata[i];
-        if (is_own_disk(disk) && !is_wanted(removal->act->params, disk))
+    for (const GuestDiskSpec *disk = removal->disks; disk; disk = disk->next) {
+        if (disk->own && !is_wanted(removal, disk))
             return TRUE;
     }
     return FALSE;
@@ -299,9 +285,11 @@ json_t *kvm_removal_plan(const KvmAct *act, GError **error)
     g_autoptr(KvmXml) xml = kvm_domain_xml(act->domain, VIR_DOMAIN_XML_INACTIVE, error);
     if (!xml)
         return NULL;
-    g_autoptr(GPtrArray) disks = kvm_xml_disks(xml), layers = kvm_snapshot_layers(act->domain);
+    g_autoptr(GuestSpec) spec = kvm_spec_read(xml);
+    g_autoptr(GPtrArray) layers = kvm_snapshot_layers(act->domain);
     g_autoptr(json_t) files = json_array(), kept = json_array();
-    const Removal removal = {act, disks, layers, files, kept};
+    const Removal removal = {act, removal_params(act->params), spec->disks, layers, files,
+                             kept};
     gboolean disk_kept = keeps_disk(&removal);
     if (!plan_disks(&removal, error))
         return NULL;

@@ -1,39 +1,50 @@
 /* Taking, rolling back and deleting a VM's snapshots: see snapshots.h. */
 #include "backend/guest/kvm/snapshots.h"
 
+#include "backend/guest/kvm/disk.h"
 #include "backend/guest/kvm/frozen.h"
-#include "backend/guest/kvm/monitor.h"
 #include "backend/guest/kvm/needs.h"
-#include "backend/proc/program.h"
+#include "backend/storage/credentials.h"
+#include "backend/storage/handle.h"
+#include "backend/storage/qcow2.h"
+#include "backend/storage/snapshot.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
 
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-enum { QUICK = 600 /* seconds for a program that changes an image's tables */ };
+/* runs: the VM ran, or is to run after a rollback. pauses: the task may have left it paused. */
+#define JOURNAL(X) X(STRING, name) X(STRING, snapshot) X(BOOLEAN, runs) X(BOOLEAN, pauses)
+WIRE_STRUCT(Journal, journal_from, JOURNAL)
+
+static const char *const state_files[] = {"memory", "nvram"};
 
 /* An act on one snapshot. */
 typedef struct {
     const KvmAct *act;
     const char *name;
+    char *tag; /* its name on the volumes */
     KvmXml *record;
     xmlNode *entry;   /* the snapshot's in the record; NULL: there is none */
     GPtrArray *disks; /* of KvmSnapshotDisk */
-    GPtrArray *idle;  /* more of them, while one is taken: those that QEMU does not have open */
 } Work;
 
 static void work_clear(Work *work)
 {
     g_clear_pointer(&work->record, kvm_xml_free);
     g_clear_pointer(&work->disks, g_ptr_array_unref);
-    g_clear_pointer(&work->idle, g_ptr_array_unref);
+    g_free(work->tag);
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Work, work_clear)
 
 static gboolean work_open(Work *work, const KvmAct *act, const char *name, GError **error)
 {
-    *work = (Work){.act = act, .name = name, .record = kvm_snapshots_load(act->domain, error)};
+    *work = (Work){.act = act,
+                   .name = name,
+                   .tag = g_strconcat(KVM_SNAPSHOT_PREFIX, name, NULL),
+                   .record = kvm_snapshots_load(act->domain, error)};
     if (work->record)
         work->entry = kvm_snapshot_find(work->record, name);
     return work->record != NULL;
@@ -46,11 +57,17 @@ static gboolean set_state(const Work *work, const char *state, GError **error)
     return kvm_snapshots_store(work->act->domain, work->record, error);
 }
 
-static gboolean leave_note(const Work *work, gboolean runs, GError **error)
+static gboolean is_in_state(const xmlNode *entry, const char *state)
 {
-    g_autoptr(json_t) note = json_pack("{s:o,s:o,s:b}", "name", wire_string(work->act->name),
-                                       "snapshot", wire_string(work->name), "runs", runs);
-    return job_note(work->act->job, note, error);
+    return g_strcmp0(kvm_xml_attribute(entry, "state"), state) == 0;
+}
+
+static gboolean write_journal(const Work *work, Journal journal, GError **error)
+{
+    journal.name = work->act->name;
+    journal.snapshot = work->name;
+    g_autoptr(json_t) json = journal_from_json(&journal);
+    return job_note(work->act->job, json, error);
 }
 
 static const char *file_of(const Work *work, const char *which)
@@ -72,66 +89,26 @@ static gboolean copy_file(const char *from, const char *to, GError **error)
                      failure->message);
 }
 
-/* ---- images ---- */
-
-/* What an image says of itself; NULL when it can't be read. */
-static json_t *image_info(const char *path, GError **error)
+static const KvmSnapshotDisk *disk_at(const GPtrArray *disks, guint index)
 {
-    const char *words[] = {"qemu-img", "info",  "-U", "--output=json",
-                           "-f",       "qcow2", path, NULL};
-    g_autofree char *said = NULL;
-    if (!program_run(words, QUICK, &said, error))
-        return NULL;
-    json_t *info = json_loads(said, 0, NULL);
-    if (!info)
-        wire_error_set(error, WIRE_ERROR_PARSE, "what qemu-img says of %s can't be read", path);
-    return info;
+    return disks->pdata[index];
 }
 
-static gboolean has_snapshot(const json_t *info, const char *tag)
+/* The one of disks that has the same volume, or NULL. */
+static const KvmSnapshotDisk *find_disk(const GPtrArray *disks, const StorageAddress *address)
 {
-    size_t index;
-    const json_t *one;
-    json_array_foreach(json_object_get(info, "snapshots"), index, one)
-    {
-        if (g_strcmp0(wire_get_string(one, "name", NULL), tag) == 0)
-            return TRUE;
-    }
-    return FALSE;
-}
-
-/* option: -c, -a or -d, as of qemu-img snapshot. The image is nobody's at the moment. */
-static gboolean change_image(const char *path, const char *option, const char *tag,
-                             GError **error)
-{
-    const char *words[] = {"qemu-img", "snapshot", "-q", option, tag, path, NULL};
-    return program_run(words, QUICK, NULL, error);
-}
-
-/* Lists of changes keep an image from being rolled back, and are wrong afterwards. */
-static gboolean remove_bitmaps(const char *path, const json_t *info, GError **error)
-{
-    const json_t *data = json_object_get(json_object_get(info, "format-specific"), "data");
-    size_t index;
-    const json_t *one;
-    json_array_foreach(json_object_get(data, "bitmaps"), index, one)
-    {
-        const char *name = wire_get_string(one, "name", "");
-        const char *words[] = {"qemu-img", "bitmap", "--remove", "-f",
-                               "qcow2",    path,     name,       NULL};
-        if (!program_run(words, QUICK, NULL, error))
-            return FALSE;
-    }
-    return TRUE;
-}
-
-/* A disk of the running domain by its file, or NULL. */
-static const KvmSnapshotDisk *find_path(const GPtrArray *disks, const char *path)
-{
-    for (guint i = 0; disks && i < disks->len; i++)
-        if (strcmp(((const KvmSnapshotDisk *)disks->pdata[i])->path, path) == 0)
+    for (guint i = 0; i < disks->len; i++)
+        if (g_strcmp0(storage_address_where(&disk_at(disks, i)->volume.address),
+                      storage_address_where(address)) == 0)
             return disks->pdata[i];
     return NULL;
+}
+
+/* The definition that it runs with; *live stays NULL when it is off. */
+static gboolean read_live(const KvmAct *act, KvmXml **live, GError **error)
+{
+    return virDomainIsActive(act->domain) != 1 ||
+           (*live = kvm_domain_xml(act->domain, 0, error)) != NULL;
 }
 
 /* ---- the definition as it was ---- */
@@ -142,6 +119,15 @@ static KvmXml *definition_of(const Work *work)
     xmlNode *domain = kvm_edit_find(work->entry, "domain");
     (void)xmlDocSetRootElement(xml, xmlDocCopyNode(domain, xml, 1));
     return xml;
+}
+
+/* The disks that the snapshot has. */
+static gboolean open_disks(Work *work, GError **error)
+{
+    g_autoptr(KvmXml) then = definition_of(work), live = NULL;
+    if (read_live(work->act, &live, error))
+        work->disks = kvm_snapshot_disks(work->act, then, live, error);
+    return work->disks != NULL;
 }
 
 /* The record is not to contain itself. */
@@ -209,31 +195,74 @@ static gboolean check_name(const Work *work, GError **error)
     return !why;
 }
 
-/* Adds it to the record, as one that is being made. */
-static gboolean add_entry(Work *work, gboolean memory, GError **error)
+static gboolean check_disks(const Work *work, GError **error)
+{
+    for (guint i = 0; i < work->disks->len; i++) {
+        const KvmSnapshotDisk *disk = work->disks->pdata[i];
+        if (!storage_snapshot_check(&disk->volume, disk->alias != NULL, error)) {
+            g_prefix_error(error,
+                           "vm %s can have no snapshots of its disk %s: ", work->act->name,
+                           disk->target);
+            return FALSE;
+        }
+        if (storage_snapshot_find(&disk->volume, work->tag, NULL))
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, "name",
+                                   "vm %s gets no snapshot '%s': the volume of its disk %s has "
+                                   "one of that name already",
+                                   work->act->name, work->name, disk->target);
+    }
+    return work->disks->len ||
+           wire_fail(error, WIRE_ERROR_STATE,
+                     "vm %s can have no snapshots: it has no disk that it writes to",
+                     work->act->name);
+}
+
+/* A rollback restores the saved definition, so the snapshot is of that one's disks. A running
+ * VM may have others. */
+static gboolean check_live(const Work *work, const KvmXml *live, gboolean memory,
+                           GError **error)
 {
     const KvmAct *act = work->act;
-    const char *description = wire_get_string(act->params, "description", NULL);
-    const GPtrArray *disks = work->disks->len ? work->disks : work->idle;
-    const char *place = ((const KvmSnapshotDisk *)disks->pdata[0])->path;
-    g_autoptr(KvmXml) xml = kvm_domain_xml(act->domain, VIR_DOMAIN_XML_INACTIVE, error);
-    if (!xml)
-        return FALSE;
+    g_autoptr(GuestSpec) spec = live ? kvm_spec_read(live) : NULL;
+    for (const GuestDiskSpec *disk = spec ? spec->disks : NULL; disk; disk = disk->next) {
+        g_auto(StorageAddress) address = kvm_disk_address(act->connection, disk);
+        if (!disk->own || disk->seed || find_disk(work->disks, &address))
+            continue;
+        if (memory)
+            return wire_fail(
+                error, WIRE_ERROR_STATE,
+                "the memory of vm %s cannot be taken: its disk %s is not in its saved "
+                "definition. Restart the VM, or take the snapshot without memory",
+                act->name, disk->name);
+        job_warn(act->job,
+                 "the disk %s is not in the snapshot: the VM loses it at its next start",
+                 disk->name);
+    }
+    return TRUE;
+}
+
+/* Adds it to the record, as one that is being made. */
+static gboolean add_entry(Work *work, KvmXml *saved, const char *description, gboolean memory,
+                          GError **error)
+{
     xmlNode *root = kvm_edit_root(work->record);
+    g_autofree char *nvram = kvm_xml_nvram(saved, work->act->name), *prefix = NULL;
+    const gboolean has[] = {memory, nvram && g_file_test(nvram, G_FILE_TEST_EXISTS)};
+    if ((has[0] || has[1]) &&
+        !(prefix = kvm_snapshot_state_prefix(work->act, work->disks, error)))
+        return FALSE;
     g_autofree char *created =
         g_strdup_printf("%" G_GINT64_FORMAT, g_get_real_time() / G_USEC_PER_SEC);
-    g_autofree char *saved = g_strdup_printf("%s.%s.memory", place, work->name);
-    g_autofree char *variables = g_strdup_printf("%s.%s.nvram", place, work->name);
-    g_autofree char *nvram = kvm_xml_nvram(xml, act->name);
-    gboolean has_variables = nvram && g_file_test(nvram, G_FILE_TEST_EXISTS);
-    work->entry =
-        kvm_edit_add(root, "snapshot", "name", work->name, "created", created, "parent",
-                     kvm_xml_attribute(root, "current"), "memory", memory ? saved : NULL, NULL);
-    if (has_variables)
-        kvm_edit_attribute(work->entry, "nvram", variables);
+    work->entry = kvm_edit_add(root, "snapshot", "name", work->name, "created", created,
+                               "parent", kvm_xml_attribute(root, "current"), NULL);
+    for (size_t i = 0; i < G_N_ELEMENTS(state_files); i++) {
+        g_autofree char *path =
+            has[i] ? g_strdup_printf("%s.%s.%s", prefix, work->name, state_files[i]) : NULL;
+        kvm_edit_attribute(work->entry, state_files[i], path);
+    }
     if (description && *description)
         kvm_edit_text(work->entry, "description", "%s", description);
-    xmlNode *domain = xmlDocCopyNode(kvm_edit_root(xml), work->record, 1);
+    xmlNode *domain = xmlDocCopyNode(kvm_edit_root(saved), work->record, 1);
     strip_record(domain);
     (void)xmlAddChild(work->entry, domain);
     return set_state(work, "making", error);
@@ -247,21 +276,48 @@ static gboolean copy_variables(const Work *work, GError **error)
     return !copy || copy_file(nvram, copy, error);
 }
 
-/* While the guest stands still for its memory. */
-static gboolean take_live(gpointer user, GError **error)
+/* While the guest stands still, or is off. */
+static gboolean take_in_use(gpointer user, GError **error)
 {
     const Work *work = user;
-    return (!work->disks->len ||
-            kvm_snapshot_disks_live(work->act->domain, work->disks, work->name, error)) &&
+    return kvm_snapshot_disks_take(work->act, work->disks, TRUE, work->tag, error) &&
            copy_variables(work, error);
 }
 
-static gboolean take_at_rest(Work *work, GError **error)
+/* A storage takes one volume after the other, and knows nothing of what QEMU has cached. */
+static gboolean needs_pause(const Work *work)
+{
+    for (guint i = 0; i < work->disks->len; i++)
+        if (disk_at(work->disks, i)->alias &&
+            !kvm_snapshot_disk_is_qemus(work->disks->pdata[i]))
+            return TRUE;
+    return FALSE;
+}
+
+static gboolean take_paused(Work *work, GError **error)
+{
+    const KvmAct *act = work->act;
+    gint64 began = g_get_monotonic_time();
+    if (virDomainSuspend(act->domain) < 0) {
+        kvm_error_set(error, "vm %s can't be paused for its snapshot", act->name);
+        return FALSE;
+    }
+    gboolean taken = take_in_use(work, error);
+    if (virDomainResume(act->domain) < 0)
+        job_warn(act->job, "vm %s is still paused: run 'gantry guest resume %s'", act->name,
+                 act->name);
+    else
+        job_log(act->job, "it stood still for %" G_GINT64_FORMAT " ms",
+                (g_get_monotonic_time() - began) / 1000);
+    return taken;
+}
+
+static gboolean take_at_rest(Work *work, gboolean pauses, GError **error)
 {
     KvmDomain *domain = work->act->domain;
     KvmFreeze answer = kvm_agent_freeze(domain, KVM_FREEZE_SECONDS, work->act->job);
     gboolean quiet = answer == KVM_FREEZE_DONE;
-    gboolean taken = take_live(work, error);
+    gboolean taken = pauses ? take_paused(work, error) : take_in_use(work, error);
     if (answer != KVM_FREEZE_NONE && !kvm_agent_thaw(domain))
         job_warn(work->act->job, "the guest may be frozen: run 'gantry backup thaw %s'",
                  virDomainGetName(domain));
@@ -272,69 +328,7 @@ static gboolean take_at_rest(Work *work, GError **error)
     return taken;
 }
 
-static gboolean take_idle(const Work *work, GError **error)
-{
-    g_autofree char *tag = g_strconcat(KVM_SNAPSHOT_PREFIX, work->name, NULL);
-    for (guint i = 0; i < work->idle->len; i++)
-        if (!change_image(((const KvmSnapshotDisk *)work->idle->pdata[i])->path, "-c", tag,
-                          error))
-            return FALSE;
-    return TRUE;
-}
-
-/* A rollback restores the saved definition, so the snapshot is of that one's disks. A running
- * VM may have others: one that was added waits for the next start. */
-static gboolean choose_disks(Work *work, gboolean runs, gboolean memory, GError **error)
-{
-    const KvmAct *act = work->act;
-    g_autoptr(KvmXml) saved = kvm_domain_xml(act->domain, VIR_DOMAIN_XML_INACTIVE, error);
-    g_autoptr(KvmXml) live = saved && runs ? kvm_domain_xml(act->domain, 0, error) : NULL;
-    if (!saved || (runs && !live) ||
-        !(work->idle = kvm_snapshot_disks(act->connection, saved, act->name, error)))
-        return FALSE;
-    work->disks =
-        runs ? kvm_snapshot_disks(act->connection, live, act->name, error) : g_ptr_array_new();
-    for (guint i = work->disks ? work->disks->len : 0; i-- > 0;) {
-        const KvmSnapshotDisk *disk = work->disks->pdata[i];
-        if (g_ptr_array_remove(work->idle,
-                               (gpointer)(gintptr)find_path(work->idle, disk->path)))
-            continue;
-        if (memory)
-            return wire_fail(
-                error, WIRE_ERROR_STATE,
-                "the memory of vm %s cannot be taken: its disk %s is not in its saved "
-                "definition. Restart the VM, or take the snapshot without memory",
-                act->name, disk->target);
-        job_warn(act->job,
-                 "the disk %s is not in the snapshot: the VM loses it at its next start",
-                 disk->target);
-        g_ptr_array_remove_index(work->disks, i);
-    }
-    return work->disks != NULL;
-}
-
 /* ---- deleting one, also one that was never whole ---- */
-
-static gboolean release_disk(const Work *work, const GPtrArray *live, const char *path,
-                             const char *tag, GError **error)
-{
-    const KvmSnapshotDisk *used = find_path(live, path);
-    if (access(path, F_OK) != 0)
-        return TRUE;
-    g_autoptr(json_t) info = image_info(path, error);
-    if (!info || !has_snapshot(info, tag))
-        return info != NULL;
-    if (!used)
-        return change_image(path, "-d", tag, error);
-    g_autoptr(json_t) drives = kvm_monitor(work->act->domain, "query-block", NULL, -1, error);
-    const json_t *inserted =
-        json_object_get(kvm_monitor_drive(drives, used->alias), "inserted");
-    return drives &&
-           kvm_monitor_do(work->act->domain, "blockdev-snapshot-delete-internal-sync",
-                          json_pack("{s:s,s:s}", "device",
-                                    wire_get_string(inserted, "node-name", ""), "name", tag),
-                          error);
-}
 
 /* Those that stood on it stand on what it stood on. */
 static void remove_entry(Work *work)
@@ -355,55 +349,50 @@ static void remove_entry(Work *work)
 static gboolean release(Work *work, GError **error)
 {
     const KvmAct *act = work->act;
-    static const char *const files[] = {"memory", "nvram"};
-    g_autofree char *tag = g_strconcat(KVM_SNAPSHOT_PREFIX, work->name, NULL);
-    g_autoptr(KvmXml) then = definition_of(work);
-    g_autoptr(KvmXml) now = kvm_domain_xml(act->domain, 0, error);
-    g_autoptr(GPtrArray) disks =
-        now ? kvm_snapshot_disks(act->connection, then, act->name, error) : NULL;
-    g_autoptr(GPtrArray) live = virDomainIsActive(act->domain) == 1
-                                    ? kvm_snapshot_disks(act->connection, now, act->name, NULL)
-                                    : NULL;
-    if (!disks)
-        return FALSE;
-    for (guint i = 0; i < disks->len; i++) {
-        const KvmSnapshotDisk *disk = disks->pdata[i];
-        job_progress(act->job, 100.0 * i / disks->len, disk->target);
-        if (!release_disk(work, live, disk->path, tag, error))
+    for (guint i = 0; i < work->disks->len; i++) {
+        job_progress(act->job, 100.0 * i / work->disks->len, disk_at(work->disks, i)->target);
+        if (!kvm_snapshot_disk_release(act, work->disks->pdata[i], work->tag, error))
             return FALSE;
     }
-    for (size_t i = 0; i < G_N_ELEMENTS(files); i++)
-        if (file_of(work, files[i]))
-            (void)unlink(file_of(work, files[i]));
+    for (size_t i = 0; i < G_N_ELEMENTS(state_files); i++)
+        if (file_of(work, state_files[i]))
+            (void)unlink(file_of(work, state_files[i]));
     remove_entry(work);
     return kvm_snapshots_store(act->domain, work->record, error);
 }
 
 gboolean kvm_act_snapshot(const KvmAct *act, GError **error)
 {
+    const GuestSnapshotParams params = guest_snapshot_params(act->params);
     g_auto(Work) work = {0};
-    gboolean runs = virDomainIsActive(act->domain) == 1;
-    gboolean memory = runs && wire_get_boolean(act->params, "memory", FALSE);
+    g_autoptr(KvmXml) saved = NULL, live = NULL;
     GuestState state;
-    if (!work_open(&work, act, wire_get_string(act->params, "name", ""), error) ||
-        !check_name(&work, error) || !kvm_state_read(act->domain, &state, NULL, error))
+    if (!work_open(&work, act, WIRE_OR(params, name, ""), error) || !check_name(&work, error) ||
+        !read_live(act, &live, error) || !kvm_state_read(act->domain, &state, NULL, error))
         return FALSE;
+    gboolean memory = live && params.memory;
     if (memory && state != GUEST_STATE_RUNNING)
         return wire_fail(error, WIRE_ERROR_STATE,
                          "the memory of vm %s can't be taken while it is paused: resume it, or "
                          "take the snapshot without memory",
                          act->name);
-    if (!choose_disks(&work, runs, memory, error) || !leave_note(&work, runs, error) ||
-        !add_entry(&work, memory, error))
+    if (!(saved = kvm_domain_xml(act->domain, VIR_DOMAIN_XML_INACTIVE, error)) ||
+        !(work.disks = kvm_snapshot_disks(act, saved, live, error)) ||
+        !check_disks(&work, error) || !check_live(&work, live, memory, error))
+        return FALSE;
+    const Journal journal = {.runs = live != NULL,
+                             .pauses =
+                                 !memory && state != GUEST_STATE_PAUSED && needs_pause(&work)};
+    if (!write_journal(&work, journal, error) ||
+        !add_entry(&work, saved, params.description, memory, error))
         return FALSE;
     gboolean taken =
-        take_idle(&work, error) &&
-        (memory ? kvm_memory_save(act, file_of(&work, "memory"), take_live, &work, error)
-         : runs ? take_at_rest(&work, error)
-                : copy_variables(&work, error));
+        kvm_snapshot_disks_take(act, work.disks, FALSE, work.tag, error) &&
+        (memory ? kvm_memory_save(act, file_of(&work, "memory"), take_in_use, &work, error)
+         : live ? take_at_rest(&work, journal.pauses, error)
+                : take_in_use(&work, error));
     if (!taken) {
-        g_autoptr(GError) failure = NULL;
-        if (release(&work, &failure))
+        if (release(&work, NULL))
             (void)job_note(act->job, NULL, NULL);
         return FALSE;
     }
@@ -411,67 +400,116 @@ gboolean kvm_act_snapshot(const KvmAct *act, GError **error)
     return set_state(&work, "made", error) && job_note(act->job, NULL, error);
 }
 
-gboolean kvm_act_snapshot_delete(const KvmAct *act, GError **error)
+static gboolean delete_snapshot(const KvmAct *act, const char *name, GError **error)
 {
     g_auto(Work) work = {0};
-    if (!work_open(&work, act, wire_get_string(act->params, "snapshot", ""), error))
+    if (!work_open(&work, act, name, error))
         return FALSE;
     if (!work.entry)
         return wire_fail_field(
             error, WIRE_ERROR_NOT_FOUND, "snapshot",
             "vm %s has no snapshot '%s'; 'gantry guest snapshots' lists them", act->name,
             work.name);
-    return leave_note(&work, FALSE, error) && set_state(&work, "deleting", error) &&
-           release(&work, error) && job_note(act->job, NULL, error);
+    return open_disks(&work, error) && write_journal(&work, (Journal){0}, error) &&
+           set_state(&work, "deleting", error) && release(&work, error) &&
+           job_note(act->job, NULL, error);
+}
+
+gboolean kvm_act_snapshot_delete(const KvmAct *act, GError **error)
+{
+    const GuestSnapshotDeleteParams params = guest_snapshot_delete_params(act->params);
+    return delete_snapshot(act, WIRE_OR(params, snapshot, ""), error);
 }
 
 /* ---- back to one ---- */
 
-/* Everything that can be known before is found out before. */
-static gboolean check_rollback(const Work *work, GError **error)
+static gboolean check_entry(const Work *work, GError **error)
 {
-    const KvmAct *act = work->act;
-    g_autofree char *tag = g_strconcat(KVM_SNAPSHOT_PREFIX, work->name, NULL);
-    const char *state = kvm_xml_attribute(work->entry, "state");
-    const char *memory = file_of(work, "memory");
     const char *name =
         kvm_xml_text(kvm_xml_child(kvm_xml_child(work->entry, "domain"), "name"));
-    g_autofree char *why = NULL;
     if (!work->entry)
-        why = g_strdup("there is none of that name");
-    else if (g_strcmp0(state, "made") != 0 && g_strcmp0(state, "rolling-back") != 0)
-        why = g_strdup("it is not whole; delete it");
-    else if (memory && access(memory, R_OK) != 0)
-        why = g_strdup_printf("its memory, %s, is gone", memory);
-    else if (memory && g_strcmp0(name, act->name) != 0)
-        why =
-            g_strdup_printf("the VM was named %s then, and its memory knows that name: rename "
-                            "it first",
-                            name);
-    for (guint i = 0; !why && i < work->disks->len; i++) {
-        const KvmSnapshotDisk *disk = work->disks->pdata[i];
-        g_autoptr(json_t) info = image_info(disk->path, error);
-        if (!info)
-            return FALSE;
-        if (!has_snapshot(info, tag))
-            why =
-                g_strdup_printf("its disk %s, %s, does not have it", disk->target, disk->path);
+        return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "snapshot",
+                               "there is none of that name");
+    if (!is_in_state(work->entry, "made") && !is_in_state(work->entry, "rolling-back"))
+        return wire_fail_field(error, WIRE_ERROR_STATE, "snapshot",
+                               "it is not whole; delete it");
+    for (size_t i = 0; i < G_N_ELEMENTS(state_files); i++) {
+        const char *path = file_of(work, state_files[i]);
+        if (path && access(path, R_OK) != 0)
+            return wire_fail_field(error, WIRE_ERROR_STATE, "snapshot",
+                                   "its %s, %s, is gone, or on another node", state_files[i],
+                                   path);
     }
-    if (why)
-        wire_error_set_field(error, work->entry ? WIRE_ERROR_STATE : WIRE_ERROR_NOT_FOUND,
-                             "snapshot", "vm %s can't go back to '%s': %s", act->name,
-                             work->name, why);
-    return !why;
+    return !file_of(work, "memory") || g_strcmp0(name, work->act->name) == 0 ||
+           wire_fail_field(
+               error, WIRE_ERROR_STATE, "snapshot",
+               "the VM was named %s then, and its memory knows that name: rename it "
+               "first",
+               name);
 }
 
-static gboolean put_disks_back(const Work *work, GError **error)
+/* The VM's own snapshot with that name on a volume; NULL: it is somebody else's. */
+static const char *own_name(const Work *work, const char *tag)
 {
-    g_autofree char *tag = g_strconcat(KVM_SNAPSHOT_PREFIX, work->name, NULL);
+    const char *name =
+        g_str_has_prefix(tag, KVM_SNAPSHOT_PREFIX) ? tag + strlen(KVM_SNAPSHOT_PREFIX) : NULL;
+    return name && kvm_snapshot_find(work->record, name) ? name : NULL;
+}
+
+/* Whether all volumes have it. newer gets the names of their snapshots that must go. */
+static gboolean check_volumes(const Work *work, gboolean agreed, GPtrArray *newer,
+                              GError **error)
+{
+    g_autoptr(GPtrArray) names = g_ptr_array_new();
     for (guint i = 0; i < work->disks->len; i++) {
         const KvmSnapshotDisk *disk = work->disks->pdata[i];
-        g_autoptr(json_t) info = image_info(disk->path, error);
-        if (!info || !remove_bitmaps(disk->path, info, error) ||
-            !change_image(disk->path, "-a", tag, error))
+        g_autoptr(GError) failure = NULL;
+        if (storage_rollback_discards(&disk->volume, work->tag, newer, &failure))
+            continue;
+        return wire_fail_field(error,
+                               failure->code == WIRE_ERROR_NOT_FOUND ? WIRE_ERROR_STATE
+                                                                     : wire_error_code(failure),
+                               "snapshot", "its disk %s: %s", disk->target, failure->message);
+    }
+    for (guint i = 0; i < newer->len; i++) {
+        const char *own = own_name(work, newer->pdata[i]);
+        g_ptr_array_add(names, own ? (gpointer)(gintptr)own : newer->pdata[i]);
+    }
+    return storage_rollback_confirm(names, agreed, error);
+}
+
+/* The VM's own goes as a whole, from its other disks too. */
+static gboolean discard(const Work *work, const char *tag, GError **error)
+{
+    const char *name = own_name(work, tag);
+    for (guint i = 0; !name && i < work->disks->len; i++) {
+        const StorageHandle *volume = &disk_at(work->disks, i)->volume;
+        g_autoptr(GPtrArray) newer = g_ptr_array_new_with_free_func(g_free);
+        if (!storage_rollback_discards(volume, work->tag, newer, error) ||
+            (g_ptr_array_find_with_equal_func(newer, tag, g_str_equal, NULL) &&
+             !volume->driver->snapshot_release(volume, tag, error)))
+            return FALSE;
+    }
+    g_auto(Work) other = {.act = work->act, .name = name, .tag = g_strdup(tag)};
+    other.record = work->record;
+    other.entry = name ? kvm_snapshot_find(work->record, name) : NULL;
+    gboolean gone = !name || (open_disks(&other, error) &&
+                              set_state(&other, "deleting", error) && release(&other, error));
+    other.record = NULL;
+    if (gone)
+        job_warn(work->act->job, "the newer snapshot '%s' is deleted", name ? name : tag);
+    return gone;
+}
+
+static gboolean put_disks_back(const Work *work, const GPtrArray *newer, GError **error)
+{
+    for (guint i = 0; i < newer->len; i++)
+        if (!discard(work, newer->pdata[i], error))
+            return FALSE;
+    for (guint i = 0; i < work->disks->len; i++) {
+        const KvmSnapshotDisk *disk = work->disks->pdata[i];
+        job_progress(work->act->job, 100.0 * i / work->disks->len, disk->target);
+        if (!storage_roll_back(&disk->volume, work->tag, work->act->job, error))
             return FALSE;
         job_log(work->act->job, "%s is as it was", disk->target);
     }
@@ -509,14 +547,36 @@ void kvm_checkpoints_forget(KvmDomain *domain)
     free(checkpoints);
 }
 
+/* The definition in the memory file, with the disks where the record has them: a migration may
+ * have put them elsewhere since. NULL: they are where they were. The caller frees it. */
+static char *relocate_disks(const Work *work, const char *memory)
+{
+    g_autofree char *text = virDomainSaveImageGetXMLDesc(work->act->connection, memory,
+                                                         VIR_DOMAIN_SAVE_IMAGE_XML_SECURE);
+    g_autoptr(KvmXml) xml = text ? kvm_xml_parse(text, strlen(text), NULL) : NULL;
+    g_autoptr(KvmXml) then = definition_of(work);
+    g_autoptr(GuestSpec) saved = xml ? kvm_spec_read(xml) : NULL, record = kvm_spec_read(then);
+    gboolean moved = FALSE;
+    for (const GuestDiskSpec *disk = record->disks; disk; disk = disk->next) {
+        const GuestDiskSpec *old = guest_spec_disk(saved, disk->name);
+        if (!disk->own || disk->pool || !old || g_strcmp0(old->source, disk->source) == 0)
+            continue;
+        kvm_disk_replace_source(kvm_disk_find(xml, old->name), &disk->address);
+        moved = TRUE;
+    }
+    return moved ? kvm_edit_print(xml) : NULL;
+}
+
 static gboolean let_run(const Work *work, gboolean runs, GError **error)
 {
     const KvmAct *act = work->act;
     const char *memory = file_of(work, "memory");
     if (!memory && !runs)
         return TRUE;
+    g_autofree char *xml = memory ? relocate_disks(work, memory) : NULL;
+    (void)storage_credentials_publish(act->connection, NULL);
     if (memory
-            ? virDomainRestoreFlags(act->connection, memory, NULL, VIR_DOMAIN_SAVE_RUNNING) == 0
+            ? virDomainRestoreFlags(act->connection, memory, xml, VIR_DOMAIN_SAVE_RUNNING) == 0
             : virDomainCreate(act->domain) == 0)
         return TRUE;
     kvm_error_set(error, "vm %s is as it was, but can't be started", act->name);
@@ -524,7 +584,8 @@ static gboolean let_run(const Work *work, gboolean runs, GError **error)
 }
 
 /* Each step may be done again. */
-static gboolean roll_back(const Work *work, gboolean runs, GError **error)
+static gboolean put_back(const Work *work, const GPtrArray *newer, gboolean runs,
+                         GError **error)
 {
     const KvmAct *act = work->act;
     const char *copy = file_of(work, "nvram");
@@ -533,7 +594,7 @@ static gboolean roll_back(const Work *work, gboolean runs, GError **error)
         return FALSE;
     }
     (void)virDomainManagedSaveRemove(act->domain, 0);
-    if (!put_disks_back(work, error) || !put_definition_back(work, error))
+    if (!put_disks_back(work, newer, error) || !put_definition_back(work, error))
         return FALSE;
     g_autoptr(KvmXml) then = definition_of(work);
     g_autofree char *nvram = copy ? kvm_xml_nvram(then, act->name) : NULL;
@@ -541,6 +602,11 @@ static gboolean roll_back(const Work *work, gboolean runs, GError **error)
         return FALSE;
     kvm_checkpoints_forget(act->domain);
     gboolean started = let_run(work, runs, error);
+    /* An earlier rollback that was given up is made good by this one. */
+    for (xmlNode *one = kvm_edit_find(kvm_edit_root(work->record), "snapshot"); one;
+         one = kvm_edit_next(one))
+        if (is_in_state(one, "rolling-back"))
+            kvm_edit_attribute(one, "state", "made");
     kvm_edit_attribute(kvm_edit_root(work->record), "current", work->name);
     return set_state(work, "made", started ? error : NULL) &&
            job_note(act->job, NULL, started ? error : NULL) && started;
@@ -549,32 +615,27 @@ static gboolean roll_back(const Work *work, gboolean runs, GError **error)
 /* Whoever stands on one of its disks would find another one below. */
 static gboolean is_alone(const Work *work, GError **error)
 {
-    const KvmAct *act = work->act;
-    g_autoptr(GPtrArray) paths = g_ptr_array_new();
+    g_autoptr(GPtrArray) paths = g_ptr_array_new_with_free_func(g_free);
     for (guint i = 0; i < work->disks->len; i++)
-        g_ptr_array_add(paths, ((const KvmSnapshotDisk *)work->disks->pdata[i])->path);
+        g_ptr_array_add(paths,
+                        storage_address_needed(&disk_at(work->disks, i)->volume.address));
     const GuestNeedsQuestion question = {
-        .paths = paths, .kind = GUEST_KIND_VM, .native = act->native};
-    if (guest_needs_allow(act->settings, &question, error))
-        return TRUE;
-    g_prefix_error(error, "vm %s can't go back to '%s': ", act->name, work->name);
-    return FALSE;
+        .paths = paths, .kind = GUEST_KIND_VM, .native = work->act->native};
+    return guest_needs_allow(work->act->settings, &question, error);
 }
 
-/* Adds the disks that the VM writes to by one of its definitions: their targets by path. */
-static gboolean add_attached(const KvmAct *act, unsigned flags, GHashTable *targets,
+/* Adds the disks that the VM writes to by one of its definitions: their names by where they
+ * are. */
+static gboolean add_attached(const KvmAct *act, unsigned flags, GHashTable *names,
                              GError **error)
 {
     g_autoptr(KvmXml) xml = kvm_domain_xml(act->domain, flags, error);
-    g_autoptr(GPtrArray) disks = xml ? kvm_xml_disks(xml) : NULL;
-    for (guint i = 0; disks && i < disks->len; i++) {
-        const KvmXmlDisk *disk = disks->pdata[i];
-        if (disk->readonly || g_strcmp0(disk->device, "disk") != 0)
-            continue;
-        char *path = disk->network ? g_strdup(disk->network)
-                                   : kvm_disk_path(act->connection, disk, NULL);
-        if (path)
-            g_hash_table_insert(targets, path, g_strdup(disk->target));
+    g_autoptr(GuestSpec) spec = xml ? kvm_spec_read(xml) : NULL;
+    for (const GuestDiskSpec *disk = spec ? spec->disks : NULL; disk; disk = disk->next) {
+        g_auto(StorageAddress) address = kvm_disk_address(act->connection, disk);
+        if (disk->own && !disk->seed && storage_address_where(&address))
+            g_hash_table_insert(names, g_strdup(storage_address_where(&address)),
+                                g_strdup(disk->name));
     }
     return xml != NULL;
 }
@@ -583,49 +644,54 @@ static gboolean add_attached(const KvmAct *act, unsigned flags, GHashTable *targ
  * dropped gets the disks that the VM will lose. */
 static gboolean compare_disks(const Work *work, GHashTable *dropped, GError **error)
 {
-    const KvmAct *act = work->act;
-    gboolean begun = g_strcmp0(kvm_xml_attribute(work->entry, "state"), "made") != 0;
-    if (!add_attached(act, 0, dropped, error) ||
-        !add_attached(act, VIR_DOMAIN_XML_INACTIVE, dropped, error))
+    if (!add_attached(work->act, 0, dropped, error) ||
+        !add_attached(work->act, VIR_DOMAIN_XML_INACTIVE, dropped, error))
         return FALSE;
     for (guint i = 0; i < work->disks->len; i++) {
-        const KvmSnapshotDisk *disk = work->disks->pdata[i];
-        if (!g_hash_table_remove(dropped, disk->path) && !begun)
-            return wire_fail(error, WIRE_ERROR_STATE,
-                             "vm %s can't go back to '%s': that would overwrite the detached "
-                             "volume %s; attach it again first",
-                             act->name, work->name, disk->path);
+        const char *where = storage_address_where(&disk_at(work->disks, i)->volume.address);
+        if (!g_hash_table_remove(dropped, where) && is_in_state(work->entry, "made"))
+            return wire_fail(
+                error, WIRE_ERROR_STATE,
+                "that would overwrite the detached volume %s; attach it again first", where);
     }
     return TRUE;
 }
 
-static void warn_dropped(gpointer path, gpointer target, gpointer user)
+static void warn_dropped(gpointer where, gpointer name, gpointer user)
 {
     const Work *work = user;
     job_warn(work->act->job,
              "%s is not in the snapshot '%s': its volume %s is detached and kept",
-             (const char *)target, work->name, (const char *)path);
+             (const char *)name, work->name, (const char *)where);
+}
+
+/* Everything that can be known before is found out before. */
+static gboolean roll_back(const KvmAct *act, const GuestRollbackParams *params, GError **error)
+{
+    g_auto(Work) work = {0};
+    g_autoptr(GPtrArray) newer = g_ptr_array_new_with_free_func(g_free);
+    g_autoptr(GHashTable) dropped =
+        g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
+    gboolean runs = virDomainIsActive(act->domain) == 1 || params->start;
+    if (!work_open(&work, act, params->snapshot ? params->snapshot : "", error))
+        return FALSE;
+    if (!check_entry(&work, error) || !open_disks(&work, error) ||
+        !check_volumes(&work, params->discard_newer, newer, error) || !is_alone(&work, error) ||
+        !compare_disks(&work, dropped, error)) {
+        g_prefix_error(error, "vm %s can't go back to '%s': ", act->name, work.name);
+        return FALSE;
+    }
+    if (!write_journal(&work, (Journal){.runs = runs}, error) ||
+        !set_state(&work, "rolling-back", error))
+        return FALSE;
+    g_hash_table_foreach(dropped, warn_dropped, &work);
+    return put_back(&work, newer, runs, error);
 }
 
 gboolean kvm_act_rollback(const KvmAct *act, GError **error)
 {
-    g_auto(Work) work = {0};
-    gboolean runs = virDomainIsActive(act->domain) == 1 ||
-                    wire_get_boolean(act->params, "runs", FALSE) ||
-                    wire_get_boolean(act->params, "start", FALSE);
-    if (!work_open(&work, act, wire_get_string(act->params, "snapshot", ""), error))
-        return FALSE;
-    g_autoptr(KvmXml) then = work.entry ? definition_of(&work) : NULL;
-    work.disks =
-        then ? kvm_snapshot_disks(act->connection, then, act->name, error) : g_ptr_array_new();
-    g_autoptr(GHashTable) dropped =
-        g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
-    if (!work.disks || !check_rollback(&work, error) || !is_alone(&work, error) ||
-        !compare_disks(&work, dropped, error) || !leave_note(&work, runs, error) ||
-        !set_state(&work, "rolling-back", error))
-        return FALSE;
-    g_hash_table_foreach(dropped, warn_dropped, &work);
-    return roll_back(&work, runs, error);
+    const GuestRollbackParams params = guest_rollback_params(act->params);
+    return roll_back(act, &params, error);
 }
 
 /* ---- after a crash ---- */
@@ -634,52 +700,56 @@ gboolean kvm_act_rollback(const KvmAct *act, GError **error)
  * would make worse. */
 static gboolean repair(const Work *work, GError **error)
 {
-    const KvmAct *act = work->act;
-    g_autoptr(KvmXml) xml = definition_of(work);
-    g_autoptr(GPtrArray) disks = kvm_snapshot_disks(act->connection, xml, act->name, error);
-    for (guint i = 0; disks && i < disks->len; i++) {
-        const char *path = ((const KvmSnapshotDisk *)disks->pdata[i])->path;
-        const char *words[] = {"qemu-img", "check", "-q", "-r", "all",
-                               "-f",       "qcow2", path, NULL};
-        if (!program_work(words, act->job, "checking its disks", error))
+    for (guint i = 0; i < work->disks->len; i++) {
+        const KvmSnapshotDisk *disk = work->disks->pdata[i];
+        const StorageAddress *address = &disk->volume.address;
+        if (!disk->alias && address->format == STORAGE_QCOW2 && address->path &&
+            !qcow2_repair(address->path, work->act->job, error))
             return FALSE;
     }
-    return disks != NULL;
+    return TRUE;
 }
 
-static gboolean undo_taking(const KvmAct *act, const char *name, char **outcome, GError **error)
+static gboolean undo_taking(const KvmAct *act, const Journal *journal, char **outcome,
+                            GError **error)
 {
     g_auto(Work) work = {0};
-    if (!work_open(&work, act, name, error))
+    if (!work_open(&work, act, journal->snapshot, error))
         return FALSE;
-    if (g_strcmp0(kvm_xml_attribute(work.entry, "state"), "made") == 0) {
-        *outcome = g_strdup_printf("vm %s has the snapshot '%s'", act->name, name);
+    if (is_in_state(work.entry, "made")) {
+        *outcome = g_strdup_printf("vm %s has the snapshot '%s'", act->name, work.name);
         return TRUE;
     }
     kvm_memory_recover(act->domain, act->job);
+    if (journal->pauses)
+        (void)virDomainResume(act->domain); /* refused when it runs */
     (void)virDomainFSThaw(act->domain, NULL, 0, 0);
-    if (work.entry && ((virDomainIsActive(act->domain) != 1 && !repair(&work, error)) ||
-                       !release(&work, error)))
+    if (work.entry &&
+        (!open_disks(&work, error) || !repair(&work, error) || !release(&work, error)))
         return FALSE;
     *outcome = g_strdup_printf("vm %s did not get the snapshot '%s', and nothing is left of it",
-                               act->name, name);
+                               act->name, work.name);
     return TRUE;
 }
 
 gboolean kvm_snapshot_recover(const KvmAct *act, char **outcome, GError **error)
 {
-    const char *name = wire_get_string(act->params, "snapshot", "");
+    Journal journal = journal_from(act->params);
+    const char *name = journal.snapshot = WIRE_OR(journal, snapshot, "");
     gboolean good = TRUE;
     if (!act->domain) {
         *outcome = g_strdup_printf("vm %s has gone", act->name);
     } else if (act->act == GUEST_ACT_SNAPSHOT) {
-        good = undo_taking(act, name, outcome, error);
+        good = undo_taking(act, &journal, outcome, error);
     } else if (act->act == GUEST_ACT_ROLLBACK) {
-        good = kvm_act_rollback(act, error);
+        /* It has a journal only when the user has agreed to what it discards. */
+        const GuestRollbackParams again = {
+            .snapshot = name, .start = journal.runs, .discard_newer = true};
+        good = roll_back(act, &again, error);
         *outcome = g_strdup_printf("vm %s is back at '%s'", act->name, name);
     } else {
         g_autoptr(GError) failure = NULL;
-        good = kvm_act_snapshot_delete(act, &failure) ||
+        good = delete_snapshot(act, name, &failure) ||
                g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND);
         if (!good)
             g_propagate_error(error, g_steal_pointer(&failure));

@@ -1,7 +1,10 @@
 #include "backend/guest/kvm/snapshots.h"
 
+#include "backend/guest/kvm/disk.h"
 #include "backend/guest/kvm/monitor.h"
 #include "backend/guest/kvm/needs.h"
+#include "backend/storage/files.h"
+#include "backend/storage/handle.h"
 #include "backend/wire/message.h"
 
 #include <libxml/parser.h>
@@ -110,83 +113,150 @@ GPtrArray *kvm_snapshot_files(KvmDomain *domain)
     return files;
 }
 
+gboolean kvm_snapshots_let_start(KvmDomain *domain, GError **error)
+{
+    g_autoptr(KvmXml) record = kvm_snapshots_load(domain, NULL);
+    const xmlNode *one = record ? kvm_xml_child(kvm_xml_root(record), "snapshot") : NULL;
+    while (one && g_strcmp0(kvm_xml_attribute(one, "state"), "rolling-back") != 0)
+        one = kvm_xml_next(one);
+    return !one ||
+           wire_fail(error, WIRE_ERROR_STATE,
+                     "vm %s cannot start: its rollback to '%s' is not finished, so its "
+                     "disks may be half old and half new. Roll it back again, or delete "
+                     "that snapshot to start it as it is",
+                     virDomainGetName(domain), kvm_xml_attribute(one, "name"));
+}
+
 /* ---- disks ---- */
 
 static void disk_free(gpointer data)
 {
     KvmSnapshotDisk *disk = data;
     g_free(disk->target);
-    g_free(disk->path);
+    storage_handle_clear(&disk->volume);
     g_free(disk->alias);
     g_free(disk);
 }
 
-static char *alias_of(const KvmXml *xml, const char *target)
+/* It may run with that volume under another name. */
+static char *alias_of(KvmXml *live, const GuestDiskSpec *disk)
 {
-    const xmlNode *devices = kvm_xml_child(kvm_xml_root(xml), "devices");
-    const xmlNode *disk = kvm_xml_child(devices, "disk");
-    while (disk &&
-           g_strcmp0(kvm_xml_attribute(kvm_xml_child(disk, "target"), "dev"), target) != 0)
-        disk = kvm_xml_next(disk);
-    return g_strdup(kvm_xml_attribute(kvm_xml_child(disk, "alias"), "name"));
+    g_autoptr(GuestSpec) spec = live ? kvm_spec_read(live) : NULL;
+    for (const GuestDiskSpec *one = spec ? spec->disks : NULL; one; one = one->next)
+        if (g_strcmp0(one->source, disk->source) == 0 && g_strcmp0(one->pool, disk->pool) == 0)
+            return g_strdup(kvm_xml_attribute(
+                kvm_xml_child(kvm_disk_find(live, one->name), "alias"), "name"));
+    return NULL;
 }
 
-GPtrArray *kvm_snapshot_disks(KvmConnection *connection, const KvmXml *xml, const char *name,
+GPtrArray *kvm_snapshot_disks(const KvmAct *act, const KvmXml *xml, KvmXml *live,
                               GError **error)
 {
-    g_autoptr(GPtrArray) all = kvm_xml_disks(xml);
+    g_autoptr(GuestSpec) spec = kvm_spec_read(xml);
     g_autoptr(GPtrArray) disks = g_ptr_array_new_with_free_func(disk_free);
-    for (guint i = 0; i < all->len; i++) {
-        const KvmXmlDisk *disk = all->pdata[i];
-        gboolean file = g_strcmp0(disk->type, "file") == 0;
-        if (disk->readonly || (disk->device && strcmp(disk->device, "disk") != 0))
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        if (!disk->own || disk->seed)
             continue;
-        g_autofree char *path = kvm_disk_path(connection, disk, &file);
-        if (!path || !file || g_strcmp0(disk->format, "qcow2") != 0)
+        g_auto(StorageAddress) address = kvm_disk_address(act->connection, disk);
+        if (!storage_address_where(&address))
             return wire_fail_null(
                 error, WIRE_ERROR_STATE,
-                "vm %s can have no snapshots: its disk %s is %s, and only qcow2 "
-                "files have them; move it to a dir or nfs storage with 'gantry "
-                "guest disk-move --format qcow2'",
-                name, disk->target,
-                !path || !file ? "no file"
-                : disk->format ? disk->format
-                               : "raw");
+                "this node does not find the disk %s of vm %s: is its pool active?", disk->name,
+                act->name);
         KvmSnapshotDisk *one = g_new0(KvmSnapshotDisk, 1);
-        *one = (KvmSnapshotDisk){g_strdup(disk->target), g_steal_pointer(&path),
-                                 alias_of(xml, disk->target)};
+        *one = (KvmSnapshotDisk){.target = g_strdup(disk->name), .alias = alias_of(live, disk)};
         g_ptr_array_add(disks, one);
+        if (!storage_handle_at(act->settings->storages, &address, &one->volume, error))
+            return NULL;
     }
-    if (disks->len)
-        return g_steal_pointer(&disks);
-    return wire_fail_null(error, WIRE_ERROR_STATE,
-                          "vm %s can have no snapshots: it has no disk that it writes to",
-                          name);
+    return g_steal_pointer(&disks);
 }
 
-gboolean kvm_snapshot_disks_live(KvmDomain *domain, const GPtrArray *disks,
-                                 const char *snapshot, GError **error)
+gboolean kvm_snapshot_disk_is_qemus(const KvmSnapshotDisk *disk)
 {
-    g_autoptr(json_t) drives = kvm_monitor(domain, "query-block", NULL, -1, error);
-    if (!drives)
-        return FALSE;
-    g_autofree char *name = g_strconcat(KVM_SNAPSHOT_PREFIX, snapshot, NULL);
-    json_t *actions = json_array();
+    return disk->alias && disk->volume.address.format == STORAGE_QCOW2;
+}
+
+/* The arguments that name the disk's snapshot to QEMU; its node is another after each start. */
+static json_t *qemu_snapshot(const KvmAct *act, const KvmSnapshotDisk *disk, const char *tag,
+                             GError **error)
+{
+    g_autoptr(json_t) drives = kvm_monitor(act->domain, "query-block", NULL, -1, error);
+    const char *node = wire_get_string(
+        json_object_get(kvm_monitor_drive(drives, disk->alias), "inserted"), "node-name", NULL);
+    if (drives && !node)
+        wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "QEMU does not know the disk %s",
+                       disk->target);
+    return node ? json_pack("{s:s,s:o}", "device", node, "name", wire_string(tag)) : NULL;
+}
+
+gboolean kvm_snapshot_disks_take(const KvmAct *act, const GPtrArray *disks, gboolean in_use,
+                                 const char *tag, GError **error)
+{
+    g_autoptr(json_t) actions = json_array();
     for (guint i = 0; i < disks->len; i++) {
         const KvmSnapshotDisk *disk = disks->pdata[i];
-        const json_t *drive = kvm_monitor_drive(drives, disk->alias);
-        /* Another one after each start. */
-        const char *node =
-            wire_get_string(json_object_get(drive, "inserted"), "node-name", NULL);
-        if (!node) {
-            wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "QEMU does not know the disk %s",
-                           disk->target);
-            json_decref(actions);
-            return FALSE;
+        if ((disk->alias != NULL) != in_use)
+            continue;
+        if (!kvm_snapshot_disk_is_qemus(disk)) {
+            if (!disk->volume.driver->snapshot(&disk->volume, tag, act->job, error))
+                return FALSE;
+            continue;
         }
-        json_array_append_new(actions, json_pack("{s:s,s:{s:s,s:o}}", "type",
-                                                 "blockdev-snapshot-internal-sync", "data",
-                                                 "device", node, "name", wire_string(name)));
+        json_t *data = qemu_snapshot(act, disk, tag, error);
+        if (!data)
+            return FALSE;
+        json_array_append_new(
+            actions,
+            json_pack("{s:s,s:o}", "type", "blockdev-snapshot-internal-sync", "data", data));
     }
-    return kvm_monitor_do(domain, "transaction", json_pack("{s:o}", "actions", actions), error);
+    return !json_array_size(actions) ||
+           kvm_monitor_do(act->domain, "transaction", json_pack("{s:O}", "actions", actions),
+                          error);
+}
+
+gboolean kvm_snapshot_disk_release(const KvmAct *act, const KvmSnapshotDisk *disk,
+                                   const char *tag, GError **error)
+{
+    const StorageHandle *volume = &disk->volume;
+    if (!kvm_snapshot_disk_is_qemus(disk))
+        return volume->driver->snapshot_release(volume, tag, error);
+    g_autoptr(GPtrArray) names = volume->driver->snapshots(volume, error);
+    if (!names || !g_ptr_array_find_with_equal_func(names, tag, g_str_equal, NULL))
+        return names != NULL;
+    json_t *arguments = qemu_snapshot(act, disk, tag, error);
+    return arguments && kvm_monitor_do(act->domain, "blockdev-snapshot-delete-internal-sync",
+                                       arguments, error);
+}
+
+char *kvm_snapshot_state_prefix(const KvmAct *act, const GPtrArray *disks, GError **error)
+{
+    const StorageHandle *volume = NULL;
+    StoragePlace place;
+    for (guint i = 0; i < disks->len; i++) {
+        volume = &((const KvmSnapshotDisk *)disks->pdata[i])->volume;
+        /* On btrfs that is beside the subvolume, which a rollback replaces. */
+        if (volume->address.kind == STORAGE_AT_FILE)
+            return volume->adhoc ? g_strdup(volume->address.path)
+                                 : volume->driver->where(&volume->place, volume->volume,
+                                                         volume->address.format);
+    }
+    gboolean shared = volume && volume->driver->shared;
+    const StorageDriver *driver = storage_files_choose(act->settings->storages, shared, &place);
+    if (!driver || !volume)
+        return wire_fail_null(
+            error, WIRE_ERROR_STATE,
+            "vm %s gets no snapshot: its memory and UEFI variables are files, "
+            "and this node has no dir, btrfs or nfs storage for images",
+            act->name);
+    if (shared && !storage_place_is_shared(driver, &place))
+        job_warn(act->job,
+                 "the snapshot's memory and UEFI variables are in storage %s, which only this "
+                 "node has: no shared storage holds files",
+                 place.name);
+    g_autofree char *name = g_strdup_printf("images/%s.%s", volume->volume, volume->place.name);
+    g_autofree char *path = storage_files_where(&place, name, STORAGE_RAW);
+    return storage_files_make_parent(path, &(VolumeSpec){.format = STORAGE_RAW}, error)
+               ? g_steal_pointer(&path)
+               : NULL;
 }

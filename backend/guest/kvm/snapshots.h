@@ -2,9 +2,11 @@
  * them.
  *
  * Gantry takes snapshots itself: libvirt's own ones lose data when its daemon is killed, refuse
- * UEFI or stand still for seconds, depending on its version. A disk gets a snapshot inside of
- * its qcow2 image, named KVM_SNAPSHOT_PREFIX and the snapshot's name, all disks in one
- * transaction of QEMU's; memory is a live save (memory.c) that ends in the same moment.
+ * UEFI or stand still for seconds, depending on its version. Each disk's volume gets a snapshot
+ * from its storage's driver, named KVM_SNAPSHOT_PREFIX and the snapshot's name, while the VM is
+ * paused. Only a qcow2 file that QEMU has open is QEMU's to change: those are taken in one
+ * transaction, which needs no pause. Memory is a live save (memory.c) that ends in the same
+ * moment, into a file in a storage.
  *
  * The record stands in the domain's definition, as metadata, so it goes where the VM goes:
  *
@@ -42,18 +44,31 @@ GPtrArray *kvm_snapshot_files(KvmDomain *domain);
  * snapshots that the VM has now. */
 void kvm_definition_keep(KvmXml *xml, const KvmXml *now);
 
-/* What the VM writes to, by its definition: an array of KvmSnapshotDisk. An error when one of
- * them can't have snapshots. */
-typedef struct {
-    char *target, *path;
-    char *alias; /* of a running domain, else NULL */
-} KvmSnapshotDisk;
-GPtrArray *kvm_snapshot_disks(KvmConnection *connection, const KvmXml *xml, const char *name,
-                              GError **error);
+/* WIRE_ERROR_STATE while a rollback is unfinished, so that its disks may be of two moments. */
+gboolean kvm_snapshots_let_start(KvmDomain *domain, GError **error);
 
-/* Of a running domain, all disks in one moment. */
-gboolean kvm_snapshot_disks_live(KvmDomain *domain, const GPtrArray *disks,
-                                 const char *snapshot, GError **error);
+/* A disk that the VM writes to. */
+typedef struct {
+    char *target;
+    StorageHandle volume;
+    char *alias; /* QEMU has it open under this name; else NULL */
+} KvmSnapshotDisk;
+
+/* Those of a definition, as KvmSnapshotDisk. live is the definition that the VM runs with, or
+ * NULL. It fails when a disk's storage does not answer. */
+GPtrArray *kvm_snapshot_disks(const KvmAct *act, const KvmXml *xml, KvmXml *live,
+                              GError **error);
+/* Whether its snapshots are QEMU's to take and delete. */
+gboolean kvm_snapshot_disk_is_qemus(const KvmSnapshotDisk *disk);
+/* Takes those that QEMU has open (in_use), or the others. tag is the name on the volumes. */
+gboolean kvm_snapshot_disks_take(const KvmAct *act, const GPtrArray *disks, gboolean in_use,
+                                 const char *tag, GError **error);
+/* One that is not there is no error. */
+gboolean kvm_snapshot_disk_release(const KvmAct *act, const KvmSnapshotDisk *disk,
+                                   const char *tag, GError **error);
+/* What the paths of memory and firmware variables begin with: beside a disk that is a file, or
+ * else in a storage of files, a shared one for a shared disk. The caller frees it. */
+char *kvm_snapshot_state_prefix(const KvmAct *act, const GPtrArray *disks, GError **error);
 
 /* memory.c: writes the memory of a running domain to a file from which libvirt restores it.
  * still() is called while the guest stands still, at the moment that the memory is of. */

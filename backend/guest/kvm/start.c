@@ -2,10 +2,10 @@
 #include "backend/guest/kvm/act.h"
 #include "backend/guest/kvm/cpu.h"
 #include "backend/guest/kvm/disk.h"
-#include "backend/wire/params/guest.h"
+#include "backend/guest/kvm/snapshots.h"
 
 #include "backend/storage/credentials.h"
-#include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
 
 #include <string.h>
 
@@ -36,6 +36,8 @@ gboolean kvm_act_start(const KvmAct *act, GError **error)
     g_autoptr(GError) failure = NULL;
     gboolean paused = guest_start_params(act->params).paused;
     gboolean saved = virDomainHasManagedSaveImage(act->domain, 0) == 1;
+    if (!kvm_snapshots_let_start(act->domain, error))
+        return FALSE;
     if (saved) {
         job_log(act->job, "restoring the saved memory of %s", act->name);
     } else {

@@ -14,6 +14,7 @@
 #include "backend/storage/tree.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/struct.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -25,36 +26,34 @@
 
 enum { NAMES_SHOWN = 30 };
 
-static gboolean check_params(const char *name, const json_t *params, GError **error)
+/* Those of guest.delete, and "leave": see agent/guest/removal.h. */
+#define DELETE_PARAMS(X)                                                                       \
+    X(STRING, confirm) X(STRINGS, disks) X(BOOLEAN, all_disks) X(STRINGS, leave)
+WIRE_STRUCT(DeleteParams, delete_params, DELETE_PARAMS)
+
+static gboolean check_params(const char *name, DeleteParams params, GError **error)
 {
-    const char *confirm = wire_get_string(params, "confirm", "");
-    if (strcmp(confirm, name) != 0)
-        return wire_fail_field(
-            error, WIRE_ERROR_PARAMS, "confirm",
-            "container '%s' is not deleted: the name given to be sure is '%s'", name, confirm);
-    return TRUE;
+    return g_strcmp0(params.confirm, name) == 0 ||
+           wire_fail_field(error, WIRE_ERROR_PARAMS, "confirm",
+                           "container '%s' is not deleted: the name given to be sure is '%s'",
+                           name, WIRE_OR(params, confirm, ""));
 }
 
-/* Whether each named disk exists. *root: "/" is among them. */
-static gboolean check_names(LxcHandle *handle, const json_t *params, gboolean *root,
-                            GError **error)
+/* Whether each named disk exists. */
+static gboolean check_names(LxcHandle *handle, WireStrings names, GError **error)
 {
-    const json_t *names = json_object_get(params, "disks");
     int directory = lxc_directory_open(handle->config_path, handle->name, NULL);
     g_autofree char *config = directory < 0 ? NULL : lxc_config_read(directory, NULL);
     g_autoptr(GPtrArray) mounts = lxc_mounts_read(config ? config : "");
+    const char *name;
     if (directory >= 0)
         (void)close(directory);
-    for (size_t i = 0; i < json_array_size(names); i++) {
-        const char *name = json_string_value(json_array_get(names, i));
-        *root |= strcmp(name, "/") == 0;
-        if (strcmp(name, "/") == 0 || lxc_mounts_find(mounts, name))
-            continue;
-        return wire_fail_field(
-            error, WIRE_ERROR_PARAMS, "disks",
-            "container '%s' has no disks named '%s'; 'gantry guest disks' lists them",
-            handle->name, name);
-    }
+    for (gsize i = 0; (name = wire_strings_at(names, i)); i++)
+        if (strcmp(name, "/") != 0 && !lxc_mounts_find(mounts, name))
+            return wire_fail_field(
+                error, WIRE_ERROR_PARAMS, "disks",
+                "container '%s' has no disks named '%s'; 'gantry guest disks' lists them",
+                handle->name, name);
     return TRUE;
 }
 
@@ -144,17 +143,14 @@ static gboolean is_within(const char *native, const char *path)
 }
 
 /* paths: see find_paths(). */
-static gboolean read_extent(LxcHandle *handle, const GPtrArray *paths, const json_t *params,
+static gboolean read_extent(LxcHandle *handle, const GPtrArray *paths, DeleteParams params,
                             Extent *extent, GError **error)
 {
-    gboolean named = FALSE;
-    if (!check_names(handle, params, &named, error))
+    gboolean named = wire_strings_contain(params.disks, "/");
+    gboolean left = wire_strings_contain(params.leave, "/");
+    if (!check_names(handle, params.disks, error))
         return FALSE;
-    const json_t *leave = json_object_get(params, "leave"); /* see agent/guest/removal.h */
-    gboolean left = FALSE;
-    for (size_t i = 0; i < json_array_size(leave); i++)
-        left |= g_strcmp0(json_string_value(json_array_get(leave, i)), "/") == 0;
-    extent->files = named || wire_get_boolean(params, "all_disks", FALSE);
+    extent->files = named || params.all_disks;
     extent->root = (named && !left) || (extent->files && paths->len > 1 &&
                                         is_within(paths->pdata[0], paths->pdata[1]));
     return TRUE;
@@ -216,7 +212,7 @@ json_t *lxc_removal(const GuestSettings *settings, const char *native, const jso
         return NULL;
     g_autoptr(LxcHandle) handle = lxc_handle_open(path, name, error);
     g_autoptr(GPtrArray) paths = handle ? find_paths(handle, native) : NULL;
-    if (!paths || !read_extent(handle, paths, params, &extent, error))
+    if (!paths || !read_extent(handle, paths, delete_params(params), &extent, error))
         return NULL;
     g_autoptr(json_t) plan = removal_json(paths, extent);
     return !extent.files || may_go(settings, native, name, paths, error) ? json_incref(plan)
@@ -245,15 +241,16 @@ static gboolean put_aside(int directory, const char *path, const char *name, jso
 
 /* liblxc gives up at append-only files and at long paths, so a plain directory is removed here;
  * unless a hook is to see it first. */
-static gboolean remove_files(LxcHandle *handle, const char *native, gboolean with_root,
-                             const Job *job, GError **error)
+static gboolean remove_files(const GuestSettings *settings, LxcHandle *handle,
+                             const char *native, gboolean with_root, const Job *job,
+                             GError **error)
 {
     g_autofree char *value = lxc_handle_item(handle, "lxc.rootfs.path");
     g_autofree char *hook = lxc_handle_item(handle, "lxc.hook.destroy");
     g_autofree char *line = g_strconcat("lxc.rootfs.path = ", value, NULL);
     g_autofree char *root = with_root && !hook ? lxc_mounts_root(line) : NULL;
     gboolean plain = root && !g_file_test(root, G_FILE_TEST_IS_SYMLINK);
-    if (!lxc_snapshots_remove(native, job, error))
+    if (!lxc_snapshots_remove(settings, native, job, error))
         return FALSE;
     job_progress(job, -1, "deleting its files");
     if (plain && !tree_remove(root, error))
@@ -267,15 +264,16 @@ static gboolean remove_files(LxcHandle *handle, const char *native, gboolean wit
 
 /* The directory itself stands in the note: after a crash somebody may have made
  * another container of that name. */
-static gboolean destroy(LxcHandle *handle, const char *native, int directory,
-                        gboolean with_root, const Job *job, GError **error)
+static gboolean destroy(const GuestSettings *settings, LxcHandle *handle, const char *native,
+                        int directory, gboolean with_root, const Job *job, GError **error)
 {
     struct stat status = {0};
     (void)fstat(directory, &status);
     g_autoptr(json_t) note =
         json_pack("{s:s, s:I, s:I, s:b}", "act", "delete", "device", (json_int_t)status.st_dev,
                   "inode", (json_int_t)status.st_ino, "root", with_root);
-    return job_note(job, note, error) && remove_files(handle, native, with_root, job, error) &&
+    return job_note(job, note, error) &&
+           remove_files(settings, handle, native, with_root, job, error) &&
            job_note(job, NULL, error);
 }
 
@@ -285,7 +283,7 @@ gboolean lxc_delete(const GuestSettings *settings, const char *native, const jso
     const char *path;
     g_autofree char *name = NULL;
     if (!lxc_native_split(settings, native, &path, &name, error) ||
-        !check_params(name, params, error))
+        !check_params(name, delete_params(params), error))
         return FALSE;
     g_autoptr(LxcHandle) handle = lxc_act_open(path, name, GUEST_ACT_DELETE, error);
     int directory = handle ? lxc_directory_open(path, name, error) : -1;
@@ -294,10 +292,10 @@ gboolean lxc_delete(const GuestSettings *settings, const char *native, const jso
     Extent extent = {0};
     g_autoptr(GPtrArray) paths = find_paths(handle, native);
     gboolean done = check_clones(handle, directory, error) &&
-                    read_extent(handle, paths, params, &extent, error);
+                    read_extent(handle, paths, delete_params(params), &extent, error);
     if (done && extent.files)
         done = may_go(settings, native, name, paths, error) &&
-               destroy(handle, native, directory, extent.root, job, error);
+               destroy(settings, handle, native, directory, extent.root, job, error);
     else if (done)
         done = put_aside(directory, path, name, result, error);
     close(directory);
@@ -325,7 +323,8 @@ static gboolean finish(const GuestSettings *settings, const char *native, int di
     g_autoptr(LxcHandle) handle = lxc_act_open(path, name, GUEST_ACT_DELETE, error);
     g_autoptr(GPtrArray) paths = handle ? find_paths(handle, native) : NULL;
     return handle && may_go(settings, native, name, paths, error) &&
-           remove_files(handle, native, wire_get_boolean(note, "root", TRUE), job, error);
+           remove_files(settings, handle, native, wire_get_boolean(note, "root", TRUE), job,
+                        error);
 }
 
 gboolean lxc_delete_recover(const GuestSettings *settings, const char *native,

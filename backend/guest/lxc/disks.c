@@ -274,6 +274,22 @@ static gboolean disks_detach(const GuestSettings *settings, const char *native,
 static gboolean disks_movable(const GuestSettings *settings, const char *native,
                               const GuestDisk *disk, GError **error)
 {
+    g_autoptr(GPtrArray) snapshots = lxc_snapshot_names(native);
+    for (guint i = 0; i < snapshots->len; i++) {
+        const char *name = snapshots->pdata[i];
+        g_autoptr(GPtrArray) copies = lxc_snapshot_files(native, name);
+        for (guint k = 0; k < copies->len; k++) {
+            g_autofree char *origin = lxc_snapshot_origin(copies->pdata[k], name);
+            /* One that is a directory can be copied to the new volume by a rollback. */
+            if (g_strcmp0(origin, disk->address.path) == 0 &&
+                access(copies->pdata[k], F_OK) != 0)
+                return wire_fail(
+                    error, WIRE_ERROR_STATE,
+                    "the disk %s can't move: the snapshot '%s' could not be rolled "
+                    "back afterwards; delete it first",
+                    disk->name, name);
+        }
+    }
     if (!disk->runs)
         return TRUE;
     return wire_fail(error, WIRE_ERROR_STATE,

@@ -159,8 +159,12 @@ static void add_snapshots(GuestNeeds *needs, const char *native)
         Reading reading = {.needs = needs};
         add_file(&reading, config);
         g_autoptr(GPtrArray) copies = lxc_snapshot_files(native, name);
-        for (guint i = 0; i < copies->len; i++)
+        for (guint i = 0; i < copies->len; i++) {
+            g_autofree char *origin = lxc_snapshot_origin(copies->pdata[i], name);
             guest_needs_add_tree(needs, copies->pdata[i]);
+            if (origin)
+                guest_needs_add_tree(needs, origin);
+        }
     }
 }
 

@@ -5,37 +5,41 @@
  *                              /volumes  the copies of its further volumes, one a line
  *                              /parent   a link that names the snapshot that it came after
  *   LXCPATH/NAME/parent                  the one that the present state came after
- *   ROOT.SNAPSHOT, VOLUME.SNAPSHOT       each copy lies beside its original
  *
- * liblxc takes them of containers that do not run only, and reads every file for it. Here the
- * copy shares all blocks where the file system can (btrfs, XFS), and the container stands still
- * meanwhile; where it can't, a container that runs is refused, as it would stand still for
- * long.
+ * Each volume's driver takes its snapshot while the container is paused. Its "copy" is
  *
- * With its config there is a snapshot: it is written last and removed first. The note of each
- * act is {"snapshot": S, "runs": B}, and each step can be done again.
+ *   VOLUME@SNAPSHOT   the storage's own: a subvolume on btrfs, and only a name on ZFS
+ *   VOLUME.SNAPSHOT   a copy of the tree, in a directory storage or outside of every storage
+ *   any other path    a copy too, such as lxc-snapshot makes
  *
- * A rollback first makes a new tree beside each volume, which may fail and harms nothing. Then
- * its note gets "staged", the inodes of those trees, and they change places with the volumes.
- * By the inodes a recovery knows which ones have. */
+ * With its config there is a snapshot. That is named config.part until the snapshot is whole,
+ * and again once it is being deleted. Each step can be done again.
+ *
+ * A rollback first stages all volumes, which may fail and harms nothing. Once the journal has
+ * "staged" it is finished, also after a crash. */
 #include "backend/guest/lxc/act.h"
 #include "backend/guest/lxc/config.h"
 
 #include "backend/guest/lxc/mounts.h"
-#include "backend/storage/copy.h"
-#include "backend/storage/subvolume.h"
+#include "backend/storage/handle.h"
+#include "backend/storage/snapshot.h"
 #include "backend/storage/tree.h"
 #include "backend/wire/error.h"
+#include "backend/wire/io.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <linux/fs.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/ioctl.h>
-#include <sys/stat.h>
 #include <unistd.h>
+
+#define DRAFT "config.part"
+
+/* runs: the container ran, or is to run. staged: what stage() gave for each volume. switched:
+ * the volumes and the configuration are those of the snapshot. */
+#define JOURNAL(X) X(STRING, snapshot) X(BOOLEAN, runs) X(JSON, staged) X(BOOLEAN, switched)
+WIRE_STRUCT(Journal, journal_from, JOURNAL)
 
 typedef struct {
     const GuestSettings *settings;
@@ -45,8 +49,6 @@ typedef struct {
     const Job *job;
     char *place;  /* LXCPATH/NAME/snaps/SNAPSHOT */
     char *config; /* the container's configuration */
-    char *root;   /* its root file system */
-    char *copy;   /* ROOT.SNAPSHOT, or where an old one has it */
     int directory;
 } Work;
 
@@ -54,46 +56,50 @@ static void work_clear(Work *work)
 {
     g_free(work->place);
     g_free(work->config);
-    g_free(work->root);
-    g_free(work->copy);
     if (work->directory >= 0)
         (void)close(work->directory);
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Work, work_clear)
 
-static char *snapshot_config(const Work *work)
+static char *read_text(const char *directory, const char *name)
 {
-    g_autofree char *file = g_build_filename(work->place, "config", NULL);
+    g_autofree char *file = g_build_filename(directory, name, NULL);
     char *text = NULL;
     return g_file_get_contents(file, &text, NULL, NULL) ? text : NULL;
 }
 
-static gboolean work_open(Work *work, GError **error)
+/* The strings that it is given are borrowed. *name is the container's, to be freed. */
+static gboolean work_open(Work *work, char **name, const char *field, GError **error)
 {
+    if (!lxc_native_split(work->settings, work->native, &work->path, name, error))
+        return FALSE;
+    work->name = *name;
+    if (!work->snapshot || !lxc_name_valid(work->snapshot))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, field, "'%s' is no name of a snapshot",
+                               work->snapshot ? work->snapshot : "");
+    work->place = g_build_filename(work->native, "snaps", work->snapshot, NULL);
     work->directory = lxc_directory_open(work->path, work->name, error);
     work->config = work->directory < 0 ? NULL : lxc_config_read(work->directory, error);
     if (!work->config)
         return FALSE;
-    work->root = lxc_mounts_root(work->config);
-    work->place = g_build_filename(work->native, "snaps", work->snapshot, NULL);
-    g_autofree char *old = snapshot_config(work);
-    if (work->root)
-        work->copy =
-            old ? lxc_mounts_root(old) : g_strconcat(work->root, ".", work->snapshot, NULL);
-    if (work->root && work->copy)
-        return TRUE;
-    return wire_fail(error, WIRE_ERROR_STATE,
-                     "container '%s' can have no snapshots here: its root file system is no "
-                     "directory",
+    g_autofree char *root = lxc_mounts_root(work->config);
+    return root ||
+           wire_fail(error, WIRE_ERROR_STATE,
+                     "container '%s' can have no snapshots here: its root file system is "
+                     "no directory",
                      work->name);
 }
 
-static gboolean leave_note(const Work *work, gboolean runs, json_t *staged, GError **error)
+static gboolean write_journal(const Work *work, Journal journal, GError **error)
 {
-    g_autoptr(json_t) note =
-        json_pack("{s:o,s:b,s:O*}", "snapshot", wire_string(work->snapshot), "runs", runs,
-                  "staged", staged);
-    return job_note(work->job, note, error);
+    journal.snapshot = work->snapshot;
+    g_autoptr(json_t) json = journal_from_json(&journal);
+    return job_note(work->job, json, error);
+}
+
+static gboolean is_running(const Work *work)
+{
+    return lxc_monitor_listens(work->path, work->name);
 }
 
 static gboolean act(const Work *work, GuestAct which, GError **error)
@@ -114,40 +120,7 @@ static gboolean fail_unknown(const Work *work, GError **error)
         work->snapshot);
 }
 
-/* ---- trees ---- */
-
-/* Whether a rollback can put another directory in its place, in one step. */
-static gboolean is_exchangeable(const char *volume)
-{
-    struct statx status;
-    g_autofree char *above = g_path_get_dirname(volume);
-    g_autofree char *one = g_build_filename(above, ".gantry-probe-XXXXXX", NULL);
-    g_autofree char *other = g_strdup(one);
-    if (statx(AT_FDCWD, volume, 0, STATX_TYPE, &status) == 0 &&
-        (status.stx_attributes & STATX_ATTR_MOUNT_ROOT))
-        return FALSE;
-    /* Where not even these can be made, the copy fails and says why. */
-    gboolean can = !g_mkdtemp(one) || !g_mkdtemp(other) ||
-                   renameat2(AT_FDCWD, one, AT_FDCWD, other, RENAME_EXCHANGE) == 0;
-    (void)rmdir(one);
-    (void)rmdir(other);
-    return can;
-}
-
-/* Whether files there can share their blocks. */
-static gboolean shares_blocks(const char *root)
-{
-    g_autofree char *above = g_path_get_dirname(root);
-    int one = open(above, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
-    int other = open(above, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
-    gboolean can =
-        one >= 0 && other >= 0 && write(one, "?", 1) == 1 && ioctl(other, FICLONE, one) == 0;
-    if (one >= 0)
-        (void)close(one);
-    if (other >= 0)
-        (void)close(other);
-    return can;
-}
+/* ---- volumes ---- */
 
 /* Its root file system and its further volumes, each once, as LxcMount. */
 static GPtrArray *own_mounts(const char *config)
@@ -161,10 +134,78 @@ static GPtrArray *own_mounts(const char *config)
     return mounts;
 }
 
-static char *copy_of(const Work *work, const LxcMount *mount)
+/* One volume's share of a snapshot. */
+typedef struct {
+    StorageHandle volume;
+    char *copy; /* what the record calls it */
+    char *name; /* what the volume's driver calls it */
+    gint64 staged;
+} Part;
+
+static void part_clear(gpointer data)
 {
-    return mount->entry ? g_strconcat(mount->source, ".", work->snapshot, NULL)
-                        : g_strdup(work->copy);
+    Part *part = data;
+    storage_handle_clear(&part->volume);
+    g_free(part->copy);
+    g_free(part->name);
+}
+
+static GArray *parts_new(void)
+{
+    GArray *parts = g_array_new(FALSE, TRUE, sizeof(Part));
+    g_array_set_clear_func(parts, part_clear);
+    return parts;
+}
+
+static Part *part_at(GArray *parts, guint index)
+{
+    return &g_array_index(parts, Part, index);
+}
+
+static Part *part_add(GArray *parts)
+{
+    (void)g_array_set_size(parts, parts->len + 1);
+    return part_at(parts, parts->len - 1);
+}
+
+char *lxc_snapshot_origin(const char *copy, const char *snapshot)
+{
+    const char *at = strrchr(copy, '@');
+    return at && g_str_equal(at + 1, snapshot) ? g_strndup(copy, (gsize)(at - copy)) : NULL;
+}
+
+/* For a snapshot that is to be taken of the volume at path. */
+static gboolean part_plan(const Work *work, const char *path, Part *part, GError **error)
+{
+    StorageAddress copy = {0};
+    const StorageHandle *volume = &part->volume;
+    if (!storage_handle_at_tree(work->settings->storages, path, &part->volume, error) ||
+        (volume->driver->snapshot_locate &&
+         !volume->driver->snapshot_locate(volume, work->snapshot, &copy, error)))
+        return FALSE;
+    part->copy = copy.path ? copy.path : g_strconcat(path, "@", work->snapshot, NULL);
+    part->name = g_strdup(work->snapshot);
+    return TRUE;
+}
+
+/* For a copy that the record names. path: the volume that is to go back to it; NULL: its own.
+ * Whatever is not that volume's own snapshot is a directory like any other. */
+static gboolean part_open(const Work *work, const char *copy, const char *path, Part *part,
+                          GError **error)
+{
+    g_autofree char *origin = lxc_snapshot_origin(copy, work->snapshot);
+    if (origin && (!path || g_str_equal(path, origin))) {
+        if (!part_plan(work, origin, part, error))
+            return FALSE;
+        if (g_str_equal(part->copy, copy))
+            return TRUE;
+        part_clear(part);
+    }
+    const StorageAddress address = {STORAGE_AT_FILE, (char *)(gintptr)(path ? path : copy),
+                                    NULL, STORAGE_TREE};
+    *part = (Part){.copy = g_strdup(copy), .name = g_strdup(copy)};
+    storage_handle_adhoc(&address, &part->volume);
+    return TRUE;
 }
 
 /* ---- which came after which ---- */
@@ -214,58 +255,52 @@ static gboolean write_text(const Work *work, const char *name, const char *text,
     return wire_fail(error, WIRE_ERROR_STORAGE, "%s", failure->message);
 }
 
-/* It is there before the copy is, so that a copy without it is never ours. */
-static gboolean make_place(const Work *work, GError **error)
+static gboolean rename_config(const Work *work, const char *from, const char *to,
+                              GError **error)
 {
-    if (g_mkdir_with_parents(work->place, 0755) == 0)
-        return TRUE;
-    return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be made: %s", work->place,
+    g_autofree char *old = g_build_filename(work->place, from, NULL);
+    g_autofree char *new = g_build_filename(work->place, to, NULL);
+    return (rename(old, new) == 0 && io_sync_path(work->place)) || errno == ENOENT ||
+           wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be renamed: %s", old,
                      g_strerror(errno));
 }
 
-static gboolean copy_trees(const Work *work, GError **error)
-{
-    g_autoptr(GPtrArray) mounts = own_mounts(work->config);
-    g_autoptr(GString) list = g_string_new(NULL);
-    for (guint i = 0; i < mounts->len; i++) {
-        const LxcMount *mount = mounts->pdata[i];
-        g_autofree char *copy = copy_of(work, mount);
-        if (mount->entry)
-            g_string_append_printf(list, "%s\n", copy);
-        if ((mount->entry && !write_text(work, "volumes", list->str, error)) ||
-            !storage_copy_tree_like(mount->source, copy, mount->source, work->job, error))
-            return FALSE;
-    }
-    return TRUE;
-}
-
-static gboolean write_record(const Work *work, const char *description, GError **error)
+/* It names the copies before they are made, so that none is left that nobody knows. */
+static gboolean write_draft(const Work *work, GArray *parts, const char *description,
+                            GError **error)
 {
     g_autoptr(GDateTime) now = g_date_time_new_now_local();
     g_autofree char *time = g_date_time_format(now, "%Y:%m:%d %H:%M:%S");
-    g_autofree char *root = g_strconcat("dir:", work->copy, NULL);
+    g_autofree char *root = g_strconcat("dir:", part_at(parts, 0)->copy, NULL);
     g_autofree char *config = lxc_config_set(work->config, "lxc.rootfs.path", root);
-    g_autofree char *parent = lxc_snapshot_parent(work->native);
-    set_parent(work->place, parent);
-    set_parent(work->native, work->snapshot);
-    return write_text(work, "ts", time, error) &&
-           (!description || write_text(work, "comment", description, error)) &&
-           write_text(work, "config", config, error);
+    g_autoptr(GString) list = g_string_new(NULL);
+    for (guint i = 1; i < parts->len; i++)
+        g_string_append_printf(list, "%s\n", part_at(parts, i)->copy);
+    if (g_mkdir_with_parents(work->place, 0755) < 0)
+        return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be made: %s", work->place,
+                         g_strerror(errno));
+    return write_text(work, DRAFT, config, error) && write_text(work, "ts", time, error) &&
+           (!list->len || write_text(work, "volumes", list->str, error)) &&
+           (!description || write_text(work, "comment", description, error));
 }
 
 static gboolean release(const Work *work, GError **error)
 {
     g_autofree char *above = g_build_filename(work->native, "snaps", NULL);
-    g_autofree char *config = g_build_filename(work->place, "config", NULL);
     g_autoptr(GPtrArray) copies = lxc_snapshot_files(work->native, work->snapshot);
-    if (unlink(config) < 0 && errno != ENOENT)
-        return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be removed: %s", config,
-                         g_strerror(errno));
+    g_autoptr(GArray) parts = parts_new();
+    for (guint i = 0; i < copies->len; i++)
+        if (!part_open(work, copies->pdata[i], NULL, part_add(parts), error))
+            return FALSE;
+    if (!rename_config(work, "config", DRAFT, error))
+        return FALSE;
     hand_down(work);
     job_progress(work->job, -1, "deleting its files");
-    for (guint i = 0; i < copies->len; i++)
-        if (!tree_remove(copies->pdata[i], error))
+    for (guint i = 0; i < parts->len; i++) {
+        const Part *part = part_at(parts, i);
+        if (!part->volume.driver->snapshot_release(&part->volume, part->name, error))
             return FALSE;
+    }
     if (!tree_remove(work->place, error))
         return FALSE;
     (void)rmdir(above);
@@ -283,17 +318,16 @@ GPtrArray *lxc_snapshot_names(const char *native)
     return names;
 }
 
-/* Of one that is half deleted, too, whose configuration is gone: see work_open(). */
+/* Releases before 0.2.0 had no draft: what they left half made or half deleted is beside the
+ * root. */
 static char *find_root_copy(const char *native, const char *snapshot)
 {
     g_autofree char *place = g_build_filename(native, "snaps", snapshot, NULL);
-    g_autofree char *file = g_build_filename(native, "config", NULL), *text = NULL;
-    const Work work = {.place = place};
-    g_autofree char *config = snapshot_config(&work);
-    if (config)
-        return lxc_mounts_root(config);
-    g_autofree char *root =
-        g_file_get_contents(file, &text, NULL, NULL) ? lxc_mounts_root(text) : NULL;
+    g_autofree char *whole = read_text(place, "config"), *draft = read_text(place, DRAFT);
+    if (whole || draft)
+        return lxc_mounts_root(whole ? whole : draft);
+    g_autofree char *config = read_text(native, "config");
+    g_autofree char *root = config ? lxc_mounts_root(config) : NULL;
     return root ? g_strconcat(root, ".", snapshot, NULL) : NULL;
 }
 
@@ -313,11 +347,13 @@ GPtrArray *lxc_snapshot_files(const char *native, const char *snapshot)
     return copies;
 }
 
-gboolean lxc_snapshots_remove(const char *native, const Job *job, GError **error)
+gboolean lxc_snapshots_remove(const GuestSettings *settings, const char *native, const Job *job,
+                              GError **error)
 {
     g_autoptr(GPtrArray) names = lxc_snapshot_names(native);
     for (guint i = 0; i < names->len; i++) {
-        g_auto(Work) work = {.native = native, .job = job, .directory = -1};
+        g_auto(Work)
+            work = {.settings = settings, .native = native, .job = job, .directory = -1};
         work.place = g_build_filename(native, "snaps", names->pdata[i], NULL);
         work.snapshot = names->pdata[i];
         if (!release(&work, error))
@@ -327,60 +363,69 @@ gboolean lxc_snapshots_remove(const char *native, const Job *job, GError **error
     return TRUE;
 }
 
-static gboolean check_taking(const Work *work, gboolean runs, GError **error)
+/* Fills parts, the root file system first. */
+static gboolean check_taking(const Work *work, gboolean runs, GArray *parts, GError **error)
 {
-    const char *why = NULL;
-    gboolean taken = access(work->place, F_OK) == 0, quick = TRUE, exchangeable = TRUE;
     g_autoptr(GPtrArray) mounts = own_mounts(work->config);
+    g_autoptr(GError) failure = NULL;
+    gboolean taken = access(work->place, F_OK) == 0;
     for (guint i = 0; i < mounts->len; i++) {
-        const LxcMount *mount = mounts->pdata[i];
-        g_autofree char *copy = copy_of(work, mount);
-        taken = taken || access(copy, F_OK) == 0;
-        quick = quick && shares_blocks(mount->source);
-        exchangeable = exchangeable && is_exchangeable(mount->source);
+        const char *path = ((const LxcMount *)mounts->pdata[i])->source;
+        g_autofree char *beside = g_strconcat(path, ".", work->snapshot, NULL);
+        Part *part = part_add(parts);
+        if (!part_plan(work, path, part, error))
+            return FALSE;
+        taken = taken || access(beside, F_OK) == 0 ||
+                storage_snapshot_find(&part->volume, part->name, NULL);
+        if (!failure)
+            (void)storage_snapshot_check(&part->volume, runs, &failure);
     }
-    if (!lxc_name_valid(work->snapshot) || strlen(work->snapshot) > 40)
-        why = "a name has letters, digits, '-', '_' and '.', 40 at the most";
-    else if (taken)
-        why = "there is one of that name already";
-    else if (!exchangeable)
-        why = "it could not be rolled back, as one of its volumes is on ZFS or NFS, or is a "
-              "mount "
-              "point; back it up instead, or move the volume to a dir or btrfs storage";
-    else if (runs && !quick)
-        why =
-            "it runs, and its file system can't copy files at once (btrfs and XFS can), so it "
-            "would stand still for long; stop it first";
-    if (why)
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "name",
-                             "container '%s' gets no snapshot '%s': %s", work->name,
-                             work->snapshot, why);
-    return !why;
+    const char *why = strlen(work->snapshot) > 40
+                          ? "a name has letters, digits, '-', '_' and '.', 40 at the most"
+                      : taken   ? "there is one of that name already"
+                      : failure ? failure->message
+                                : NULL;
+    return !why || wire_fail_field(error, WIRE_ERROR_PARAMS, "name",
+                                   "container '%s' gets no snapshot '%s': %s", work->name,
+                                   work->snapshot, why);
 }
 
-static gboolean take(const Work *work, const json_t *params, GError **error)
+static gboolean take_parts(const Work *work, gboolean runs, GArray *parts, GError **error)
 {
-    gboolean runs = lxc_monitor_listens(work->path, work->name);
-    if (wire_get_boolean(params, "memory", FALSE))
+    gboolean paused = runs && act(work, GUEST_ACT_PAUSE, NULL), taken = TRUE;
+    g_autoptr(LxcHandle) handle =
+        runs && !paused ? lxc_handle_open(work->path, work->name, NULL) : NULL;
+    if (handle && g_strcmp0(handle->state(handle), "RUNNING") == 0)
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "container '%s' could not be paused for its snapshot: try again, or stop "
+            "it first",
+            work->name);
+    for (guint i = 0; taken && i < parts->len; i++) {
+        const Part *part = part_at(parts, i);
+        taken = part->volume.driver->snapshot(&part->volume, part->name, work->job, error);
+    }
+    return (!paused || act(work, GUEST_ACT_RESUME, taken ? error : NULL)) && taken;
+}
+
+static gboolean take(const Work *work, const GuestSnapshotParams *params, GError **error)
+{
+    gboolean runs = is_running(work);
+    g_autoptr(GArray) parts = parts_new();
+    g_autofree char *parent = lxc_snapshot_parent(work->native);
+    if (params->memory)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "memory",
                                "the memory of containers can't be taken, only that of VMs");
-    if (!check_taking(work, runs, error) || !leave_note(work, runs, NULL, error) ||
-        !make_place(work, error))
+    if (!check_taking(work, runs, parts, error) ||
+        !write_journal(work, (Journal){.runs = runs}, error))
         return FALSE;
-    gboolean still = runs && act(work, GUEST_ACT_PAUSE, NULL);
-    g_autoptr(LxcHandle) handle =
-        runs && !still ? lxc_handle_open(work->path, work->name, NULL) : NULL;
-    gboolean quiet = !handle || g_strcmp0(handle->state(handle), "RUNNING") != 0;
-    gboolean taken = quiet
-                         ? copy_trees(work, error)
-                         : wire_fail(error, WIRE_ERROR_STATE,
-                                     "container '%s' could not be paused for its snapshot: try "
-                                     "again, or stop it first",
-                                     work->name);
-    if (still && !act(work, GUEST_ACT_RESUME, taken ? error : NULL))
-        taken = FALSE;
-    if (taken && write_record(work, wire_get_string(params, "description", NULL), error))
-        return job_note(work->job, NULL, error);
+    if (write_draft(work, parts, params->description, error) &&
+        take_parts(work, runs, parts, error)) {
+        set_parent(work->place, parent);
+        set_parent(work->native, work->snapshot);
+        if (rename_config(work, DRAFT, "config", error))
+            return job_note(work->job, NULL, error);
+    }
     if (release(work, NULL))
         (void)job_note(work->job, NULL, NULL);
     return FALSE;
@@ -397,113 +442,147 @@ static gboolean is_alone(const Work *work, const GPtrArray *paths, GError **erro
 }
 
 typedef struct {
-    char *config;      /* that the container gets */
-    GPtrArray *copies; /* the snapshot's trees, */
-    GPtrArray *stages; /* where each is copied to, */
-    GPtrArray *places; /* and the volume that it becomes */
-    json_t *staged;    /* the inode of each stage; NULL: not all are whole */
-    gboolean torn;     /* some stages hold what the container had, and can't go back */
-} Way;
+    char *config;  /* that the container gets */
+    GArray *parts; /* each with the volume that goes back */
+    gboolean torn; /* some volumes are back, and can't return to what they were */
+} Rollback;
 
-static void way_clear(Way *way)
+static void rollback_clear(Rollback *rollback)
 {
-    g_free(way->config);
-    g_ptr_array_unref(way->copies);
-    g_ptr_array_unref(way->stages);
-    g_ptr_array_unref(way->places);
-    json_decref(way->staged);
+    g_free(rollback->config);
+    g_array_unref(rollback->parts);
 }
-G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Way, way_clear)
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Rollback, rollback_clear)
 
 /* Which copy goes where, by the configuration of then. */
-static Way plan_way_back(const Work *work, const char *old)
+static gboolean plan_rollback(const Work *work, Rollback *rollback, GError **error)
 {
+    g_autofree char *old = read_text(work->place, "config");
     g_autofree char *root = lxc_config_find(work->config, "lxc.rootfs.path");
-    Way way = {lxc_config_set(old, "lxc.rootfs.path", root),
-               g_ptr_array_new_with_free_func(g_free), g_ptr_array_new_with_free_func(g_free),
-               g_ptr_array_new_with_free_func(g_free)};
-    g_autoptr(GPtrArray) mounts = own_mounts(way.config);
-    g_autoptr(GPtrArray) taken = lxc_snapshot_files(work->native, work->snapshot);
+    g_autofree char *root_copy = old ? lxc_mounts_root(old) : NULL;
+    if (!old)
+        return fail_unknown(work, error);
+    if (!root_copy)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "the snapshot '%s' of container '%s' is no directory: roll back to it "
+                         "with lxc-snapshot",
+                         work->snapshot, work->name);
+    rollback->config = lxc_config_set(old, "lxc.rootfs.path", root);
+    g_autoptr(GPtrArray) mounts = own_mounts(rollback->config);
+    g_autoptr(GPtrArray) copies = lxc_snapshot_files(work->native, work->snapshot);
     for (guint i = 0; i < mounts->len; i++) {
         const LxcMount *mount = mounts->pdata[i];
-        g_autofree char *copy = copy_of(work, mount),
-                        *above = g_path_get_dirname(mount->source);
-        g_autofree char *base = g_path_get_basename(mount->source);
-        if (!g_ptr_array_find_with_equal_func(taken, copy, g_str_equal, NULL))
-            continue;
-        g_ptr_array_add(way.copies, g_steal_pointer(&copy));
-        g_ptr_array_add(way.stages, g_strdup_printf("%s/.gantry-rollback-%s", above, base));
-        g_ptr_array_add(way.places, g_strdup(mount->source));
+        const char *copy = mount->entry ? NULL : root_copy;
+        for (const char *separator = ".@"; !copy && *separator; separator++) {
+            g_autofree char *one =
+                g_strdup_printf("%s%c%s", mount->source, *separator, work->snapshot);
+            guint index;
+            if (g_ptr_array_find_with_equal_func(copies, one, g_str_equal, &index))
+                copy = copies->pdata[index];
+        }
+        if (copy && !part_open(work, copy, mount->source, part_add(rollback->parts), error))
+            return FALSE;
     }
-    return way;
+    return TRUE;
+}
+
+/* Adds the snapshots that stand in the way of that part: see storage_rollback_discards(). */
+static gboolean find_newer(const Part *part, GPtrArray *newer, GError **error)
+{
+    if (*part->name != '/')
+        return storage_rollback_discards(&part->volume, part->name, newer, error);
+    return access(part->copy, F_OK) == 0 ||
+           wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "snapshot", "its copy %s is gone",
+                           part->copy);
 }
 
 /* Who detaches a volume is told that it stays. One that was deleted since is there again. */
-static gboolean spares_detached(const Work *work, const Way *way, GError **error)
+static gboolean check_rollback(const Work *work, const Rollback *rollback, gboolean agreed,
+                               GError **error)
 {
-    g_autoptr(GPtrArray) mounts = own_mounts(work->config);
-    for (guint i = 0; i < way->places->len; i++) {
-        const char *place = way->places->pdata[i];
-        if (access(place, F_OK) == 0 && !lxc_mounts_find_source(mounts, place))
+    g_autoptr(GPtrArray) mounts = own_mounts(work->config), paths = g_ptr_array_new();
+    g_autoptr(GPtrArray) newer = g_ptr_array_new_with_free_func(g_free);
+    for (guint i = 0; i < rollback->parts->len; i++) {
+        const Part *part = part_at(rollback->parts, i);
+        char *path = part->volume.address.path;
+        if (access(path, F_OK) == 0 && !lxc_mounts_find_source(mounts, path))
             return wire_fail(
                 error, WIRE_ERROR_STATE,
-                "that would overwrite the detached volume %s; attach it again first", place);
+                "that would overwrite the detached volume %s; attach it again first", path);
+        if (!find_newer(part, newer, error))
+            return FALSE;
+        g_ptr_array_add(paths, path);
+    }
+    return is_alone(work, paths, error) && storage_rollback_confirm(newer, agreed, error);
+}
+
+static gboolean stage(const Work *work, const Rollback *rollback, json_t *staged,
+                      GError **error)
+{
+    for (guint i = 0; i < rollback->parts->len; i++) {
+        Part *part = part_at(rollback->parts, i);
+        const StorageDriver *driver = part->volume.driver;
+        if (driver->stage &&
+            !driver->stage(&part->volume, part->name, work->job, &part->staged, error))
+            return FALSE;
+        json_array_append_new(staged, json_integer(part->staged));
     }
     return TRUE;
 }
 
-/* All subvolumes have the same inode number, so they go by their negated ID. */
-static json_int_t inode_of(const char *path)
+/* One of the container's own goes as a whole, from its other volumes too. */
+static gboolean discard_newer(const Work *work, const Part *part, GError **error)
 {
-    struct stat status;
-    int directory = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (directory < 0)
-        return -1;
-    guint64 id = subvolume_id(directory);
-    json_int_t inode = fstat(directory, &status) == 0 ? (json_int_t)status.st_ino : -1;
-    (void)close(directory);
-    return id ? -(json_int_t)id : inode;
-}
-
-static gboolean stage(const Work *work, Way *way, gboolean runs, GError **error)
-{
-    g_autoptr(json_t) staged = json_array();
-    if (!leave_note(work, runs, NULL, error))
+    g_autoptr(GPtrArray) newer = g_ptr_array_new_with_free_func(g_free);
+    if (part->volume.driver->linear && !find_newer(part, newer, error))
         return FALSE;
-    for (guint i = 0; i < way->copies->len; i++) {
-        const char *new = way->stages->pdata[i], *copy = way->copies->pdata[i];
-        const char *model = access(way->places->pdata[i], F_OK) ? copy : way->places->pdata[i];
-        if (!tree_remove(new, error) ||
-            !storage_copy_tree_like(copy, new, model, work->job, error))
+    for (guint i = 0; i < newer->len; i++) {
+        const char *name = newer->pdata[i];
+        g_autofree char *place = g_build_filename(work->native, "snaps", name, NULL);
+        const Work other = {.settings = work->settings,
+                            .native = work->native,
+                            .snapshot = name,
+                            .job = work->job,
+                            .place = place};
+        if ((access(place, F_OK) == 0 && !release(&other, error)) ||
+            !part->volume.driver->snapshot_release(&part->volume, name, error))
             return FALSE;
-        json_array_append_new(staged, json_integer(inode_of(new)));
-    }
-    way->staged = json_incref(staged);
-    return leave_note(work, runs, staged, error);
-}
-
-/* Each staged tree that is at one of from changes places with what is at to. That is one step,
- * so there is always a whole tree. */
-static gboolean exchange(const Work *work, const Way *way, const GPtrArray *from,
-                         const GPtrArray *to, GError **error)
-{
-    for (guint i = 0; i < from->len; i++) {
-        const char *new = from->pdata[i], *place = to->pdata[i];
-        if (inode_of(new) != json_integer_value(json_array_get(way->staged, i)))
-            continue;
-        if (lxc_monitor_listens(work->path, work->name) && !act(work, GUEST_ACT_STOP, error))
-            return FALSE;
-        if (renameat2(AT_FDCWD, new, AT_FDCWD, place,
-                      access(place, F_OK) ? RENAME_NOREPLACE : RENAME_EXCHANGE) < 0)
-            return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't take the place of %s: %s",
-                             new, place, g_strerror(errno));
+        job_warn(work->job, "the newer snapshot '%s' is deleted", name);
     }
     return TRUE;
 }
 
-static void warn_dropped(const Work *work, const Way *way)
+/* Rolls back the volumes that are staged, which can be undone; or the others. */
+static gboolean put_back(const Work *work, Rollback *rollback, gboolean staged, GError **error)
 {
-    g_autoptr(GPtrArray) now = own_mounts(work->config), then = own_mounts(way->config);
+    for (guint i = 0; i < rollback->parts->len; i++) {
+        const Part *part = part_at(rollback->parts, i);
+        if ((part->staged != 0) != staged)
+            continue;
+        if (!discard_newer(work, part, error) ||
+            !part->volume.driver->roll_back(&part->volume, part->name, part->staged, error))
+            return FALSE;
+        rollback->torn |= !staged;
+    }
+    return TRUE;
+}
+
+static gboolean unstage(const Rollback *rollback, gboolean undo, GError **error)
+{
+    gboolean good = TRUE;
+    for (guint i = 0; i < rollback->parts->len; i++) {
+        const Part *part = part_at(rollback->parts, i);
+        const StorageDriver *driver = part->volume.driver;
+        if (driver->unstage &&
+            !driver->unstage(&part->volume, undo ? part->staged : 0, good ? error : NULL))
+            good = FALSE;
+    }
+    return good;
+}
+
+static void warn_dropped(const Work *work, const Rollback *rollback)
+{
+    g_autoptr(GPtrArray) now = own_mounts(work->config), then = own_mounts(rollback->config);
     for (guint i = 0; i < now->len; i++) {
         const LxcMount *mount = now->pdata[i];
         if (!lxc_mounts_find_source(then, mount->source))
@@ -513,54 +592,74 @@ static void warn_dropped(const Work *work, const Way *way)
     }
 }
 
-static gboolean switch_over(const Work *work, Way *way, GError **error)
+static gboolean switch_over(const Work *work, Rollback *rollback, GError **error)
 {
-    if (exchange(work, way, way->stages, way->places, error) &&
-        (strcmp(work->config, way->config) == 0 ||
-         lxc_config_write(work->directory, work->config, way->config, error))) {
+    if ((!is_running(work) || act(work, GUEST_ACT_STOP, error)) &&
+        put_back(work, rollback, TRUE, error) && put_back(work, rollback, FALSE, error) &&
+        (strcmp(work->config, rollback->config) == 0 ||
+         lxc_config_write(work->directory, work->config, rollback->config, error))) {
+        rollback->torn = FALSE;
         set_parent(work->native, work->snapshot);
-        warn_dropped(work, way);
+        warn_dropped(work, rollback);
         return TRUE;
     }
-    way->torn = !exchange(work, way, way->places, way->stages, NULL);
-    if (way->torn)
+    rollback->torn = rollback->torn || !unstage(rollback, TRUE, NULL);
+    if (rollback->torn)
         g_prefix_error(
             error,
-            "only some volumes of container '%s' are back at '%s'; their newer files are kept "
-            "beside them as .gantry-rollback-NAME until you roll back again: ",
+            "only some volumes of container '%s' are back at '%s'; except on ZFS their "
+            "newer files are kept beside them as .gantry-rollback-NAME until you roll "
+            "back again: ",
             work->name, work->snapshot);
     return FALSE;
 }
 
-/* No note stays, however it ends: a recovery at some later time would cost what the container
- * has written since. params are a call's, or a note. */
-static gboolean roll_back(const Work *work, const json_t *params, GError **error)
+/* From where the journal says. None stays, however it ends: a recovery at some later time would
+ * cost what the container has written since. */
+static gboolean finish_rollback(const Work *work, Rollback *rollback, Journal journal,
+                                gboolean good, GError **error)
 {
-    g_autofree char *old = snapshot_config(work);
-    gboolean recovers = json_object_get(params, "runs") != NULL;
-    gboolean wanted = lxc_monitor_listens(work->path, work->name) ||
-                      wire_get_boolean(params, recovers ? "runs" : "start", FALSE);
-    if (!old || access(work->copy, F_OK) != 0)
-        return fail_unknown(work, error);
-    g_auto(Way) way = plan_way_back(work, old);
-    way.staged = json_incref(json_object_get(params, "staged"));
-    if (!recovers &&
-        (!spares_detached(work, &way, error) || !is_alone(work, way.places, error))) {
+    if (good && journal.staged && !journal.switched) {
+        journal.switched = true;
+        good = switch_over(work, rollback, error) && write_journal(work, journal, error);
+    }
+    if (good && journal.switched && journal.runs && !is_running(work))
+        good = act(work, GUEST_ACT_START, error);
+    good = (rollback->torn || unstage(rollback, FALSE, good ? error : NULL)) && good;
+    return job_note(work->job, NULL, good ? error : NULL) && good;
+}
+
+static gboolean roll_back(const Work *work, const GuestRollbackParams *params, GError **error)
+{
+    g_auto(Rollback) rollback = {.parts = parts_new()};
+    g_autoptr(json_t) staged = json_array();
+    Journal journal = {.runs = is_running(work) || params->start};
+    if (!plan_rollback(work, &rollback, error))
+        return FALSE;
+    if (!check_rollback(work, &rollback, params->discard_newer, error)) {
         g_prefix_error(error, "container '%s' can't go back to '%s': ", work->name,
                        work->snapshot);
         return FALSE;
     }
+    gboolean good =
+        write_journal(work, journal, error) && stage(work, &rollback, staged, error);
+    journal.staged = staged;
+    good = good && write_journal(work, journal, error);
+    return finish_rollback(work, &rollback, journal, good, error);
+}
+
+static gboolean recover_rollback(const Work *work, Journal journal, GError **error)
+{
+    g_auto(Rollback) rollback = {.parts = parts_new()};
+    if (!plan_rollback(work, &rollback, error))
+        return FALSE;
+    for (guint i = 0; i < rollback.parts->len; i++)
+        part_at(rollback.parts, i)->staged =
+            json_integer_value(json_array_get(journal.staged, i));
     /* However that ends: volumes of two moments must not stay. */
-    if (recovers)
-        lxc_act_settle(work->path, work->name);
-    gboolean good = recovers || stage(work, &way, wanted, error);
-    if (good && way.staged)
-        good = switch_over(work, &way, error) &&
-               (!wanted || lxc_monitor_listens(work->path, work->name) ||
-                act(work, GUEST_ACT_START, error));
-    for (guint i = 0; !way.torn && i < way.stages->len; i++)
-        good = tree_remove(way.stages->pdata[i], good ? error : NULL) && good;
-    return job_note(work->job, NULL, good ? error : NULL) && good;
+    lxc_act_settle(work->path, work->name);
+    journal.runs = journal.runs || is_running(work);
+    return finish_rollback(work, &rollback, journal, TRUE, error);
 }
 
 /* ---- the acts ---- */
@@ -570,33 +669,29 @@ static gboolean forget(const Work *work, GError **error)
     if (access(work->place, F_OK) != 0)
         return fail_unknown(work, error);
     /* Nobody has come to use one that was never whole. */
-    g_autofree char *whole = snapshot_config(work);
+    g_autofree char *whole = read_text(work->place, "config");
     g_autoptr(GPtrArray) copies = lxc_snapshot_files(work->native, work->snapshot);
-    return (!whole || is_alone(work, copies, error)) && leave_note(work, FALSE, NULL, error) &&
-           release(work, error) && job_note(work->job, NULL, error);
+    return (!whole || is_alone(work, copies, error)) &&
+           write_journal(work, (Journal){0}, error) && release(work, error) &&
+           job_note(work->job, NULL, error);
 }
 
 gboolean lxc_snapshot_act(const GuestSettings *settings, const char *native, GuestAct which,
                           const json_t *params, const Job *job, GError **error)
 {
-    const char *key = which == GUEST_ACT_SNAPSHOT ? "name" : "snapshot", *path;
+    const GuestSnapshotParams taking = guest_snapshot_params(params);
+    const GuestRollbackParams back = guest_rollback_params(params);
+    gboolean takes = which == GUEST_ACT_SNAPSHOT;
     g_autofree char *name = NULL;
     g_auto(Work) work = {.settings = settings,
                          .native = native,
-                         .snapshot = wire_get_string(params, key, ""),
+                         .snapshot = takes ? taking.name : back.snapshot,
                          .job = job,
                          .directory = -1};
-    if (!lxc_native_split(settings, native, &path, &name, error))
+    if (!work_open(&work, &name, takes ? "name" : "snapshot", error))
         return FALSE;
-    work.path = path;
-    work.name = name;
-    if (!lxc_name_valid(work.snapshot))
-        return wire_fail_field(error, WIRE_ERROR_PARAMS, key, "'%s' is no name of a snapshot",
-                               work.snapshot);
-    if (!work_open(&work, error))
-        return FALSE;
-    return which == GUEST_ACT_SNAPSHOT   ? take(&work, params, error)
-           : which == GUEST_ACT_ROLLBACK ? roll_back(&work, params, error)
+    return takes                         ? take(&work, &taking, error)
+           : which == GUEST_ACT_ROLLBACK ? roll_back(&work, &back, error)
                                          : forget(&work, error);
 }
 
@@ -604,33 +699,33 @@ gboolean lxc_snapshot_recover(const GuestSettings *settings, const char *native,
                               const json_t *note, const Job *job, char **outcome,
                               GError **error)
 {
-    const char *snapshot = wire_get_string(note, "snapshot", "");
-    g_autofree char *config = g_build_filename(native, "snaps", snapshot, "config", NULL);
-    g_autofree char *base = g_path_get_basename(native);
+    const Journal journal = journal_from(note);
+    const char *snapshot = WIRE_OR(journal, snapshot, "");
+    g_autofree char *name = NULL, *base = g_path_get_basename(native), *whole = NULL;
     g_autoptr(GError) failure = NULL;
-    g_autoptr(json_t) none = json_object();
-    json_t *result = NULL;
-    if (which == GUEST_ACT_SNAPSHOT && wire_get_boolean(note, "runs", FALSE)) {
-        (void)lxc_act(settings, native, GUEST_ACT_RESUME, none, job, &result, NULL);
-        json_decref(result);
+    g_auto(Work) work = {.settings = settings,
+                         .native = native,
+                         .snapshot = snapshot,
+                         .job = job,
+                         .directory = -1};
+    gboolean good = work_open(&work, &name, "snapshot", &failure);
+    if (good && which == GUEST_ACT_SNAPSHOT) {
+        if (journal.runs)
+            (void)act(&work, GUEST_ACT_RESUME, NULL);
+        whole = read_text(work.place, "config");
     }
-    if (which == GUEST_ACT_SNAPSHOT && access(config, F_OK) == 0) {
-        *outcome = g_strdup_printf("container '%s' has the snapshot '%s'", base, snapshot);
-        return job_note(job, NULL, error);
-    }
-    if (!lxc_snapshot_act(settings, native,
-                          which == GUEST_ACT_ROLLBACK ? which : GUEST_ACT_SNAPSHOT_DELETE, note,
-                          job, &failure) &&
-        !g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND)) {
+    if (good && !whole)
+        good = which == GUEST_ACT_ROLLBACK ? recover_rollback(&work, journal, &failure)
+                                           : forget(&work, &failure);
+    if (!good && !g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND)) {
         g_propagate_error(error, g_steal_pointer(&failure));
         return FALSE;
     }
-    *outcome = which == GUEST_ACT_ROLLBACK
-                   ? g_strdup_printf(json_object_get(note, "staged")
-                                         ? "container '%s' is back at '%s'"
-                                         : "container '%s' is unchanged, and not back at '%s'",
-                                     base, snapshot)
-                   : g_strdup_printf("nothing is left of the snapshot '%s' of container '%s'",
-                                     snapshot, base);
+    *outcome = g_strdup_printf(
+        whole                         ? "container '%s' has the snapshot '%s'"
+        : which != GUEST_ACT_ROLLBACK ? "container '%s' has nothing left of the snapshot '%s'"
+        : journal.staged && good      ? "container '%s' is back at '%s'"
+                                      : "container '%s' is unchanged, and not back at '%s'",
+        base, snapshot);
     return job_note(job, NULL, error);
 }

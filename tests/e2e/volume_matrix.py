@@ -1,0 +1,277 @@
+"""volume_matrix.py - kind of storage x type of guest x running or stopped x operation, with the guest's data checked
+after each. Each lab walks the rows of the kinds that it has; docs/storage.md says the same for people.
+
+The VMs have no system. QEMU's monitor writes to their disks as a guest would, and a register of their serial port
+stands for their memory."""
+import collections
+import itertools
+import json
+import random
+import re
+
+import lib
+from killing import kill_rounds
+from lib import check, done, holds, refused, same
+
+MIB = 1 << 20
+WORKS = None
+# For snapshots while it is stopped, snapshots while it runs, and resizing: WORKS, or a part of the refusal.
+Row = collections.namedtuple("Row", "kind type format stopped running resize")
+TABLE = [
+    Row("dir", "vm", "qcow2", WORKS, WORKS, WORKS),
+    Row("dir", "vm", "raw", "only qcow2 files have", "only qcow2 files have", WORKS),
+    Row("dir", "ct", "tree", WORKS, "stop it first", "can't resize"),
+    Row("btrfs", "vm", "raw", WORKS, WORKS, WORKS),
+    Row("btrfs", "ct", "tree", WORKS, WORKS, WORKS),
+    Row("nfs", "vm", "qcow2", WORKS, WORKS, WORKS),
+    Row("nfs", "ct", "tree", "could not be rolled back", "could not be rolled back", "can't resize"),
+    Row("lvmthin", "vm", "raw", WORKS, WORKS, WORKS),
+    Row("rbd", "vm", "raw", WORKS, WORKS, WORKS),
+]
+FORMATS = {"dir": "qcow2", "nfs": "qcow2"}  # else raw
+MARKS = itertools.cycle(range(1, 200))
+
+
+class Site:
+    """A node whose storages are named after their kinds."""
+
+    def __init__(self, lab, rpc, **parameters):
+        self.lab, self.rpc, self.parameters = lab, rpc, parameters
+        for kind, more in parameters.items():
+            rpc.call("storage.add", storage=kind, kind=kind, **more)
+
+    def must(self, method, **parameters):
+        task = self.rpc.task(method, **parameters)
+        assert task["state"] == "done", task
+        return task
+
+    def volumes(self, storage):
+        return sorted(volume["name"] for volume in self.rpc.call("storage.show", storage=storage)["volumes"])
+
+    def path(self, storage):
+        return self.parameters[storage].get("path", f"/run/gantry/storage/{storage}")
+
+    def leftovers(self, storage):
+        """All that the system's own programs find in it, hidden or not."""
+        if storage == "lvmthin":
+            return sorted(set(self.lab.run("lvs", "--noheadings", "-o", "lv_name").split()) - {"pool"})
+        if storage == "rbd":
+            return sorted("@".join(filter(None, (one["image"], one.get("snapshot"))))
+                          for one in json.loads(self.lab.run("rbd", "ls", "-l", "--format", "json")))
+        return sorted(self.lab.run("find", self.path(storage), "-mindepth", "2", "-maxdepth", "2").split())
+
+    def io(self, where, form, *commands):
+        image = where if where.startswith("/") else f"rbd:{where}"
+        return self.lab.run("qemu-io", "-f", form, *(word for one in commands for word in ("-c", one)), image)
+
+    def volume_io(self, storage, volume, *commands):
+        where = {"lvmthin": f"/dev/fast/{volume}", "rbd": f"rbd/{volume}",
+                 "btrfs": f"{self.path(storage)}/{volume}/disk.raw"}.get(storage, f"{self.path(storage)}/{volume}")
+        return self.io(where, FORMATS.get(storage, "raw"), *commands)
+
+
+def first_bytes(dump):
+    return [int(byte, 16) for byte in re.findall(r"^[0-9a-f]{8}:  (\w\w)", dump, re.M)]
+
+
+class Guest:
+    """Each of its disks has the same mark."""
+
+    def __init__(self, site, name):
+        self.site, self.lab, self.name = site, site.lab, name
+
+    def disks(self):
+        return [disk for disk in self.site.rpc.call("guest.disks", guest=self.name)["disks"] if disk["kind"] == "disk"]
+
+    def monitor(self, command):
+        return self.lab.run("virsh", "qemu-monitor-command", "--hmp", self.name, command)
+
+    def write(self, running):
+        mark = next(MARKS)
+        for number, disk in enumerate(self.disks()):
+            if disk["format"] == "tree":
+                self.lab.sh('echo "$1" >"$2/mark"', str(mark), disk["where"])
+            elif running:
+                self.monitor(f'qemu-io -d scsi0-0-0-{number} "write -P {mark} 5M 4k"')
+            else:
+                self.site.io(disk["where"], disk["format"], f"write -P {mark} 5M 4k")
+        return [mark] * len(self.disks())
+
+    def read(self, running):
+        disks = self.disks()
+        if disks[0]["format"] == "tree":
+            return [int(self.lab.run("gantry", "guest", "exec", self.name, "--", "/bin/cat", f"{disk['disk']}/mark")
+                        if running else self.lab.run("cat", f"{disk['where']}/mark")) for disk in disks]
+        for number in range(len(disks) * running):
+            self.monitor(f'qemu-io -d scsi0-0-0-{number} "flush"')
+        return [first_bytes(self.lab.run("qemu-io", "-rU", "-f", disk["format"], "-c", "read -v 5M 1",
+                                         disk["where"] if disk["where"][0] == "/" else f"rbd:{disk['where']}"))[0]
+                for disk in disks]
+
+    def snapshots(self):
+        return [one["name"] for one in self.site.rpc.call("guest.snapshots", guest=self.name)["snapshots"]]
+
+
+def make(site, row, name="web"):
+    """With two volumes, so that a snapshot has to take them in one moment."""
+    if row.type == "vm":
+        site.must("guest.create", type="vm", name=name, disk=8 * MIB, memory=32 * MIB, storage=row.kind,
+                  vga="none", machine="pc", bridge="none")
+        if row.format != FORMATS.get(row.kind, "raw"):
+            site.must("guest.disk_move", guest=name, disk="sda", storage=row.kind, format=row.format)
+        site.must("guest.disk_add", guest=name, size=8 * MIB, format=row.format)
+    else:
+        site.must("guest.create", type="ct", name=name, template="busybox", storage=row.kind, bridge="none",
+                  disk=32 * MIB)
+        site.must("guest.disk_add", guest=name, size=32 * MIB, path="/srv")
+    return Guest(site, name)
+
+
+def snapshots(site, guest, row, running, what):
+    rpc, refusal = site.rpc, row.running if running else row.stopped
+    first = guest.write(running)
+    if refusal:
+        refused(f"{what}: a snapshot is refused", "state" if row.type == "vm" else "params", refusal, rpc,
+                "guest.snapshot", guest="web", name="one")
+        return
+    memory = running and row.type == "vm"
+    done(f"{what}: a snapshot", rpc, "guest.snapshot", guest="web", name="one")
+    second = guest.write(running)
+    if memory:
+        guest.monitor("o /b 0x3ff 0x5a")
+    done(f"{what}: another{' with memory' * memory}", rpc, "guest.snapshot", guest="web", name="two", memory=memory)
+    guest.write(running)
+    done(f"{what}: back to the older", rpc, "guest.rollback", guest="web", snapshot="one")
+    same(f"{what}: with its data", first, guest.read(running))
+    done(f"{what}: which is deleted", rpc, "guest.snapshot_delete", guest="web", snapshot="one")
+    done(f"{what}: back to the newer", rpc, "guest.rollback", guest="web", snapshot="two")
+    same(f"{what}: with its data, and in the state that it was in", (second, "running" if running else "stopped"),
+         (guest.read(running), rpc.state("web")))
+    if memory:
+        holds(f"{what}: and with its memory", "0x5a", guest.monitor("i /b 0x3ff"))
+    done(f"{what}: that is deleted too", rpc, "guest.snapshot_delete", guest="web", snapshot="two")
+
+
+def others(site, guest, row, running, what):
+    rpc, disk, data = site.rpc, guest.disks()[0], guest.write(running)
+    size = (48 if running else 40) * MIB
+    if row.resize:
+        refused(f"{what}: resizing is refused", "state", row.resize, rpc, "guest.disk_resize", guest="web",
+                disk=disk["disk"], size=size)
+    else:
+        done(f"{what}: a disk grows", rpc, "guest.disk_resize", guest="web", disk=disk["disk"], size=size)
+        same(f"{what}: to that size", size, guest.disks()[0]["size"])
+    if running:
+        refused(f"{what}: a clone is refused", "state", "run", rpc, "guest.clone", guest="web", name="twin")
+    else:
+        done(f"{what}: a clone", rpc, "guest.clone", guest="web", name="twin")
+        same(f"{what}: has the data", data, Guest(site, "twin").read(False))
+        site.must("guest.delete", guest="twin", confirm="twin", all_disks=True)
+    if running and row.type == "ct":
+        refused(f"{what}: a move is refused", "state", "stop it first", rpc, "guest.disk_move", guest="web", disk="/",
+                storage="local")
+        return
+    for storage in ("local", row.kind):
+        done(f"{what}: a disk moves to {storage}", rpc, "guest.disk_move", guest="web", disk=disk["disk"],
+             storage=storage, **({"format": row.format} if row.type == "vm" else {}))
+    same(f"{what}: with its data", data, guest.read(running))
+
+
+def walk(site, kinds, types=("vm", "ct"), start=("vm", "ct")):
+    for row in (row for row in TABLE if row.kind in kinds and row.type in types):
+        guest = make(site, row)
+        clean = len(site.leftovers(row.kind))
+        for running in (False, True)[:1 + (row.type in start)]:
+            what = f"{row.kind}, {row.type}, {row.format}, {'running' if running else 'stopped'}"
+            if running:
+                site.must("guest.start", guest="web")
+            snapshots(site, guest, row, running, what)
+            same(f"{what}: nothing is left of snapshots", clean, len(site.leftovers(row.kind)))
+            others(site, guest, row, running, what)
+        if running:
+            site.must("guest.stop", guest="web")
+        if not row.stopped:
+            site.must("guest.snapshot", guest="web", name="last")
+        site.must("guest.delete", guest="web", confirm="web", all_disks=True)
+        same(f"{what}: nothing is left of the guest", [], site.leftovers(row.kind))
+
+
+def kills(site, kind, rounds):
+    """Afterwards the VM runs, its disks are of one moment, and each snapshot is on both or on none."""
+    guest = make(site, next(row for row in TABLE if row.kind == kind))
+    site.must("guest.start", guest="web")
+    guest.write(True)
+    site.must("guest.snapshot", guest="web", name="base")
+
+    def ready(**parameters):
+        if "new" in guest.snapshots():
+            site.must("guest.snapshot_delete", guest="web", snapshot="new")
+        guest.write(True)
+        return dict(guest="web", **parameters)
+
+    def wrong():
+        state, names, found = site.rpc.state("web"), guest.snapshots(), site.leftovers(kind)
+        marks = guest.read(True) if state == "running" else []
+        counts = {sum(one.endswith(name) for one in found) for name in names}
+        whole = len(found) == 2 + 2 * len(names) and counts == {2}
+        return [] if whole and len(set(marks)) == 1 else [state, names, found, marks]
+
+    chance = random.Random(28)
+    kill_rounds(f"a VM on {kind}", site.rpc, "guest.snapshot", rounds, chance, lambda: ready(name="new"), wrong)
+    kill_rounds(f"a VM on {kind}", site.rpc, "guest.rollback", rounds, chance, lambda: ready(snapshot="base"), wrong)
+    site.must("guest.stop", guest="web")
+    site.must("guest.delete", guest="web", confirm="web", all_disks=True)
+
+
+# ---- send and receive ----
+
+def pipe(site, sender, receiver, between="cat"):
+    catalog = json.dumps({kind: {"kind": kind, "parameters": more} for kind, more in site.parameters.items()})
+    probe = f'{lib.BUILD}/tests/e2e/volume-probe "$1"'
+    script = f"{probe} send {sender} | tee /tmp/stream | {between} | {probe} {receiver}"
+    return site.lab.try_run("bash", "-o", "pipefail", "-c", script, "bash", catalog)
+
+
+def delete(site, storage):
+    for volume in site.volumes(storage):
+        if "copy" in volume:
+            site.must("volume.delete", volume=f"{storage}:{volume}", confirm=f"{storage}:{volume}")
+
+
+def transfer_disks(site, source, targets):
+    """Between the snapshots a block changes, one becomes zeros, and the disk grows."""
+    full = site.must("volume.create", storage=source, name="origin", size=32 * MIB)["result"]["volume"]
+    volume = full.partition(":")[2]
+    site.volume_io(source, volume, "write -P 1 1M 4k", "write -P 1 20M 64k")
+    site.must("volume.snapshot", volume=full, snapshot="one")
+    site.must("volume.resize", volume=full, size=40 * MIB)
+    site.volume_io(source, volume, "write -P 2 1M 4k", "write -z 20M 64k", "write -P 2 36M 4k")
+    site.must("volume.snapshot", volume=full, snapshot="two")
+    site.volume_io(source, volume, "write -P 3 1M 4k")
+    for target in targets:
+        what, form = f"{source} to {target}", FORMATS.get(target, "raw")
+        send, before = f"{source} {volume} {target} {form}", site.leftovers(target)
+
+        def copy():
+            return next(name for name in site.volumes(target) if "copy" in name)
+
+        def content(*places):
+            return first_bytes(site.volume_io(target, copy(), *(f"read -v {place}M 1" for place in places)))
+
+        lib.fails(f"{what}: a stream that is cut off fails",
+                  pipe(site, f"{send} history", f"receive {target} copy {form}", "head -c -30"))
+        same(f"{what}: and leaves nothing", before, site.leftovers(target))
+        lib.succeeds(f"{what}: with its history", pipe(site, f"{send} history", f"receive {target} copy {form}"))
+        check(f"{what}: holes are not sent", int(site.lab.run("stat", "-c", "%s", "/tmp/stream")) < 4 * MIB)
+        same(f"{what}: it has the present", [3, 0, 2], content(1, 20, 36))
+        site.must("volume.rollback", volume=f"{target}:{copy()}", snapshot="one")
+        same(f"{what}: and the past", [1, 1], content(1, 20))
+        delete(site, target)
+        lib.succeeds(f"{what}: one snapshot", pipe(site, f"{send} one", f"receive {target} copy {form}"))
+        lib.fails(f"{what}: a damaged increment fails", pipe(
+            site, f"{send} two one", f"increment {target} {copy()}", r"tr '\2' '\4'"))
+        same(f"{what}: and leaves the base", [1, 1], content(1, 20))
+        lib.succeeds(f"{what}: an increment", pipe(site, f"{send} two one", f"increment {target} {copy()}"))
+        same(f"{what}: has what changed", [2, 0, 2], content(1, 20, 36))
+        delete(site, target)
+    site.must("volume.delete", volume=full, confirm=full)
