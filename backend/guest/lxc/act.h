@@ -54,8 +54,12 @@ char *lxc_snapshot_parent(const char *directory);
 /* The paths of one's copies, of the root file system and of each volume. The caller frees them.
  */
 GPtrArray *lxc_snapshot_files(const char *native, const char *snapshot);
+/* The volume that a copy is a storage's own snapshot of, and goes with; NULL: it is a tree of
+ * its own. The caller frees it. */
+char *lxc_snapshot_origin(const char *copy, const char *snapshot);
 /* All of them go, for good. Can be done again. */
-gboolean lxc_snapshots_remove(const char *native, const Job *job, GError **error);
+gboolean lxc_snapshots_remove(const GuestSettings *settings, const char *native, const Job *job,
+                              GError **error);
 /* create.c: see GuestDriver. */
 gboolean lxc_create(const GuestSettings *settings, const GuestWish *wish, const Job *job,
                     GError **error);
