@@ -2,6 +2,7 @@ agent_sources += files(
   'all.c',
   'choice.c',
   'clean.c',
+  'export.c',
   'jobs.c',
   'methods.c',
   'old.c',

@@ -38,7 +38,8 @@ static void on_worked(gpointer result, const GError *error, gpointer user)
     request_finish(((const Work *)user)->request, result, error ? g_error_copy(error) : NULL);
 }
 
-static void submit(Request *request, WorkerFunction run, WorkerDone done)
+static void submit_for(Request *request, WorkerFunction run, GDestroyNotify free_result,
+                       WorkerDone done)
 {
     Work *work = g_new0(Work, 1);
     work->request = request;
@@ -54,9 +55,14 @@ static void submit(Request *request, WorkerFunction run, WorkerDone done)
                                                         .run = run,
                                                         .data = work,
                                                         .free_data = work_free,
-                                                        .free_result = wire_json_free,
+                                                        .free_result = free_result,
                                                         .done = done,
                                                         .user = work});
+}
+
+static void submit(Request *request, WorkerFunction run, WorkerDone done)
+{
+    submit_for(request, run, wire_json_free, done);
 }
 
 /* ---- the list ---- */
@@ -167,7 +173,8 @@ static void serve_set(Request *request)
 /* A list shows the backups of all nodes, and each node has storages of its own. */
 static GError *say_where_to_look(const Request *request, const GError *error)
 {
-    g_autofree char *group = g_path_get_dirname(backup_restore_params(request->params).backup);
+    g_autofree char *group =
+        backup_place_group(backup_restore_params(request->params).backup, NULL);
     g_autofree char *number = g_path_get_basename(group), *node = NULL;
     g_free(guest_table_definition(request->agent->guests, number, &node));
     GError *told = NULL;
@@ -183,23 +190,23 @@ static GError *say_where_to_look(const Request *request, const GError *error)
     return told;
 }
 
-static void on_looked(gpointer result, const GError *error, gpointer user)
+static void on_inspected(gpointer result, const GError *error, gpointer user)
 {
     Request *request = ((const Work *)user)->request;
-    g_autoptr(json_t) saved = result;
     if (!error)
-        backup_restore_begin(request, saved);
+        backup_restore_begin(request, result);
     else if (wire_error_code(error) == WIRE_ERROR_NOT_FOUND && !wire_error_field(error))
         request_fail(request, say_where_to_look(request, error));
     else
         on_worked(NULL, error, user);
+    saved_guest_free(result);
 }
 
-static gpointer run_look(gpointer data, GError **error)
+static gpointer run_inspect(gpointer data, GError **error)
 {
     const Work *work = data;
     BackupRestoreParams params = backup_restore_params(work->params);
-    return backup_restore_look(work->storages, &params, error);
+    return backup_restore_inspect(work->storages, &params, error);
 }
 
 /* A new guest needs a name before its task begins, and the backup knows it. */
@@ -208,7 +215,7 @@ static void serve_restore(Request *request)
     if (backup_restore_params(request->params).over)
         task_start_serve(request);
     else
-        submit(request, run_look, on_looked);
+        submit_for(request, run_inspect, saved_guest_free, on_inspected);
 }
 
 static void on_settings_read(gpointer result, const GError *error, gpointer user)

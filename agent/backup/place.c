@@ -3,9 +3,41 @@
 #include "agent/storage/catalog.h"
 #include "backend/backup/datastore.h"
 #include "backend/backup/name.h"
+#include "backend/import/backup.h"
+#include "backend/import/vzdump.h"
 #include "backend/storage/files.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+
+#define DUMPS "dump"
+
+static BackupStore *open_datastore(const char *top, gboolean create, GError **error)
+{
+    g_autofree char *below = g_build_filename(top, "backup", NULL);
+    return datastore_open(datastore_is_at(top) ? top : below, create, error);
+}
+
+static BackupStore *open_dumps(const char *top, gboolean create, GError **error)
+{
+    g_autofree char *below = g_build_filename(top, DUMPS, NULL);
+    return vzdump_store_open(below, error);
+}
+
+/* New backups go to the first. */
+static const struct StoreKind {
+    BackupStore *(*open)(const char *top, gboolean create, GError **error);
+    gboolean (*split)(const char *backup, char **group, gint64 *time, GError **error);
+    GuestSource *(*source)(BackupStore *store, const char *backup, const Job *job,
+                           GError **error);
+} kinds[] = {
+    {open_datastore, backup_name_split, backup_source_open},
+    {open_dumps, vzdump_name_split, vzdump_source_open},
+};
+
+static const struct StoreKind *kind_of(const char *backup)
+{
+    return &kinds[backup && g_str_has_prefix(backup, "vzdump-")];
+}
 
 static gboolean is_directory(const json_t *storages, const char *name)
 {
@@ -67,23 +99,23 @@ static char *activate(const json_t *storages, const char *name, GError **error)
     return driver && driver->activate(&place, error) ? storage_files_path(&place) : NULL;
 }
 
-static BackupStore *open_datastore(const json_t *storages, const char *storage, gboolean create,
-                                   GError **error)
+/* The one for that backup, which may be NULL. */
+static BackupStore *open_store(const json_t *storages, const char *storage, const char *backup,
+                               gboolean create, GError **error)
 {
     g_autofree char *top = activate(storages, storage, error);
-    g_autofree char *below = top ? g_build_filename(top, "backup", NULL) : NULL;
-    return top ? datastore_open(datastore_is_at(top) ? top : below, create, error) : NULL;
+    return top ? kind_of(backup)->open(top, create, error) : NULL;
 }
 
 BackupStore *backup_place_create(const json_t *storages, const char *storage, GError **error)
 {
-    return open_datastore(storages, storage, TRUE, error);
+    return open_store(storages, storage, NULL, TRUE, error);
 }
 
 static BackupStore *open_if_it_has(const json_t *storages, const char *storage,
                                    const char *group, const char *backup)
 {
-    g_autoptr(BackupStore) store = open_datastore(storages, storage, FALSE, NULL);
+    g_autoptr(BackupStore) store = open_store(storages, storage, backup, FALSE, NULL);
     g_autoptr(GPtrArray) all = store ? backup_list(store, group, NULL) : NULL;
     for (guint i = 0; all && i < all->len; i++)
         if (g_str_equal(((const Backup *)all->pdata[i])->name, backup))
@@ -94,10 +126,9 @@ static BackupStore *open_if_it_has(const json_t *storages, const char *storage,
 BackupStore *backup_place_open(const json_t *storages, const char *storage, const char *backup,
                                GError **error)
 {
-    g_autofree char *group = NULL;
+    g_autofree char *group = backup ? backup_place_group(backup, error) : NULL;
     BackupStore *store = NULL;
-    gint64 time;
-    if (backup && !backup_name_split(backup, &group, &time, error))
+    if (backup && !group)
         return NULL;
     if (backup && !storage) {
         const char *name;
@@ -108,17 +139,45 @@ BackupStore *backup_place_open(const json_t *storages, const char *storage, cons
             store = store ? store : open_if_it_has(storages, name, group, backup);
         }
     }
-    return store ? store : open_datastore(storages, storage, FALSE, error);
+    return store ? store : open_store(storages, storage, backup, FALSE, error);
 }
 
 GPtrArray *backup_place_list(const json_t *storages, const char *storage, GError **error)
 {
-    g_autoptr(GError) failure = NULL;
-    g_autoptr(BackupStore) store = open_datastore(storages, storage, FALSE, &failure);
-    if (store)
-        return backup_list(store, NULL, error);
-    if (wire_error_code(failure) == WIRE_ERROR_NOT_FOUND && !wire_error_field(failure))
-        return g_ptr_array_new();
-    g_propagate_error(error, g_steal_pointer(&failure));
-    return NULL;
+    g_autofree char *top = activate(storages, storage, error);
+    g_autoptr(GPtrArray) all = g_ptr_array_new_with_free_func((GDestroyNotify)backup_free);
+    for (size_t i = 0; top && i < G_N_ELEMENTS(kinds); i++) {
+        g_autoptr(GError) failure = NULL;
+        g_autoptr(BackupStore) store = kinds[i].open(top, FALSE, &failure);
+        GPtrArray *some = store ? backup_list(store, NULL, &failure) : NULL;
+        if (some) {
+            g_ptr_array_extend_and_steal(all, some);
+        } else if (wire_error_code(failure) != WIRE_ERROR_NOT_FOUND) {
+            g_propagate_error(error, g_steal_pointer(&failure));
+            return NULL;
+        }
+    }
+    return top ? g_steal_pointer(&all) : NULL;
+}
+
+char *backup_place_group(const char *backup, GError **error)
+{
+    char *group = NULL;
+    gint64 time;
+    return kind_of(backup)->split(backup, &group, &time, error) ? group : NULL;
+}
+
+GuestSource *backup_place_source(BackupStore *store, const char *backup, const Job *job,
+                                 GError **error)
+{
+    return kind_of(backup)->source(store, backup, job, error);
+}
+
+char *backup_place_dumps(const json_t *storages, const char *storage, GError **error)
+{
+    g_autofree char *top = activate(storages, storage, error);
+    char *directory = top ? g_build_filename(top, DUMPS, NULL) : NULL;
+    if (directory)
+        (void)g_mkdir_with_parents(directory, 0755); /* writing to it tells what is wrong */
+    return directory;
 }

@@ -1,12 +1,13 @@
-/* backup/place - the store of backups that a storage has.
+/* backup/place - the stores of backups that a storage has.
  *
  * A storage that is a datastore itself, as one that Proxmox Backup Server has made, is used as
- * it is; in any other one the directory "backup" is. Storages that are no directory can't hold
- * backups.
+ * it is; in any other one the directory "backup" is. The archives of vzdump in "dump" are a
+ * second store, and a backup's name says in which it is. Storages that are no directory can't
+ * hold backups.
  */
 #pragma once
 
-#include "backend/backup/backup.h"
+#include "backend/guest/source.h"
 
 /* storages: the catalog, as agent/storage/catalog.h has it and the settings of tasks. storage:
  * NULL for the oldest that was made for backups, else the oldest; but if that lacks `backup`
@@ -19,5 +20,15 @@ BackupStore *backup_place_open(const json_t *storages, const char *storage, cons
                                GError **error);
 /* The same for a new backup: the store is made if it is not there. */
 BackupStore *backup_place_create(const json_t *storages, const char *storage, GError **error);
-/* All backups of a storage, as backup_list(); none if it has no store yet. */
+/* The backups of all its stores, as backup_list(). */
 GPtrArray *backup_place_list(const json_t *storages, const char *storage, GError **error);
+
+/* The group of a backup of any store, to be freed. WIRE_ERROR_PARAMS. Does not block. */
+char *backup_place_group(const char *backup, GError **error);
+/* The guest in a backup of a store that backup_place_open() has opened for it. The store and
+ * the job must outlive it. */
+GuestSource *backup_place_source(BackupStore *store, const char *backup, const Job *job,
+                                 GError **error);
+/* The directory of a storage for vzdump archives, which is made if it is missing. The caller
+ * frees it. */
+char *backup_place_dumps(const json_t *storages, const char *storage, GError **error);

@@ -7,55 +7,39 @@
 #include "agent/guest/guests.h"
 #include "agent/guest/pools.h"
 #include "agent/task/start.h"
-#include "backend/backup/name.h"
 #include "backend/guest/backup.h"
+#include "backend/guest/restore.h"
+#include "backend/storage/handle.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
 
 #include <string.h>
 
 /* What the task's parameters have besides the method's, for a new guest. */
-#define RESTORE_EXTRAS(X) X(JSON, document) X(STRING, uuid)
+#define RESTORE_EXTRAS(X)                                                                      \
+    X(STRING, type)                                                                            \
+    X(STRING, native) X(STRING, uuid) X(INTEGER, preferred_number) X(JSON, document)
 WIRE_STRUCT(RestoreExtras, restore_extras, RESTORE_EXTRAS)
+
+struct SavedGuest {
+    GuestSpec *spec;
+    char *number;        /* that it had */
+    GHashTable *numbers; /* that have backups beside it */
+};
 
 static gboolean read_kind(const BackupRestoreParams *params, GuestKind *kind, GError **error)
 {
-    gint64 time;
-    const char *name = params->backup;
-    g_autofree char *group = NULL;
-    if (!backup_name_split(name, &group, &time, error))
+    g_autofree char *group = backup_place_group(params->backup, error);
+    if (!group || !guest_backup_kind(group, kind, error))
         return FALSE;
-    g_autofree char *above = g_path_get_dirname(group), *type = g_path_get_basename(above);
-    if (!guest_kind_from_name(type, kind))
-        wire_error_set(error, WIRE_ERROR_STATE, "%s is no backup of a VM or a container", name);
-    else if (guest_driver_of(*kind)->volume_format == STORAGE_TREE && params->given.disks)
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "disks",
-                             "a %s comes back with all its volumes",
-                             guest_driver_of(*kind)->noun);
-    else
-        return TRUE;
-    return FALSE;
+    return guest_driver_of(*kind)->volume_format != STORAGE_TREE || !params->given.disks ||
+           wire_fail_field(error, WIRE_ERROR_PARAMS, "disks",
+                           "a %s comes back with all its volumes",
+                           guest_driver_of(*kind)->noun);
 }
 
-/* ---- in the agent ---- */
-
-static json_t *find_macs(GBytes *definition)
-{
-    json_t *macs = json_array();
-    g_autoptr(GMatchInfo) match = NULL;
-    g_autoptr(GRegex) mac = g_regex_new(
-        "(?<![\\w:])([[:xdigit:]]{2}:){5}[[:xdigit:]]{2}(?![\\w:])", G_REGEX_RAW, 0, NULL);
-    if (!definition || !g_bytes_get_size(definition))
-        return macs;
-    (void)g_regex_match_full(mac, g_bytes_get_data(definition, NULL),
-                             (gssize)g_bytes_get_size(definition), 0, 0, &match, NULL);
-    for (; g_match_info_matches(match); (void)g_match_info_next(match, NULL)) {
-        g_autofree char *found = g_match_info_fetch(match, 0),
-                        *lower = g_ascii_strdown(found, -1);
-        json_array_append_new(macs, json_string(lower));
-    }
-    return macs;
-}
+/* ---- in a worker ---- */
 
 static char *namespace_of(const char *group)
 {
@@ -63,50 +47,51 @@ static char *namespace_of(const char *group)
     return g_path_get_dirname(type);
 }
 
-/* The numbers that have backups beside this group, as the keys of an object. */
-static json_t *find_numbers(BackupStore *store, const char *group)
+static GHashTable *find_numbers(BackupStore *store, const char *group)
 {
-    json_t *numbers = json_object();
+    GHashTable *numbers = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
     g_autoptr(GPtrArray) groups = g_ptr_array_new_with_free_func(g_free);
     g_autofree char *space = namespace_of(group);
     (void)store->ops->groups(store, groups, NULL);
     for (guint i = 0; i < groups->len; i++) {
         g_autofree char *other = namespace_of(groups->pdata[i]);
         if (g_str_equal(other, space))
-            (void)json_object_set_new(numbers, strrchr(groups->pdata[i], '/') + 1, json_true());
+            g_hash_table_add(numbers, g_path_get_basename(groups->pdata[i]));
     }
     return numbers;
 }
 
-json_t *backup_restore_look(const json_t *storages, const BackupRestoreParams *params,
-                            GError **error)
+SavedGuest *backup_restore_inspect(const json_t *storages, const BackupRestoreParams *params,
+                                   GError **error)
 {
     GuestKind kind;
-    const char *backup = params->backup;
     g_autoptr(BackupStore) store =
         read_kind(params, &kind, error)
-            ? backup_place_open(storages, params->storage, backup, error)
+            ? backup_place_open(storages, params->storage, params->backup, error)
             : NULL;
-    g_autoptr(BackupReader) reader =
-        store ? backup_reader_open(store, backup, NULL, error) : NULL;
-    if (!reader)
+    g_autoptr(GuestSource) source =
+        store ? backup_place_source(store, params->backup, NULL, error) : NULL;
+    if (!source)
         return NULL;
-    const GuestDriver *driver = guest_driver_of(kind);
-    const BackupInfo info = backup_info(reader->manifest);
-    g_autoptr(GBytes) blob = backup_reader_blob(reader, "guest.json.blob", NULL);
-    g_autoptr(GBytes) definition = backup_reader_blob(reader, driver->saver->definition, NULL);
-    json_t *document =
-        blob ? json_loadb(g_bytes_get_data(blob, NULL), g_bytes_get_size(blob), 0, NULL) : NULL;
-    g_autofree char *group = g_path_get_dirname(backup);
-    /* A VM's native identifier is its UUID, and a container's its directory. */
-    gboolean native = driver->volume_format != STORAGE_TREE;
-    const char *uuid = native ? WIRE_OR(info, native, "") : WIRE_OR(info, uuid, "");
-    return json_pack("{s:s,s:s,s:o?,s:{s:s,s:s*,s:b,s:o,s:o}}", "type", guest_kind_name(kind),
-                     "name", WIRE_OR(info, name, "guest"), "document", document, "identity",
-                     "number", strrchr(group, '/') + 1, "uuid",
-                     g_uuid_string_is_valid(uuid) ? uuid : NULL, "native", native, "macs",
-                     find_macs(definition), "numbers", find_numbers(store, group));
+    g_autofree char *group = backup_place_group(params->backup, NULL);
+    SavedGuest *saved = g_new(SavedGuest, 1);
+    *saved = (SavedGuest){g_steal_pointer(&source->spec), g_path_get_basename(group),
+                          find_numbers(store, group)};
+    return saved;
 }
+
+void saved_guest_free(gpointer data)
+{
+    SavedGuest *saved = data;
+    if (!saved)
+        return;
+    guest_spec_free(saved->spec);
+    g_hash_table_unref(saved->numbers);
+    g_free(saved->number);
+    g_free(saved);
+}
+
+/* ---- in the agent ---- */
 
 static gboolean is_taken(const json_t *guests, const char *key, const char *value)
 {
@@ -124,25 +109,23 @@ static gboolean number_is_free(const Agent *agent, guint64 number)
 }
 
 /* Its own; else none under which another guest has backups, and may be restored next. */
-static gint64 choose_number(const Agent *agent, const json_t *identity)
+static gint64 choose_number(const Agent *agent, const SavedGuest *saved)
 {
     guint64 number;
-    if (g_ascii_string_to_unsigned(wire_get_string(identity, "number", ""), 10,
-                                   GUEST_NUMBER_MIN, GUEST_NUMBER_MAX, &number, NULL) &&
+    if (g_ascii_string_to_unsigned(saved->number, 10, GUEST_NUMBER_MIN, GUEST_NUMBER_MAX,
+                                   &number, NULL) &&
         number_is_free(agent, number))
         return (gint64)number;
     for (number = GUEST_NUMBER_MIN;; number++) {
         g_autofree char *text = g_strdup_printf("%" G_GUINT64_FORMAT, number);
-        if (number_is_free(agent, number) &&
-            !json_object_get(json_object_get(identity, "numbers"), text))
+        if (number_is_free(agent, number) && !g_hash_table_contains(saved->numbers, text))
             return (gint64)number;
     }
 }
 
 typedef struct {
-    const json_t *macs;
-    const char *uuid; /* NULL once a guest is found to have it */
-    gboolean mac_taken;
+    const GuestSpec *spec;
+    gboolean uuid_taken, mac_taken;
 } IdentitySearch;
 
 static gboolean search_definition(const StoreDocument *document, gpointer user)
@@ -150,43 +133,51 @@ static gboolean search_definition(const StoreDocument *document, gpointer user)
     IdentitySearch *search = user;
     if (!g_str_has_suffix(document->path, "/definition"))
         return TRUE;
-    g_autoptr(GBytes) text = store_content_bytes(document->content);
-    g_autoptr(json_t) present = find_macs(text);
-    for (size_t i = 0; i < json_array_size(present); i++)
-        for (size_t k = 0; k < json_array_size(search->macs); k++)
-            search->mac_taken |=
-                json_equal(json_array_get(present, i), json_array_get(search->macs, k));
-    if (search->uuid && g_bytes_get_size(text) > 0 &&
-        memmem(g_bytes_get_data(text, NULL), g_bytes_get_size(text), search->uuid,
-               strlen(search->uuid)))
-        search->uuid = NULL;
-    return search->uuid || !search->mac_taken;
+    g_autoptr(GBytes) bytes = store_content_bytes(document->content);
+    g_autofree char *text = g_strndup(g_bytes_get_data(bytes, NULL), g_bytes_get_size(bytes));
+    for (const GuestNicSpec *nic = search->spec->nics; text && nic; nic = nic->next)
+        search->mac_taken |= nic->mac && strcasestr(text, nic->mac);
+    search->uuid_taken = search->uuid_taken || (text && strcasestr(text, search->spec->uuid));
+    return !search->uuid_taken || !search->mac_taken;
 }
 
-void backup_restore_begin(Request *request, const json_t *saved)
+/* What guest.set and guest.template get once the guest is there. */
+static json_t *document_of(const GuestSpec *spec)
+{
+    const GuestSetParams set = {.tags = spec->tags,
+                                .notes = spec->notes,
+                                .description = spec->description,
+                                .pool = spec->pool};
+    json_t *document = guest_set_params_json(&set);
+    json_object_set_new(document, "template", json_boolean(spec->is_template));
+    return document;
+}
+
+void backup_restore_begin(Request *request, const SavedGuest *saved)
 {
     const Agent *agent = request->agent;
-    const json_t *identity = json_object_get(saved, "identity");
-    const char *old = wire_get_string(saved, "name", "");
-    const char *uuid = wire_get_string(identity, "uuid", NULL);
-    g_autoptr(json_t) guests = guest_table_all(agent->guests, NULL);
-    BackupRestoreParams asked = backup_restore_params(request->params);
-    gboolean unique = asked.unique || !WIRE_OR(asked, same_macs, TRUE);
-    IdentitySearch search = {json_object_get(identity, "macs"),
-                             uuid && !unique && !is_taken(guests, "native", uuid) ? uuid : NULL,
-                             unique};
-    json_t *params = json_deep_copy(saved);
-    (void)json_object_del(params, "identity");
-    if (is_taken(guests, "name", old))
-        json_object_set_new(params, "name", json_sprintf("%s-restored", old));
+    const GuestSpec *spec = saved->spec;
+    const BackupRestoreParams asked = backup_restore_params(request->params);
+    const gboolean unique = asked.unique || !WIRE_OR(asked, same_macs, TRUE);
+    g_autoptr(json_t) guests = guest_table_all(agent->guests, NULL),
+                      document = document_of(spec);
+    g_autofree char *uuid = g_ascii_strdown(spec->uuid ? spec->uuid : "", -1);
+    IdentitySearch search = {
+        spec, unique || !g_uuid_string_is_valid(uuid) || is_taken(guests, "native", uuid),
+        unique};
     store_each(agent->store, GUEST_DOCUMENTS_FOLDER, search_definition, &search);
-    if (search.uuid)
-        json_object_set_new(params,
-                            wire_get_boolean(identity, "native", FALSE) ? "native" : "uuid",
-                            json_string(uuid));
-    json_object_set_new(params, "same_macs", json_boolean(!search.mac_taken));
-    json_object_set_new(params, "preferred_number",
-                        json_integer(choose_number(agent, identity)));
+    g_autofree char *name =
+        g_strconcat(spec->name, is_taken(guests, "name", spec->name) ? "-restored" : "", NULL);
+    RestoreExtras extras = {.type = guest_kind_name(spec->kind),
+                            .preferred_number = choose_number(agent, saved),
+                            .document = document};
+    /* A VM's native identifier is its UUID, and a container's its directory. */
+    if (!search.uuid_taken)
+        *(guest_driver_of(spec->kind)->volume_format == STORAGE_TREE ? &extras.uuid
+                                                                     : &extras.native) = uuid;
+    json_t *params = backup_restore_params_json(
+        &(BackupRestoreParams){.name = name, .same_macs = !search.mac_taken});
+    (void)json_object_update_new(params, restore_extras_json(&extras));
     (void)json_object_update(params, request->params);
     guest_create_serve_as(request, params);
 }
@@ -214,7 +205,7 @@ static gboolean check(TaskStart *start, GError **error)
     return FALSE;
 }
 
-static void on_words_set(const json_t *result, const GError *error, gpointer user)
+static void on_document_set(const json_t *result, const GError *error, gpointer user)
 {
     if (error)
         g_warning("a restored guest does not get its tags, notes or template flag: %s",
@@ -224,92 +215,77 @@ static void on_words_set(const json_t *result, const GError *error, gpointer use
 /* By the method that people call, whose checks a backup needs as much as they do. */
 static void ended(Agent *agent, const TaskInfo *info)
 {
-    static const char *const words[] = {"tags", "notes", "description", "pool"};
     const json_t *document = restore_extras(info->params).document;
     if (backup_restore_params(info->params).over)
         return;
     guest_create_ended(agent, info);
-    g_autoptr(json_t) params = json_pack("{s:s}", "guest", info->object);
-    for (size_t i = 0; i < G_N_ELEMENTS(words); i++)
-        (void)json_object_set(params, words[i], json_object_get(document, words[i]));
-    if (!pools_check(agent->store, wire_get_string(document, "pool", ""), NULL))
-        (void)json_object_del(params, "pool");
-    if (json_object_size(params) > 1 && guest_table_find(agent->guests, info->object))
-        request_call(agent, info->owner, "guest.set", json_incref(params), on_words_set, NULL);
+    const GuestSetParams saved = guest_set_params(document);
+    const GuestSetParams set = {
+        .guest = info->object,
+        .tags = saved.tags,
+        .notes = saved.notes,
+        .description = saved.description,
+        .pool = saved.pool && pools_check(agent->store, saved.pool, NULL) ? saved.pool : NULL};
+    if ((set.tags.count || set.notes || set.description || set.pool) &&
+        guest_table_find(agent->guests, info->object))
+        request_call(agent, info->owner, "guest.set", guest_set_params_json(&set),
+                     on_document_set, NULL);
     if (info->state == TASK_DONE && wire_get_boolean(document, "template", FALSE))
         request_call(agent, info->owner, "guest.template",
-                     json_pack("{s:s}", "guest", info->object), on_words_set, NULL);
+                     json_pack("{s:s}", "guest", info->object), on_document_set, NULL);
 }
 
 /* ---- in the task's process ---- */
 
-/* The storage that had the old volume, if it is there and may hold such things. */
-static const char *find_old_storage(const json_t *catalog, const char *old,
-                                    StorageContent content)
+/* The storage that had the disk, if it is there and may hold such things. */
+static const char *find_old_storage(const json_t *catalog, const GuestDiskSpec *disk)
 {
-    const char *name;
-    json_t *storage;
-    json_object_foreach((json_t *)(gintptr)catalog, name, storage)
-    {
-        StoragePlace place;
-        const StorageDriver *driver = guest_volumes_place(catalog, name, content, &place, NULL);
-        g_autofree char *volume = driver && old ? driver->volume_at(&place, old) : NULL;
-        if (volume)
-            return name;
-    }
-    return NULL;
+    const StorageContent content = disk->path ? STORAGE_ROOTDIR : STORAGE_IMAGES;
+    g_autofree char *volume = NULL;
+    StoragePlace place;
+    const char *name = disk->source ? storage_name_at(catalog, disk->source, &volume) : NULL;
+    return name && guest_volumes_place(catalog, name, content, &place, NULL) ? name : NULL;
 }
 
-static gboolean make_volume(const GuestRestore *restore, int role, const char *old,
-                            StorageWish wish, StorageAddress *address, GError **error)
+static gboolean make_volume(const GuestRestore *restore, const GuestDiskSpec *disk,
+                            VolumeSpec volume, StorageAddress *address, GError **error)
 {
     GuestCreation *creation = restore->user;
     const char *to = backup_restore_params(creation->request->params).to;
-    const char *before =
-        find_old_storage(creation->volumes.catalog, old,
-                         role == GUEST_VOLUME_ROOT ? STORAGE_ROOTDIR : STORAGE_IMAGES);
-    return guest_volumes_make(&creation->volumes, to ? to : before,
-                              role == GUEST_VOLUME_SEED ? "cloudinit" : "disk", wish, NULL,
-                              address, error);
-}
-
-static gboolean resize_volume(const GuestRestore *restore, StorageFormat format, guint64 size,
-                              GError **error)
-{
-    const GuestCreation *creation = restore->user;
-    return guest_volumes_resize_last(&creation->volumes, size, error);
+    return guest_volumes_make(&creation->volumes,
+                              to ? to : find_old_storage(creation->volumes.catalog, disk),
+                              disk->seed ? "cloudinit" : "disk", volume, NULL, address, error);
 }
 
 static gboolean run(const TaskRequest *request, const Job *job, json_t **result, GError **error)
 {
     g_auto(GuestCreation) creation = {0};
     BackupRestoreParams params = backup_restore_params(request->params);
-    const char *name = params.backup;
     g_autoptr(BackupStore) store =
-        backup_place_open(backup_task_storages(request), params.storage, name, error);
-    g_autoptr(BackupReader) reader = store ? backup_reader_open(store, name, job, error) : NULL;
-    if (!reader || !guest_creation_begin(&creation, request, job, error))
+        backup_place_open(backup_task_storages(request), params.storage, params.backup, error);
+    g_autoptr(GuestSource) source =
+        store ? backup_place_source(store, params.backup, job, error) : NULL;
+    if (!source || !guest_creation_begin(&creation, request, job, error))
         return FALSE;
     g_autoptr(json_t) remarks =
-        json_pack("[o]", json_sprintf("%s is restored as %s %s; it is not started", name,
-                                      request->object, request->name));
-    const GuestRestore restore = {.backup = reader,
+        json_pack("[o]", json_sprintf("%s is restored as %s %s; it is not started",
+                                      params.backup, request->object, request->name));
+    const GuestRestore restore = {.settings = &creation.settings,
+                                  .source = source,
                                   .native = request->native,
                                   .name = request->name,
                                   .uuid = restore_extras(request->params).uuid,
                                   .over = params.over != NULL,
-                                  .disks = params.disks.items,
+                                  .disks = params.disks,
                                   .same_macs = params.same_macs,
                                   .trusted = params.trust,
                                   .salvage = params.salvage,
                                   .make = make_volume,
-                                  .resize = resize_volume,
                                   .user = &creation,
-                                  .note = creation.volumes.note,
+                                  .journal = creation.volumes.note,
                                   .remarks = remarks,
                                   .job = job};
-    if (!creation.driver->saver->restore(&creation.settings, &restore, error) ||
-        !job_note(job, NULL, error))
+    if (!guest_restore(&restore, error) || !job_note(job, NULL, error))
         return FALSE;
     if (!restore.over)
         json_array_append_new(
@@ -328,9 +304,8 @@ static gboolean recover(const TaskRequest *request, const json_t *note, const Jo
     g_auto(GuestCreation) creation = {0};
     if (!guest_creation_resume(&creation, request, job, error))
         return FALSE;
-    const GuestSaver *saver = creation.driver->saver;
-    if ((saver->restore_recover &&
-         !saver->restore_recover(&creation.settings, note, job, error)) ||
+    const GuestRestorer *restorer = creation.driver->saver->restorer;
+    if ((restorer->recover && !restorer->recover(&creation.settings, note, job, error)) ||
         !guest_volumes_release(request, note, job, error))
         return FALSE;
     *outcome = g_strdup("what it had begun is finished or removed");

@@ -11,9 +11,12 @@
 #include "agent/rpc/request.h"
 #include "backend/wire/params/backup.h"
 
-/* What the backup that params name says of its guest: {type, name, document, identity}.
- * Blocks. */
-json_t *backup_restore_look(const json_t *storages, const BackupRestoreParams *params,
-                            GError **error);
+/* What a backup says of its guest. */
+typedef struct SavedGuest SavedGuest;
+
+/* Blocks. */
+SavedGuest *backup_restore_inspect(const json_t *storages, const BackupRestoreParams *params,
+                                   GError **error);
+void saved_guest_free(gpointer saved);
 /* Answers the request with the task for such a guest. */
-void backup_restore_begin(Request *request, const json_t *saved);
+void backup_restore_begin(Request *request, const SavedGuest *saved);

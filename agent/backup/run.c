@@ -8,6 +8,7 @@
 #include "backend/backup/name.h"
 #include "backend/guest/backup.h"
 #include "backend/guest/driver.h"
+#include "backend/import/backup.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -81,6 +82,13 @@ static void thaw_later(const GuestBackup *backup)
                  failure->message, request->name);
 }
 
+static gboolean add_proxmox_config(const GuestBackup *backup, GError **error)
+{
+    const TaskRequest *request = backup->user;
+    return backup_add_proxmox_config(backup, guest_driver_of_id(request->object)->kind,
+                                     run_extras(request->params).document, error);
+}
+
 static void warn_of_future(BackupStore *store, const char *group, const Job *job)
 {
     g_autoptr(GPtrArray) all = backup_list(store, group, NULL);
@@ -98,7 +106,7 @@ static gboolean save(const TaskRequest *request, GuestBackup *backup, GError **e
     const json_t *document = run_extras(request->params).document;
     g_autofree char *text = json_dumps(document ? document : json_null(), JSON_ENCODE_ANY);
     g_autoptr(GPtrArray) paths = guest_task_settings_read(request->settings, &settings);
-    return backup_writer_add_blob(backup->writer, "guest.json.blob", text, strlen(text),
+    return backup_writer_add_blob(backup->writer, GUEST_BACKUP_DOCUMENT, text, strlen(text),
                                   error) &&
            backup_settings_save(request, backup->writer, backup->job, error) &&
            saver_of(request->object)->save(&settings, request->native, backup, error);
@@ -139,6 +147,7 @@ static gboolean save_to(const TaskRequest *request, const BackupRunParams *param
                           .scratch = wire_get_string(request->settings, "state", "/var/tmp"),
                           .freeze_seconds = params->no_freeze ? 0 : freeze,
                           .thaw_later = thaw_later,
+                          .add_last = add_proxmox_config,
                           .user = request,
                           .job = job,
                           .note = journal,

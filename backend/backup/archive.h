@@ -47,6 +47,15 @@ typedef struct {
     GPtrArray *attributes; /* of GBytes: name, NUL, value */
 } ArchiveEntry;
 
+/* The attributes that the kernel keeps access lists in; the archive has items for them. */
+#define ACL_ACCESS  "system.posix_acl_access"
+#define ACL_DEFAULT "system.posix_acl_default"
+
+/* An attribute (name, NUL, value) in which `shift` is added to the users and groups of an
+ * access list, and to the root whose capabilities they are. A new reference; NULL when one of
+ * them is not among the `count` that begin at `first`. */
+GBytes *archive_attribute_shift(GBytes *attribute, guint32 first, guint32 count, gint64 shift);
+
 typedef struct ArchiveReader ArchiveReader;
 
 /* payload: NULL for an archive of one stream. Both are borrowed. */
@@ -60,11 +69,26 @@ gboolean archive_reader_next(ArchiveReader *reader, ArchiveEvent *event,
 gboolean archive_reader_content(ArchiveReader *reader, guint64 offset, void *data,
                                 size_t length, GError **error);
 
-/* Makes the tree below an open, empty directory. What its file system cannot hold (ACLs,
- * extended attributes, chattr attributes) is a warning of the job. With salvage, so is each
- * file whose content cannot be read, which is left out. */
-gboolean archive_unpack(ArchiveReader *reader, int directory, gboolean salvage, const Job *job,
-                        GError **error);
+/* A directory of the archive whose content goes to another place. */
+typedef struct {
+    const char *path; /* "/srv/data" */
+    int directory;    /* open and empty */
+} ArchiveMount;
+
+typedef struct {
+    int directory; /* open and empty */
+    const ArchiveMount *mounts;
+    guint mount_count;
+    /* The archive has users and groups as a container sees them, which has id_count of them
+     * from first_id on. 0: they are the node's. */
+    guint32 first_id, id_count;
+    gboolean salvage; /* a file whose content cannot be read is left out, with a warning */
+    const Job *job;
+} ArchiveTarget;
+
+/* Makes the tree. What its file system cannot hold (ACLs, extended attributes, chattr
+ * attributes) is a warning of the job. */
+gboolean archive_unpack(ArchiveReader *reader, const ArchiveTarget *target, GError **error);
 
 /* ---- writing ---- */
 

@@ -174,3 +174,47 @@ void archive_acl_read(ArchiveAcl *acl, mode_t mode, GPtrArray *attributes)
     if (acl->fallback)
         put_attribute(attributes, ACL_DEFAULT, acl->fallback);
 }
+
+/* ---- users of a container ---- */
+
+static gboolean shift_id(guint8 *at, guint32 first, guint32 count, gint64 shift)
+{
+    guint32 id;
+    memcpy(&id, at, sizeof id);
+    id = GUINT32_FROM_LE(id);
+    const guint32 shifted = GUINT32_TO_LE((guint32)(id + shift));
+    memcpy(at, &shifted, sizeof shifted);
+    return id - first < count;
+}
+
+GBytes *archive_attribute_shift(GBytes *attribute, guint32 first, guint32 count, gint64 shift)
+{
+    /* linux/posix_acl_xattr.h, linux/capability.h */
+    enum {
+        ACL_HEAD = 4,
+        ACL_ROW = 8,
+        NAMED_USER = 2,
+        NAMED_GROUP = 8,
+        CAPS_2 = 20,
+        CAPS_3 = 24
+    };
+    const char *name = g_bytes_get_data(attribute, NULL);
+    const guint head = (guint)strlen(name) + 1;
+    g_autoptr(GByteArray) copy = g_bytes_unref_to_array(g_bytes_ref(attribute));
+    gboolean good = TRUE;
+    if (g_str_equal(name, ACL_ACCESS) || g_str_equal(name, ACL_DEFAULT)) {
+        for (guint at = head + ACL_HEAD; good && at + ACL_ROW <= copy->len; at += ACL_ROW)
+            if (copy->data[at] == NAMED_USER || copy->data[at] == NAMED_GROUP)
+                good = shift_id(copy->data + at + 4, first, count, shift);
+    } else if (g_str_equal(name, "security.capability")) {
+        /* Version 2 names no root, and would count on the node too. */
+        if (copy->len == head + CAPS_2) {
+            const guint32 root = GUINT32_TO_LE(first);
+            g_byte_array_append(copy, (const guint8 *)&root, sizeof root);
+            copy->data[head + 3] = 3;
+        }
+        good = copy->len == head + CAPS_3 &&
+               shift_id(copy->data + head + CAPS_2, first, count, shift);
+    }
+    return good ? g_byte_array_free_to_bytes(g_steal_pointer(&copy)) : NULL;
+}

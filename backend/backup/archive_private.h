@@ -32,10 +32,6 @@
 /* Deeper than any path of PATH_MAX bytes reaches. A directory stays open for each level. */
 #define ARCHIVE_DEPTH_MAX 2050
 
-/* The attributes that the kernel keeps access lists in; the archive has items for them. */
-#define ACL_ACCESS  "system.posix_acl_access"
-#define ACL_DEFAULT "system.posix_acl_default"
-
 /* One row of the table at the end of a directory. */
 typedef struct {
     guint64 hash, offset, size;

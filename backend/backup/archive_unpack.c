@@ -36,13 +36,11 @@ typedef struct {
 
 typedef struct {
     ArchiveReader *reader;
-    const Job *job;
-    gboolean salvage;
-    int root;
+    const ArchiveTarget *target;
     GArray *levels, *locks;
     GString *path; /* of the present entry: "" for the root, "/etc/hosts" */
     guint8 *block;
-    Loss attributes, flags, content;
+    Loss attributes, flags, content, devices;
 } Unpacker;
 
 static const char *path_of(const Unpacker *unpacker)
@@ -67,13 +65,37 @@ static void count_loss(Loss *loss, const char *path)
 static void report_loss(const Unpacker *unpacker, const Loss *loss, const char *what)
 {
     if (loss->count)
-        job_warn(unpacker->job, "%s: %.300s%s (%u in all)", what, loss->first,
+        job_warn(unpacker->target->job, "%s: %.300s%s (%u in all)", what, loss->first,
                  loss->count > 1 ? " and others" : "", loss->count);
 }
 
 static Level *top(const Unpacker *unpacker)
 {
     return &g_array_index(unpacker->levels, Level, unpacker->levels->len - 1);
+}
+
+/* The mount that is the directory at a path without its first slash (`below`: that holds it,
+ * the innermost one), or NULL. */
+static const ArchiveMount *find_mount(const Unpacker *unpacker, const char *path,
+                                      gboolean below)
+{
+    const ArchiveMount *found = NULL;
+    for (guint i = 0; i < unpacker->target->mount_count; i++) {
+        const ArchiveMount *mount = &unpacker->target->mounts[i];
+        size_t length = strlen(mount->path + 1);
+        if (strncmp(path, mount->path + 1, length) == 0 &&
+            path[length] == (below ? '/' : '\0') && (!found || length >= strlen(found->path)))
+            found = mount;
+    }
+    return found;
+}
+
+/* As tree_open_parent(), in whichever directory has that path of the archive. */
+static int open_parent(const Unpacker *unpacker, const char *path, const char **name)
+{
+    const ArchiveMount *mount = find_mount(unpacker, path, TRUE);
+    return mount ? tree_open_parent(mount->directory, path + strlen(mount->path), name)
+                 : tree_open_parent(unpacker->target->directory, path, name);
 }
 
 /* ---- what a file is besides its content ---- */
@@ -95,17 +117,32 @@ static gboolean set_attribute(Unpacker *unpacker, const char *path, GBytes *attr
     return TRUE;
 }
 
-/* Attributes after the owner, whose change takes capabilities away. */
-static gboolean set_details(Unpacker *unpacker, int directory, const ArchiveEntry *entry,
-                            GError **error)
+static gboolean refuse_id(const Unpacker *unpacker, GError **error)
 {
-    const char *name = *entry->name ? entry->name : ".";
+    return wire_fail(error, WIRE_ERROR_LIMIT,
+                     "can't restore %.500s: it names a user or group beyond the %u of an "
+                     "unprivileged container",
+                     path_of(unpacker), unpacker->target->id_count);
+}
+
+/* Attributes after the owner, whose change takes capabilities away. */
+static gboolean set_details(Unpacker *unpacker, int directory, const char *name,
+                            const ArchiveEntry *entry, GError **error)
+{
+    const guint32 first = unpacker->target->first_id, count = unpacker->target->id_count;
     g_autofree char *path = g_strdup_printf("/proc/self/fd/%d/%s", directory, name);
-    if (fchownat(directory, name, entry->uid, entry->gid, AT_SYMLINK_NOFOLLOW) != 0 ||
+    if (first && MAX(entry->uid, entry->gid) >= count)
+        return refuse_id(unpacker, error);
+    if (fchownat(directory, name, first + entry->uid, first + entry->gid,
+                 AT_SYMLINK_NOFOLLOW) != 0 ||
         (!S_ISLNK(entry->mode) && fchmodat(directory, name, entry->mode & 07777, 0) != 0))
         return refuse(unpacker, error);
     for (guint i = 0; i < entry->attributes->len; i++) {
-        GBytes *attribute = entry->attributes->pdata[i];
+        GBytes *saved = entry->attributes->pdata[i];
+        g_autoptr(GBytes) attribute =
+            first ? archive_attribute_shift(saved, 0, count, first) : g_bytes_ref(saved);
+        if (!attribute)
+            return refuse_id(unpacker, error);
         if (S_ISDIR(entry->mode) &&
             g_str_equal(g_bytes_get_data(attribute, NULL), ACL_DEFAULT)) {
             g_bytes_unref(top(unpacker)->default_acl);
@@ -136,7 +173,7 @@ static void set_locks(Unpacker *unpacker)
     for (guint i = 0; i < unpacker->locks->len; i++) {
         const Lock *lock = &g_array_index(unpacker->locks, Lock, i);
         const char *name;
-        int parent = tree_open_parent(unpacker->root, lock->path + 1, &name);
+        int parent = open_parent(unpacker, lock->path + 1, &name);
         int file = parent < 0 ? -1 : openat(parent, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
         if (file < 0 || !archive_flags_apply(file, lock->flags))
             count_loss(&unpacker->flags, lock->path);
@@ -177,7 +214,7 @@ static gboolean write_block(int file, const guint8 *data, size_t length, guint64
 static gboolean leave_out(Unpacker *unpacker, const ArchiveEntry *entry, const char *why)
 {
     (void)unlinkat(top(unpacker)->file, entry->name, 0);
-    job_log(unpacker->job, "%s is not restored: %s", path_of(unpacker), why);
+    job_log(unpacker->target->job, "%s is not restored: %s", path_of(unpacker), why);
     count_loss(&unpacker->content, path_of(unpacker));
     return TRUE;
 }
@@ -193,7 +230,7 @@ static gboolean make_file(Unpacker *unpacker, const ArchiveEntry *entry, GError 
     gboolean good = ftruncate(file, (off_t)entry->size) == 0 || refuse(unpacker, error);
     for (guint64 offset = 0; good && offset < entry->size; offset += BLOCK) {
         size_t length = MIN(entry->size - offset, BLOCK);
-        good = job_continue(unpacker->job, error) &&
+        good = job_continue(unpacker->target->job, error) &&
                archive_reader_content(unpacker->reader, offset, unpacker->block, length,
                                       &damage) &&
                (write_block(file, unpacker->block, length, offset) || refuse(unpacker, error));
@@ -203,9 +240,9 @@ static gboolean make_file(Unpacker *unpacker, const ArchiveEntry *entry, GError 
     if (close(file) != 0 && good)
         good = refuse(unpacker, error);
     if (damage)
-        return unpacker->salvage ? leave_out(unpacker, entry, damage->message)
-                                 : backup_fail_damaged(error, g_steal_pointer(&damage));
-    return good && set_details(unpacker, top(unpacker)->file, entry, error);
+        return unpacker->target->salvage ? leave_out(unpacker, entry, damage->message)
+                                         : backup_fail_damaged(error, g_steal_pointer(&damage));
+    return good && set_details(unpacker, top(unpacker)->file, entry->name, entry, error);
 }
 
 /* A further link to a file that was made before. The way to it may not lead through links
@@ -213,7 +250,7 @@ static gboolean make_file(Unpacker *unpacker, const ArchiveEntry *entry, GError 
 static gboolean make_link(Unpacker *unpacker, const ArchiveEntry *entry, GError **error)
 {
     const char *name;
-    int parent = tree_open_parent(unpacker->root, entry->target, &name);
+    int parent = open_parent(unpacker, entry->target, &name);
     gboolean good =
         parent >= 0 && linkat(parent, name, top(unpacker)->file, entry->name, 0) == 0;
     if (!good)
@@ -240,19 +277,26 @@ static int make_directory(int parent, const char *name, guint64 *flags)
 static gboolean enter(Unpacker *unpacker, const ArchiveEntry *entry, GError **error)
 {
     gboolean is_root = unpacker->levels->len == 0;
-    int parent = is_root ? unpacker->root : top(unpacker)->file;
+    const ArchiveMount *mount =
+        is_root ? NULL : find_mount(unpacker, unpacker->path->str + 1, FALSE);
     Level level = {
         .path_length = unpacker->path->len, .flags = entry->flags, .modified = entry->modified};
-    level.file = is_root ? tree_open_directory(parent, ".")
-                         : make_directory(parent, entry->name, &level.flags);
+    level.file = is_root ? tree_open_directory(unpacker->target->directory, ".")
+                         : make_directory(top(unpacker)->file, entry->name, &level.flags);
+    if (mount && level.file >= 0) { /* that is the mount point */
+        const guint32 root = unpacker->target->first_id;
+        gboolean good = fchown(level.file, root, root) == 0 && fchmod(level.file, 0755) == 0;
+        (void)close(level.file);
+        level.file = good ? tree_open_directory(mount->directory, ".") : -1;
+    }
     if (level.file < 0)
         return refuse(unpacker, error);
     g_array_append_val(unpacker->levels, level);
-    if (is_root) { /* it may have inherited these from the storage */
+    if (is_root || mount) { /* it may have inherited these from the storage */
         (void)fremovexattr(level.file, ACL_DEFAULT);
         (void)fremovexattr(level.file, ACL_ACCESS);
     }
-    return set_details(unpacker, parent, entry, error);
+    return set_details(unpacker, level.file, ".", entry, error);
 }
 
 static gboolean leave(Unpacker *unpacker, GError **error)
@@ -278,17 +322,23 @@ static gboolean make_entry(Unpacker *unpacker, const ArchiveEntry *entry, GError
         return make_link(unpacker, entry, error);
     if (S_ISREG(entry->mode))
         return make_file(unpacker, entry, error);
+    /* The container's root could not have made it; device 0 is overlayfs's whiteout. */
+    if (unpacker->target->first_id && entry->device) {
+        count_loss(&unpacker->devices, path_of(unpacker));
+        return TRUE;
+    }
     int parent = top(unpacker)->file;
     int made = S_ISLNK(entry->mode)
                    ? symlinkat(entry->target, parent, entry->name)
                    : mknodat(parent, entry->name, (entry->mode & S_IFMT) | 0600, entry->device);
-    return made == 0 ? set_details(unpacker, parent, entry, error) : refuse(unpacker, error);
+    return made == 0 ? set_details(unpacker, parent, entry->name, entry, error)
+                     : refuse(unpacker, error);
 }
 
 /* Behind damaged metadata nothing can be found; what came before it stays. */
 static gboolean give_up(Unpacker *unpacker, const GError *damage, GError **error)
 {
-    job_warn(unpacker->job,
+    job_warn(unpacker->target->job,
              "the list of files is damaged in %.300s; files that sort after those restored "
              "there are lost: %s",
              path_of(unpacker), damage->message);
@@ -309,9 +359,9 @@ static gboolean unpack(Unpacker *unpacker, GError **error)
         gboolean inside = unpacker->levels->len > 0;
         g_string_truncate(unpacker->path, inside ? top(unpacker)->path_length : 0);
         if (!archive_reader_next(unpacker->reader, &event, &entry, inside ? &damage : error))
-            return damage &&
-                   (unpacker->salvage ? give_up(unpacker, damage, error)
-                                      : backup_fail_damaged(error, g_steal_pointer(&damage)));
+            return damage && (unpacker->target->salvage
+                                  ? give_up(unpacker, damage, error)
+                                  : backup_fail_damaged(error, g_steal_pointer(&damage)));
         if (event == ARCHIVE_END)
             return TRUE;
         if (event == ARCHIVE_LEAVE ? !leave(unpacker, error)
@@ -332,23 +382,24 @@ static void lock_clear(gpointer data)
     g_free(((Lock *)data)->path);
 }
 
-gboolean archive_unpack(ArchiveReader *reader, int directory, gboolean salvage, const Job *job,
-                        GError **error)
+gboolean archive_unpack(ArchiveReader *reader, const ArchiveTarget *target, GError **error)
 {
     g_autoptr(GArray) levels = g_array_new(FALSE, FALSE, sizeof(Level));
     g_autoptr(GArray) locks = g_array_new(FALSE, FALSE, sizeof(Lock));
     g_autoptr(GString) path = g_string_new(NULL);
     g_autofree guint8 *block = g_malloc(BLOCK);
-    Unpacker unpacker = {reader, job, salvage, directory, levels, locks, path, block};
+    Unpacker unpacker = {reader, target, levels, locks, path, block};
     g_array_set_clear_func(levels, level_clear);
     g_array_set_clear_func(locks, lock_clear);
     tree_allow_depth();
-    if (salvage)
+    if (target->salvage)
         archive_reader_trust_payload(reader);
     gboolean good = unpack(&unpacker, error);
     if (good) {
         set_locks(&unpacker);
         report_loss(&unpacker, &unpacker.content, "damaged files are left out (see the log)");
+        report_loss(&unpacker, &unpacker.devices,
+                    "an unprivileged container gets no device files");
         report_loss(&unpacker, &unpacker.attributes,
                     "this storage can't hold the ACLs or extended attributes of");
         report_loss(&unpacker, &unpacker.flags,
@@ -356,6 +407,7 @@ gboolean archive_unpack(ArchiveReader *reader, int directory, gboolean salvage, 
     }
     g_free(unpacker.attributes.first);
     g_free(unpacker.flags.first);
+    g_free(unpacker.devices.first);
     g_free(unpacker.content.first);
     return good;
 }

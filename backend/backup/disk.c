@@ -15,6 +15,7 @@ enum {
     READS_AT_ONCE = 2,
     WRITE_PIECE = 1 << 20,
     WRITES_AT_ONCE = 8,
+    ZERO_PIECE = 1 << 25,
     RESTORE_THREADS = 4
 };
 
@@ -249,10 +250,94 @@ BackupIndex *disk_save(const DiskServer *server, Packer *packer, const BackupInd
     return g_steal_pointer(&index);
 }
 
+/* ---- filling a new disk ---- */
+
+struct DiskWriter {
+    DiskServer server;
+    GAsyncQueue *idle; /* connections */
+    guint64 stale_block;
+    GMutex mutex;
+    guint8 *touched; /* a bit for each such block that has no stale data any more */
+};
+
+DiskWriter *disk_writer_new(const DiskServer *server, guint64 stale_block)
+{
+    DiskWriter *writer = g_new0(DiskWriter, 1);
+    writer->server = *server;
+    writer->idle = g_async_queue_new_full((GDestroyNotify)close_disk);
+    writer->stale_block = stale_block;
+    g_mutex_init(&writer->mutex);
+    return writer;
+}
+
+void disk_writer_free(DiskWriter *writer)
+{
+    if (!writer)
+        return;
+    g_async_queue_unref(writer->idle);
+    g_mutex_clear(&writer->mutex);
+    g_free(writer->touched);
+    g_free(writer);
+}
+
+/* A hole would be a discard, which such a storage may ignore. */
+static gboolean write_zeros(Nbd *nbd, guint64 from, guint64 to)
+{
+    for (; from < to; from += ZERO_PIECE)
+        if (nbd_zero(nbd, MIN(to - from, ZERO_PIECE), from, LIBNBD_CMD_FLAG_NO_HOLE) < 0)
+            return FALSE;
+    return TRUE;
+}
+
+/* The first write to a block zeroes the rest of it, and others into that block wait for that.
+ */
+static gboolean zero_around(DiskWriter *writer, Nbd *nbd, guint64 from, guint64 to)
+{
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&writer->mutex);
+    const guint64 block = writer->stale_block, size = (guint64)MAX(nbd_get_size(nbd), 0);
+    if (!writer->touched)
+        writer->touched = g_malloc0(size / block / 8 + 1);
+    for (guint64 i = from / block; i * block < MIN(to, size); i++) {
+        if (writer->touched[i / 8] >> i % 8 & 1)
+            continue;
+        writer->touched[i / 8] |= (guint8)(1u << i % 8);
+        if (!write_zeros(nbd, i * block, from) ||
+            !write_zeros(nbd, to, MIN((i + 1) * block, size)))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+gboolean disk_writer_write(DiskWriter *writer, guint64 offset, const void *data, size_t length,
+                           GError **error)
+{
+    int reason = 0;
+    g_autoptr(Nbd) nbd = g_async_queue_try_pop(writer->idle);
+    if (!nbd && !(nbd = open_disk(&writer->server, NULL, error)))
+        return FALSE;
+    if ((writer->stale_block && !zero_around(writer, nbd, offset, offset + length)) ||
+        !transfer(nbd, TRUE, (guint8 *)(gintptr)data, length, offset, &reason))
+        return refuse(&writer->server, "written", reason, error);
+    g_async_queue_push(writer->idle, g_steal_pointer(&nbd));
+    return TRUE;
+}
+
+gboolean disk_writer_flush(DiskWriter *writer, GError **error)
+{
+    for (;;) {
+        g_autoptr(Nbd) nbd = g_async_queue_try_pop(writer->idle);
+        if (!nbd)
+            return TRUE;
+        if (nbd_flush(nbd, 0) < 0)
+            return refuse(&writer->server, "written", 0, error);
+    }
+}
+
 /* ---- restoring ---- */
 
-/* Threads with a connection each take the next chunk in turn. */
+/* Threads take the next chunk in turn. */
 typedef struct {
+    DiskWriter *writer;
     const DiskServer *server;
     BackupSession *session;
     const BackupIndex *index;
@@ -263,10 +348,8 @@ typedef struct {
     GError *failure;
 } Restore;
 
-static gboolean restore_chunk(Restore *restore, Nbd *nbd, guint8 *buffer, guint place,
-                              GError **error)
+static gboolean restore_chunk(Restore *restore, guint8 *buffer, guint place, GError **error)
 {
-    int reason;
     const BackupIndex *index = restore->index;
     const ChunkDigest *digest = backup_index_digest(index, place);
     size_t length = backup_index_length(index, place);
@@ -275,8 +358,7 @@ static gboolean restore_chunk(Restore *restore, Nbd *nbd, guint8 *buffer, guint 
     guint64 start = backup_index_start(index, place);
     g_autoptr(GError) damage = NULL;
     if (backup_chunk_read(restore->session, digest, buffer, length, &damage))
-        return transfer(nbd, TRUE, buffer, length, start, &reason) ||
-               refuse(restore->server, "written", reason, error);
+        return disk_writer_write(restore->writer, start, buffer, length, error);
     if (!restore->salvage)
         return backup_fail_damaged(error, g_steal_pointer(&damage));
     g_atomic_int_inc(&restore->lost);
@@ -300,15 +382,12 @@ static gpointer run_restore(gpointer data)
 {
     Restore *restore = data;
     g_autoptr(GError) error = NULL;
-    g_autoptr(Nbd) nbd = open_disk(restore->server, NULL, &error);
     g_autofree guint8 *buffer = g_malloc(restore->index->chunk_size);
     guint place;
     while (!error &&
            (place = (guint)g_atomic_int_add(&restore->next, 1)) < restore->index->count)
         (void)(goes_on(restore, place, &error) &&
-               restore_chunk(restore, nbd, buffer, place, &error));
-    if (!error && nbd_flush(nbd, 0) < 0)
-        (void)refuse(restore->server, "written", 0, &error);
+               restore_chunk(restore, buffer, place, &error));
     if (error) {
         g_atomic_int_set(&restore->next, (gint)restore->index->count);
         g_mutex_lock(&restore->mutex);
@@ -319,7 +398,7 @@ static gpointer run_restore(gpointer data)
     return NULL;
 }
 
-static ChunkDigest digest_of_zeros(const BackupIndex *index)
+ChunkDigest disk_zero_digest(const BackupIndex *index)
 {
     ChunkDigest digest;
     g_autofree guint8 *zeros = g_malloc0(index->chunk_size);
@@ -329,7 +408,7 @@ static ChunkDigest digest_of_zeros(const BackupIndex *index)
 
 guint64 disk_data_size(const BackupIndex *index)
 {
-    const ChunkDigest zeros = digest_of_zeros(index);
+    const ChunkDigest zeros = disk_zero_digest(index);
     guint64 size = 0;
     for (guint i = 0; i < index->count; i++)
         if (!chunk_digest_equal(backup_index_digest(index, i), &zeros))
@@ -337,10 +416,11 @@ guint64 disk_data_size(const BackupIndex *index)
     return size;
 }
 
-gboolean disk_restore(const DiskServer *server, BackupSession *session,
-                      const BackupIndex *index, gboolean salvage, GError **error)
+gboolean disk_restore(DiskWriter *writer, BackupSession *session, const BackupIndex *index,
+                      gboolean salvage, GError **error)
 {
-    Restore restore = {server, session, index, digest_of_zeros(index), salvage};
+    const DiskServer *server = &writer->server;
+    Restore restore = {writer, server, session, index, disk_zero_digest(index), salvage};
     GThread *threads[RESTORE_THREADS];
     g_mutex_init(&restore.mutex);
     for (size_t i = 0; i < G_N_ELEMENTS(threads); i++)

@@ -30,9 +30,29 @@ typedef struct {
 BackupIndex *disk_save(const DiskServer *server, Packer *packer, const BackupIndex *before,
                        const char *bitmap, DiskStats *stats, GError **error);
 
+/* ---- filling a new disk ---- */
+
+typedef struct DiskWriter DiskWriter;
+
+/* For a disk that reads as zeros, so that only data needs to be written. Its storage may give
+ * out blocks of stale_block bytes (0: it does not) whose unwritten rest then shows what they
+ * held before: that rest is zeroed. server is copied; its texts must outlive the writer. */
+DiskWriter *disk_writer_new(const DiskServer *server, guint64 stale_block);
+void disk_writer_free(DiskWriter *writer);
+G_DEFINE_AUTOPTR_CLEANUP_FUNC(DiskWriter, disk_writer_free)
+
+/* A few threads may write at once, each part of the disk once. WIRE_ERROR_STORAGE when it is
+ * full, WIRE_ERROR_UNAVAILABLE. */
+gboolean disk_writer_write(DiskWriter *writer, guint64 offset, const void *data, size_t length,
+                           GError **error);
+/* All that was written is on the disk. */
+gboolean disk_writer_flush(DiskWriter *writer, GError **error);
+
+/* That of a whole chunk of zeros in a fixed index. */
+ChunkDigest disk_zero_digest(const BackupIndex *index);
 /* The most bytes that disk_restore() writes: those of the chunks that are not all zeros. */
 guint64 disk_data_size(const BackupIndex *index);
-/* Writes the image to a disk that is at least as large and reads as zeros. With salvage, chunks
- * that cannot be read stay zeros, and the job is warned. */
-gboolean disk_restore(const DiskServer *server, BackupSession *session,
-                      const BackupIndex *index, gboolean salvage, GError **error);
+/* Writes the image of a fixed index. With salvage, chunks that cannot be read stay zeros, and
+ * the job is warned. */
+gboolean disk_restore(DiskWriter *writer, BackupSession *session, const BackupIndex *index,
+                      gboolean salvage, GError **error);

@@ -3,6 +3,20 @@
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
+char *guest_backup_tree_name(guint place, const char *ending)
+{
+    return place ? g_strdup_printf("mp%u%s", place - 1, ending)
+                 : g_strconcat("root", ending, NULL);
+}
+
+gboolean guest_backup_kind(const char *group, GuestKind *kind, GError **error)
+{
+    g_autofree char *above = g_path_get_dirname(group), *type = g_path_get_basename(above);
+    return guest_kind_from_name(type, kind) ||
+           wire_fail(error, WIRE_ERROR_STATE,
+                     "the backups of %s are not of a VM or a container", group);
+}
+
 gboolean guest_backup_note(const GuestBackup *backup, json_t *extra, GError **error)
 {
     json_object_update(extra, (json_t *)(gintptr)backup->note);
@@ -13,7 +27,7 @@ gboolean guest_backup_note(const GuestBackup *backup, json_t *extra, GError **er
 
 gboolean guest_backup_finish(GuestBackup *backup, GError **error)
 {
-    if (!packer_wait(backup->packer, error))
+    if (!packer_wait(backup->packer, error) || !backup->add_last(backup, error))
         return FALSE;
     backup->info.stored = (gint64)packer_stats(backup->packer).stored;
     job_progress(backup->job, 99, "bringing the backup to the disk");
@@ -40,14 +54,4 @@ BackupIndex *guest_backup_known(const GuestBackup *backup, const char *file)
             return NULL;
         }
     return g_steal_pointer(&index);
-}
-
-gboolean guest_restore_permits(const GuestRestore *restore, const char *what, GError **error)
-{
-    if (!what || restore->trusted)
-        return TRUE;
-    return wire_fail_field(error, WIRE_ERROR_STATE, "trust",
-                           "the guest in %s reaches into this node, by '%.200s'. If you "
-                           "know that, restore it with --trust",
-                           restore->backup->session->name, what);
 }

@@ -15,6 +15,7 @@ if build_agent
     ['history', [node]],
     ['http', [https]],
     ['image', [storage]],
+    ['import', [guest_import]],
     ['interfaces', [net], 150],
     ['move', [move]],
     ['peer', [move]],

@@ -467,7 +467,7 @@ static void unpack_tree(BackupStore *store, const char *name, const char *to)
     g_autoptr(ArchiveReader) reader = archive_reader_new(metadata, payload);
     g_assert_cmpint(g_mkdir(to, 0700), ==, 0);
     int directory = open(to, O_RDONLY | O_DIRECTORY);
-    (void)archive_unpack(reader, directory, FALSE, NULL, &error);
+    (void)archive_unpack(reader, &(ArchiveTarget){.directory = directory}, &error);
     g_assert_no_error(error);
     (void)close(directory);
 }

@@ -4,11 +4,11 @@
 #include "backend/guest/kvm/disk.h"
 #include "backend/guest/kvm/events.h"
 #include "backend/guest/kvm/frozen.h"
-#include "backend/guest/kvm/image_server.h"
 #include "backend/guest/kvm/monitor.h"
-#include "backend/guest/kvm/needs.h"
-#include "backend/guest/kvm/restore.h"
-#include "backend/guest/kvm/xml.h"
+#include "backend/guest/kvm/spec.h"
+#include "backend/guest/restore.h"
+#include "backend/storage/handle.h"
+#include "backend/storage/image_server.h"
 #include "backend/wire/message.h"
 
 #include <libvirt/libvirt.h>
@@ -31,23 +31,18 @@ static char *archive_name(const char *target, const char *bus)
         number = number * 26 + (guint)(*letter - 'a' + 1);
     for (size_t i = 0; i < G_N_ELEMENTS(names); i++)
         if (g_strcmp0(bus, names[i].bus) == 0 && number > 0)
-            return g_strdup_printf("drive-%s%u.img.fidx", names[i].name, number - 1);
-    return g_strdup_printf("drive-%s.img.fidx", target);
+            return g_strdup_printf("drive-%s%u" GUEST_BACKUP_IMAGE, names[i].name, number - 1);
+    return g_strdup_printf("drive-%s" GUEST_BACKUP_IMAGE, target);
 }
 
 /* {"vda": "drive-virtio0.img.fidx"} */
-static json_t *name_archives(const KvmXml *xml)
+static json_t *name_archives(const GuestSpec *spec)
 {
     json_t *names = json_object();
-    const xmlNode *devices = kvm_xml_child(kvm_xml_root(xml), "devices");
-    for (const xmlNode *disk = kvm_xml_child(devices, "disk"); disk;
-         disk = kvm_xml_next(disk)) {
-        const xmlNode *target = kvm_xml_child(disk, "target");
-        const char *name = kvm_xml_attribute(target, "dev");
-        if (!name)
-            continue;
-        g_autofree char *archive = archive_name(name, kvm_xml_attribute(target, "bus"));
-        json_object_set_new(names, name, json_string(archive));
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        g_autofree char *archive = disk->name ? archive_name(disk->name, disk->bus) : NULL;
+        if (archive)
+            json_object_set_new(names, disk->name, json_string(archive));
     }
     return names;
 }
@@ -74,41 +69,30 @@ static gboolean add_beside(const GuestBackup *backup, KvmDomain *domain, const K
 {
     g_autofree char *variables = kvm_xml_nvram(xml, virDomainGetName(domain));
     g_autofree char *tpm = kvm_xml_tpm(xml);
-    return add_small(backup, "nvram.blob", variables, error) &&
-           add_small(backup, "tpm.blob", tpm, error);
+    return add_small(backup, GUEST_BACKUP_NVRAM, variables, error) &&
+           add_small(backup, GUEST_BACKUP_TPM, tpm, error);
 }
 
-static void warn_of_omitted_disks(const GuestBackup *backup, KvmXml *xml)
-{
-    g_autoptr(GPtrArray) disks = kvm_xml_disks(xml);
-    for (guint i = 0; i < disks->len; i++) {
-        const KvmXmlDisk *disk = disks->pdata[i];
-        if (disk->target && !kvm_disk_is_own(disk) && g_strcmp0(disk->device, "cdrom") != 0 &&
-            g_strcmp0(disk->device, "floppy") != 0)
-            job_warn(backup->job, "disk %s is not in the backup: it is %s", disk->target,
-                     disk->readonly ? "read-only" : "a LUN that is passed through");
-    }
-}
-
-static gboolean add_definition(GuestBackup *backup, KvmDomain *domain, json_t **archives,
-                               GError **error)
+static GuestSpec *add_definition(GuestBackup *backup, KvmDomain *domain, GError **error)
 {
     char *text = virDomainGetXMLDesc(domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE);
     if (!text) {
         kvm_domain_error_set(error, domain, "the definition of ", "can't be read");
-        return FALSE;
+        return NULL;
     }
     g_autoptr(KvmXml) xml = kvm_xml_parse(text, strlen(text), error);
-    gboolean good =
-        xml &&
-        backup_writer_add_blob(backup->writer, "domain.xml.blob", text, strlen(text), error) &&
-        add_beside(backup, domain, xml, error);
+    GuestSpec *spec = xml &&
+                              backup_writer_add_blob(backup->writer, guest_saver_kvm.definition,
+                                                     text, strlen(text), error) &&
+                              add_beside(backup, domain, xml, error)
+                          ? kvm_spec_parse(text, error)
+                          : NULL;
     free(text);
-    if (!good)
-        return FALSE;
-    warn_of_omitted_disks(backup, xml);
-    *archives = name_archives(xml);
-    return TRUE;
+    for (const GuestDiskSpec *disk = spec ? spec->disks : NULL; disk; disk = disk->next)
+        if (disk->name && !disk->own && !disk->cdrom)
+            job_warn(backup->job, "disk %s is not in the backup: it is %s", disk->name,
+                     disk->readonly ? "read-only" : "a LUN that is passed through");
+    return spec;
 }
 
 /* ---- a running VM ---- */
@@ -279,23 +263,38 @@ static gboolean save_running(GuestBackup *backup, KvmDomain *domain, const json_
 
 /* ---- disks that nobody writes to ---- */
 
-static gboolean save_image(GuestBackup *backup, KvmConnection *connection, KvmXml *xml,
-                           const KvmXmlDisk *disk, const char *archive, GError **error)
+/* The path of a volume in one of libvirt's pools, or NULL. The caller frees it. */
+static char *find_in_pool(KvmConnection *connection, const GuestDiskSpec *disk)
+{
+    virStoragePoolPtr pool = virStoragePoolLookupByName(connection, disk->pool);
+    virStorageVolPtr volume = pool ? virStorageVolLookupByName(pool, disk->source) : NULL;
+    char *found = volume ? virStorageVolGetPath(volume) : NULL, *path = g_strdup(found);
+    free(found);
+    if (volume)
+        (void)virStorageVolFree(volume);
+    if (pool)
+        (void)virStoragePoolFree(pool);
+    return path;
+}
+
+static gboolean save_image(GuestBackup *backup, KvmConnection *connection,
+                           const GuestDiskSpec *disk, const char *archive, GError **error)
 {
     ImageServer images = {0};
     DiskStats stats;
-    g_auto(StorageAddress) address = {0};
-    kvm_disk_locate(connection, xml, disk, &address);
+    g_auto(StorageAddress) address = storage_address_copy(&disk->address);
+    if (disk->pool && !address.path)
+        address.path = find_in_pool(connection, disk);
     if (!address.path && !address.network)
         return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "this node does not find the disk %s",
-                         disk->target);
+                         disk->name);
     g_autoptr(BackupIndex) before = guest_backup_known(backup, archive);
     if (!image_server_start(&images, &address, disk->format ? disk->format : "raw", TRUE,
                             error))
         return FALSE;
     DiskServer server = {.socket = images.socket,
                          .name = "",
-                         .what = disk->target,
+                         .what = disk->name,
                          .chunk_size = backup->chunk_size,
                          .job = backup->job,
                          .from = 0,
@@ -317,16 +316,15 @@ static gboolean save_resting(GuestBackup *backup, KvmConnection *connection, Kvm
 {
     g_autoptr(KvmXml) xml = kvm_domain_xml(domain, VIR_DOMAIN_XML_INACTIVE, error);
     g_autoptr(KvmXml) live = xml && runs ? kvm_domain_xml(domain, 0, error) : NULL;
-    g_autoptr(GPtrArray) disks = xml ? kvm_xml_disks(xml) : NULL;
     if (!xml || (runs && !live) || !guest_backup_note(backup, json_object(), error))
         return FALSE;
-    for (guint i = 0; i < disks->len; i++) {
-        const KvmXmlDisk *disk = disks->pdata[i];
-        if (!disk->target || !kvm_disk_is_own(disk) ||
-            (live && !disk->seed && kvm_disk_find(live, disk->target)))
+    g_autoptr(GuestSpec) spec = kvm_spec_read(xml);
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        if (!disk->name || !disk->own ||
+            (live && !disk->seed && kvm_disk_find(live, disk->name)))
             continue;
-        if (!save_image(backup, connection, xml, disk,
-                        wire_get_string(archives, disk->target, ""), error))
+        if (!save_image(backup, connection, disk, wire_get_string(archives, disk->name, ""),
+                        error))
             return FALSE;
     }
     return TRUE;
@@ -385,9 +383,11 @@ static gboolean kvm_backup(const GuestSettings *settings, const char *native,
     g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
     g_autoptr(KvmDomain) domain =
         connection ? kvm_domain_find(connection, native, error) : NULL;
-    g_autoptr(json_t) archives = NULL;
-    if (!domain || !add_definition(backup, domain, &archives, error))
+    g_autoptr(GuestSpec) spec = domain ? add_definition(backup, domain, error) : NULL;
+    if (!spec)
         return FALSE;
+    g_autoptr(json_t) archives = name_archives(spec);
+    backup->definition = spec->definition;
     backup->info.disks = archives;
     if (virDomainIsActive(domain) != 1)
         return save_stopped(settings, native, backup, archives, error);
@@ -428,6 +428,5 @@ const GuestSaver guest_saver_kvm = {
     .thaw = kvm_thaw,
     .save = kvm_backup,
     .save_recover = kvm_backup_recover,
-    .restore = kvm_restore,
-    .restore_recover = kvm_restore_recover,
+    .restorer = &guest_restorer_kvm,
 };

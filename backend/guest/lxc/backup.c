@@ -1,4 +1,4 @@
-/* Saving a container's files, and bringing them back beside the old one.
+/* Backing up a container's files.
  *
  * Where its volumes are subvolumes of btrfs, one that runs is read from snapshots of them.
  * Else, and where a snapshot lacks nested subvolumes or mounts, it is read twice: first while
@@ -6,15 +6,13 @@
  * moment, and the pause is short: after half a minute the container goes on in any case.
  */
 #include "backend/guest/backup.h"
-#include "backend/backup/archive.h"
-#include "backend/guest/fields.h"
 #include "backend/guest/guard.h"
 #include "backend/guest/lxc/act.h"
 #include "backend/guest/lxc/config.h"
 #include "backend/guest/lxc/mounts.h"
-#include "backend/guest/lxc/move_check.h"
-#include "backend/proc/program.h"
+#include "backend/guest/restore.h"
 #include "backend/storage/copy.h"
+#include "backend/storage/handle.h"
 #include "backend/storage/subvolume.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
@@ -25,24 +23,10 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
-#define METADATA ".mpxar.didx"
-#define PAYLOAD  ".ppxar.didx"
-#define STAMPS   ".stamps.didx"
-
-enum { SUBVOLUME_INODE = 256, PASSES_MAX = 3, TOOL_SECONDS = 30, ZFS_MAGIC = 0x2fc12fc1 };
+enum { SUBVOLUME_INODE = 256, PASSES_MAX = 3 };
 static const gint64 PAUSE_MAX_US = 30000000;
-
-/* The file of the mount in that place of lxc_mounts_read(). */
-static char *file_name(guint place, const char *ending)
-{
-    return place ? g_strdup_printf("mp%u%s", place - 1, ending)
-                 : g_strconcat("root", ending, NULL);
-}
-
-/* ---- saving ---- */
 
 /* A volume, and how it was when it was read last: by the backup before, or by a first pass. */
 typedef struct {
@@ -71,6 +55,7 @@ typedef struct {
     LxcHandle *handle;
     GPtrArray *trees;
     json_t *limits; /* for BackupInfo */
+    const json_t *storages;
 } Saving;
 
 static gboolean open_tree_at(Tree *tree, const char *path, GError **error)
@@ -84,25 +69,9 @@ static gboolean open_tree_at(Tree *tree, const char *path, GError **error)
     return tree->directory >= 0;
 }
 
-/* The size limit of a volume that is a ZFS dataset or a btrfs subvolume; 0: it has none. */
-static gint64 read_limit(const Tree *tree)
-{
-    struct statfs system;
-    struct statx status;
-    g_autofree char *output = NULL;
-    const char *path = tree->mount->source;
-    const char *argv[] = {"zfs", "get", "-Hp", "-o", "value", "refquota", path, NULL};
-    if (fstatfs(tree->directory, &system) == 0 && system.f_type == ZFS_MAGIC &&
-        statx(tree->directory, "", AT_EMPTY_PATH, 0, &status) == 0 &&
-        status.stx_attributes & STATX_ATTR_MOUNT_ROOT &&
-        program_run(argv, TOOL_SECONDS, &output, NULL))
-        return g_ascii_strtoll(output, NULL, 10);
-    return (gint64)storage_tree_limit(path);
-}
-
 static BackupIndex *known_index(const GuestBackup *backup, guint place, const char *ending)
 {
-    g_autofree char *name = file_name(place, ending);
+    g_autofree char *name = guest_backup_tree_name(place, ending);
     return guest_backup_known(backup, name);
 }
 
@@ -119,16 +88,19 @@ static gboolean open_trees(Saving *saving, const GPtrArray *mounts, GError **err
         Tree *tree = g_new(Tree, 1);
         *tree = (Tree){mount, i, -1, .omitted = g_ptr_array_new_with_free_func(g_free)};
         g_ptr_array_add(saving->trees, tree);
-        if (!open_tree_at(tree, mount->source, error))
+        g_auto(StorageHandle) volume = {0};
+        if (!open_tree_at(tree, mount->source, error) ||
+            !storage_handle_at_tree(saving->storages, mount->source, &volume, error))
             return FALSE;
-        g_autofree char *name = file_name(i, "");
-        json_object_set_new(saving->limits, name, json_integer(read_limit(tree)));
+        g_autofree char *name = guest_backup_tree_name(i, "");
+        guint64 limit = volume.size ? volume.size : storage_tree_limit(mount->source);
+        json_object_set_new(saving->limits, name, json_integer((json_int_t)limit));
         tree->volume = archive_volume(tree->directory);
         Archive *old = &tree->archive;
         old->session = backup->before ? backup->before->session : NULL;
-        old->stamps = known_index(backup, i, STAMPS);
-        old->metadata = old->stamps ? known_index(backup, i, METADATA) : NULL;
-        old->payload = old->metadata ? known_index(backup, i, PAYLOAD) : NULL;
+        old->stamps = known_index(backup, i, GUEST_BACKUP_STAMPS);
+        old->metadata = old->stamps ? known_index(backup, i, GUEST_BACKUP_METADATA) : NULL;
+        old->payload = old->metadata ? known_index(backup, i, GUEST_BACKUP_PAYLOAD) : NULL;
     }
     return TRUE;
 }
@@ -366,7 +338,7 @@ static gboolean read_all(Saving *saving, GError **error)
 static gboolean add_index(const GuestBackup *backup, guint place, const char *ending,
                           const BackupIndex *index, GError **error)
 {
-    g_autofree char *name = file_name(place, ending);
+    g_autofree char *name = guest_backup_tree_name(place, ending);
     return backup_writer_add_index(backup->writer, name, index, error);
 }
 
@@ -381,9 +353,11 @@ static gboolean finish(const Saving *saving, GError **error)
         for (guint k = 0; k < tree->omitted->len; k++)
             job_warn(backup->job, "the backup lacks what is in %s/%s",
                      tree->place ? tree->mount->inside : "", (char *)tree->omitted->pdata[k]);
-        if (!add_index(backup, tree->place, METADATA, tree->archive.metadata, error) ||
-            !add_index(backup, tree->place, PAYLOAD, tree->archive.payload, error) ||
-            !add_index(backup, tree->place, STAMPS, tree->archive.stamps, error))
+        if (!add_index(backup, tree->place, GUEST_BACKUP_METADATA, tree->archive.metadata,
+                       error) ||
+            !add_index(backup, tree->place, GUEST_BACKUP_PAYLOAD, tree->archive.payload,
+                       error) ||
+            !add_index(backup, tree->place, GUEST_BACKUP_STAMPS, tree->archive.stamps, error))
             return FALSE;
     }
     return guest_backup_finish(backup, error);
@@ -423,7 +397,7 @@ static gboolean lxc_backup(const GuestSettings *settings, const char *native,
     g_autoptr(GPtrArray) mounts = lxc_mounts_read(config);
     g_autoptr(GPtrArray) trees = g_ptr_array_new_with_free_func(tree_free);
     g_autoptr(json_t) limits = json_object();
-    Saving saving = {backup, handle, trees, limits};
+    Saving saving = {backup, handle, trees, limits, settings->storages};
     if (!lxc_mounts_find(mounts, "/"))
         return wire_fail(
             error, WIRE_ERROR_UNAVAILABLE,
@@ -431,7 +405,8 @@ static gboolean lxc_backup(const GuestSettings *settings, const char *native,
     g_autofree char *uuid = lxc_config_uuid(config);
     backup->info.uuid = uuid;
     backup->info.limits = limits;
-    gboolean good = backup_writer_add_blob(backup->writer, "lxc.conf.blob", config,
+    backup->definition = config;
+    gboolean good = backup_writer_add_blob(backup->writer, guest_saver_lxc.definition, config,
                                            strlen(config), error) &&
                     open_trees(&saving, mounts, error) && read_all(&saving, error) &&
                     finish(&saving, error);
@@ -457,246 +432,9 @@ static gboolean lxc_backup_recover(const GuestSettings *settings, const char *na
     return TRUE;
 }
 
-/* ---- bringing it back ---- */
-
-/* It gets other MACs; one that takes another's place has that one's (present: its
- * configuration, or NULL). Fixed addresses stay, which is said. */
-static void choose_addresses(const GuestRestore *restore, GString *config, const char *present)
-{
-    if (restore->same_macs && !present)
-        return;
-    for (guint i = 0; i < GUEST_CARDS_MAX; i++) {
-        g_autofree char *key = g_strdup_printf("lxc.net.%u.hwaddr", i);
-        g_autofree char *saved = lxc_config_find(config->str, key), *fresh = guest_mac_new();
-        g_autofree char *own = present ? lxc_config_find(present, key) : NULL;
-        g_autofree char *changed =
-            saved ? lxc_config_set(config->str, key, own ? own : fresh) : NULL;
-        if (changed)
-            g_string_assign(config, changed);
-    }
-    if (!present && g_regex_match_simple("address.*/[0-9]", config->str, 0, 0))
-        json_array_append_new(
-            restore->remarks,
-            json_string(
-                "it has the same fixed addresses as the old one: change them before both run"));
-}
-
-static BackupIndex *load_index(const GuestRestore *restore, guint place, const char *ending,
-                               GError **error)
-{
-    g_autofree char *name = file_name(place, ending);
-    return backup_reader_index(restore->backup, name, error);
-}
-
-static gboolean unpack(const GuestRestore *restore, guint place, const char *files,
-                       GError **error)
-{
-    g_autoptr(BackupIndex) metadata = load_index(restore, place, METADATA, error);
-    g_autoptr(BackupIndex) payload =
-        metadata ? load_index(restore, place, PAYLOAD, error) : NULL;
-    if (!payload)
-        return FALSE;
-    g_autoptr(ChunkReader) first = chunk_reader_new(restore->backup->session, metadata);
-    g_autoptr(ChunkReader) second = chunk_reader_new(restore->backup->session, payload);
-    g_autoptr(ArchiveReader) reader = archive_reader_new(first, second);
-    int directory = open(files, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    gboolean good = archive_unpack(reader, directory, restore->salvage, restore->job, error);
-    if (good && syncfs(directory) != 0) {
-        wire_error_set(error, WIRE_ERROR_STORAGE, "%s can't be brought to the disk: %s", files,
-                       g_strerror(errno));
-        good = FALSE;
-    }
-    (void)close(directory);
-    return good;
-}
-
-/* After its files are there: they may take more space than they did, without compression or
- * shared extents. */
-static void restore_limit(const GuestRestore *restore, guint place, const LxcMount *mount)
-{
-    g_autofree char *name = file_name(place, "");
-    g_autoptr(GError) failure = NULL;
-    gint64 limit = wire_get_integer(backup_info(restore->backup->manifest).limits, name, 0);
-    if (limit <= 0 || restore->resize(restore, STORAGE_TREE, (guint64)limit, &failure))
-        return;
-    g_autofree char *size = g_format_size_full((guint64)limit, G_FORMAT_SIZE_IEC_UNITS);
-    job_warn(restore->job, "volume %s has lost its size limit of %s: %s", mount->inside, size,
-             failure->message);
-}
-
-/* newuidmap lets root map only the ids that a file of the node gives to it. */
-static void grant_range(const GuestRestore *restore, gboolean users, guint64 first,
-                        guint64 count)
-{
-    const char *path = users ? "/etc/subuid" : "/etc/subgid";
-    g_autofree char *given = NULL;
-    g_autoptr(GError) failure = NULL;
-    if (g_file_get_contents(path, &given, NULL, NULL) && lxc_subids_hold(given, first, count))
-        return;
-    g_autofree char *range =
-        g_strdup_printf("%" G_GUINT64_FORMAT "-%" G_GUINT64_FORMAT, first, first + count - 1);
-    const char *argv[] = {"usermod", users ? "--add-subuids" : "--add-subgids", range, "root",
-                          NULL};
-    if (program_run(argv, TOOL_SECONDS, NULL, &failure))
-        job_warn(
-            restore->job,
-            "the container needs the ids %s, which %s now gives to root: check that it gives "
-            "them to no other user",
-            range, path);
-    else
-        job_warn(restore->job,
-                 "the container can't start before %s gives the ids %s to root: %s", path,
-                 range, failure->message);
-}
-
-/* A line is "u 0 100000 65536": kind, first id inside, first id outside, how many. */
-static void grant_ids(const GuestRestore *restore, const char *config)
-{
-    g_auto(GStrv) maps = lxc_config_all(config, "lxc.idmap");
-    for (char **map = maps; *map; map++) {
-        g_auto(GStrv) fields = g_regex_split_simple("[ \t]+", *map, G_REGEX_RAW, 0);
-        guint64 first, count;
-        if (g_strv_length(fields) == 4 &&
-            g_ascii_string_to_unsigned(fields[2], 10, 1, G_MAXUINT32, &first, NULL) &&
-            g_ascii_string_to_unsigned(fields[3], 10, 1, G_MAXUINT32, &count, NULL))
-            grant_range(restore, *fields[0] == 'u', first, count);
-    }
-}
-
-/* Who the container's root is on the node. */
-static unsigned root_user(const char *config)
-{
-    g_auto(GStrv) maps = lxc_config_all(config, "lxc.idmap");
-    for (char **map = maps; *map; map++)
-        if (g_str_has_prefix(*map, "u 0 "))
-            return (unsigned)g_ascii_strtoull(*map + strlen("u 0 "), NULL, 10);
-    return 0;
-}
-
-/* Hooks, scripts, and included files that may have some; but not those that come with LXC. */
-static gboolean check_programs(const GuestRestore *restore, const char *config, GError **error)
-{
-    static const char program[] = "^\\s*lxc\\.(hook|include|net\\S*script)";
-    static const char shipped[] = "^[^=]*=\\s*/usr/share/lxc(fs)?(/\\w[\\w.-]*)+/?\\s*$";
-    g_autofree char *valid = g_utf8_make_valid(config, -1);
-    g_auto(GStrv) lines = g_strsplit_set(valid, "\r\n", -1);
-    for (char **line = lines; *line; line++)
-        if (g_regex_match_simple(program, *line, 0, 0) &&
-            !g_regex_match_simple(shipped, *line, 0, 0))
-            return guest_restore_permits(restore, *line, error);
-    return TRUE;
-}
-
-/* Fills new volumes; the configuration that names them. */
-static GString *restore_files(const GuestRestore *restore, const char *present, GError **error)
-{
-    g_autoptr(GBytes) blob = backup_reader_blob(restore->backup, "lxc.conf.blob", error);
-    if (!blob)
-        return NULL;
-    g_autofree char *text = g_strndup(g_bytes_get_data(blob, NULL), g_bytes_get_size(blob));
-    if (!check_programs(restore, text, error))
-        return NULL;
-    g_autoptr(GString) config = g_string_new(text);
-    g_autoptr(GPtrArray) mounts = lxc_mounts_read(config->str);
-    const StorageWish wish = {
-        .format = STORAGE_TREE, .uid = root_user(config->str), .gid = root_user(config->str)};
-    for (guint i = 0; i < mounts->len; i++) {
-        const LxcMount *mount = mounts->pdata[i];
-        g_auto(StorageAddress) address = {0};
-        if (!mount->own) {
-            job_log(restore->job, "%s is the node's directory %s, which no backup has",
-                    mount->inside, mount->source);
-            continue;
-        }
-        if (!restore->make(restore, GUEST_VOLUME_ROOT, mount->source, wish, &address, error) ||
-            !unpack(restore, i, address.path, error))
-            return NULL;
-        restore_limit(restore, i, mount);
-        lxc_mounts_move(config, mount, address.path);
-    }
-    grant_ids(restore, config->str);
-    choose_addresses(restore, config, present);
-    const char *old = backup_info(restore->backup->manifest).native;
-    g_autofree char *moved =
-        lxc_config_move(config->str, old && *old ? old : restore->native, restore->native);
-    return g_string_new(moved);
-}
-
-/* lxc_config_create() gives a fresh one, under which retention would take it for another guest.
- */
-static void restore_uuid(const GuestRestore *restore)
-{
-    g_autoptr(GError) failure = NULL;
-    g_autofree char *path = g_path_get_dirname(restore->native);
-    int directory = lxc_directory_open(path, restore->name, &failure);
-    g_autofree char *fresh = directory < 0 ? NULL : lxc_config_read(directory, &failure);
-    g_autofree char *own = fresh ? lxc_config_set_uuid(fresh, restore->uuid) : NULL;
-    if (!own || !lxc_config_write(directory, fresh, own, &failure))
-        job_warn(restore->job, "the container has a new UUID: %s", failure->message);
-    if (directory >= 0)
-        (void)close(directory);
-}
-
-static gboolean restore_beside(const GuestRestore *restore, GError **error)
-{
-    if (!lxc_name_valid(restore->name) || (rmdir(restore->native) < 0 && errno != ENOENT))
-        return wire_fail_field(error, WIRE_ERROR_CONFLICT, "name",
-                               "%s can't be a new container: choose another name",
-                               restore->native);
-    g_autoptr(GString) config = restore_files(restore, NULL, error);
-    /* It would come up beside the old one, with that one's address. */
-    g_autofree char *text = config ? lxc_config_drop(config->str, "lxc.start.auto", "1") : NULL;
-    if (!text || !lxc_config_create(restore->native, text, error))
-        return FALSE;
-    if (restore->uuid)
-        restore_uuid(restore);
-    return TRUE;
-}
-
-/* Its configuration names the new files from one moment to the next, and the old ones stay. */
-static gboolean restore_over(const GuestSettings *settings, const GuestRestore *restore,
-                             GError **error)
-{
-    g_autofree char *before = NULL, *path = g_path_get_dirname(restore->native);
-    g_autoptr(LxcHandle) handle = open_container(settings, restore->native, &before, error);
-    g_autoptr(GPtrArray) snapshots = lxc_snapshot_names(restore->native);
-    if (!handle)
-        return FALSE;
-    if (g_strcmp0(handle->state(handle), "STOPPED") != 0 || snapshots->len > 0)
-        return wire_fail(
-            error, WIRE_ERROR_STATE,
-            snapshots->len > 0
-                ? "container '%s' has snapshots, which belong to its files as they are: "
-                  "delete them first, or restore the backup as a new container"
-                : "container '%s' is not off: shut it down first",
-            restore->name);
-    g_autoptr(GString) config = restore_files(restore, before, error);
-    int directory = config ? lxc_directory_open(path, restore->name, error) : -1;
-    if (directory < 0)
-        return FALSE;
-    gboolean good = lxc_config_write(directory, before, config->str, error);
-    (void)close(directory);
-    g_autoptr(GPtrArray) old = lxc_mounts_read(before);
-    for (guint i = 0; good && i < old->len; i++) {
-        const LxcMount *mount = old->pdata[i];
-        if (mount->own)
-            job_log(restore->job,
-                    "the old files stay in %s, unused: remove them when you are sure",
-                    mount->source);
-    }
-    return good;
-}
-
-static gboolean lxc_restore(const GuestSettings *settings, const GuestRestore *restore,
-                            GError **error)
-{
-    return restore->over ? restore_over(settings, restore, error)
-                         : restore_beside(restore, error);
-}
-
 const GuestSaver guest_saver_lxc = {
     .definition = "lxc.conf.blob",
     .save = lxc_backup,
     .save_recover = lxc_backup_recover,
-    .restore = lxc_restore,
+    .restorer = &guest_restorer_lxc,
 };

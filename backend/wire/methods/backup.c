@@ -11,7 +11,7 @@
     {                                                                                          \
         "backup", WIRE_TYPE_STRING, true, 1, 512,                                              \
             .label = "Backup", .names = WIRE_NAMES_BACKUP,                                     \
-            .help = "the backup, e.g. vm/100/2026-12-17T20:00:00Z"                             \
+            .help = "the backup, e.g. vm/100/2026-12-17T20:00:00Z, or a vzdump archive's name" \
     }
 
 #define NAMESPACE                                                                              \
@@ -218,6 +218,13 @@ static const WireParameter restore_settings_parameters[] = {
     NAMESPACE,
     END_OF_PARAMETERS};
 
+static const WireParameter export_parameters[] = {
+    BACKUP,
+    {"to", WIRE_TYPE_STRING, true, 1, 1024, .label = "To", .names = WIRE_NAMES_STORAGE,
+     .help = "a storage, whose dump/ gets the archive; or, for root, a directory of the node"},
+    STORAGE,
+    END_OF_PARAMETERS};
+
 static const WireParameter thaw_parameters[] = {
     {"of", WIRE_TYPE_STRING, true, 1, 256, .names = WIRE_NAMES_GUEST, .help = "the VM"},
     END_OF_PARAMETERS};
@@ -277,6 +284,8 @@ const WireMethod wire_methods_backup[] = {
                  VERB("restore", "Restoring", "restored")),
     TASK_COMMAND("backup.restore_all", ADMIN, restore_all_parameters,
                  "restores each guest that the cluster lacks from its newest backup"),
+    TASK_COMMAND("backup.export", ADMIN, export_parameters,
+                 "writes a backup as a vzdump archive, the form that Proxmox VE restores"),
     CHANGE("backup.restore_settings", ADMIN, restore_settings_parameters,
            "adds the storages, jobs, roles and other settings that a backup has and the "
            "cluster lacks",

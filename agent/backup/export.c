@@ -1,0 +1,75 @@
+/* The task backup.export. */
+#include "agent/backup/place.h"
+#include "agent/backup/tasks.h"
+#include "backend/backup/name.h"
+#include "backend/import/backup.h"
+#include "backend/import/vzdump.h"
+#include "backend/wire/error.h"
+
+#include <errno.h>
+#include <unistd.h>
+
+#define EXPORT_JOURNAL(X) X(STRING, archive)
+WIRE_STRUCT(ExportJournal, export_journal, EXPORT_JOURNAL)
+
+/* An administrator is not everybody on the node. */
+static char *find_directory(const TaskRequest *request, const char *to, GError **error)
+{
+    if (*to != '/')
+        return backup_place_dumps(backup_task_storages(request), to, error);
+    if (request->uid != 0)
+        return wire_fail_field_null(
+            error, WIRE_ERROR_NOT_ALLOWED, "to",
+            "only root may export to a directory of the node: name a storage");
+    return g_strdup(to);
+}
+
+static gboolean run(const TaskRequest *request, const Job *job, json_t **result, GError **error)
+{
+    BackupExportParams params = backup_export_params(request->params);
+    g_autofree char *group = NULL;
+    gint64 time;
+    if (!backup_name_split(params.backup, &group, &time, error))
+        return FALSE;
+    g_autoptr(BackupStore) store =
+        backup_place_open(backup_task_storages(request), params.storage, params.backup, error);
+    g_autoptr(GuestSource) source =
+        store ? backup_source_open(store, params.backup, job, error) : NULL;
+    g_autofree char *directory = source ? find_directory(request, params.to, error) : NULL;
+    if (!directory)
+        return FALSE;
+    g_autofree char *name = vzdump_name(group, time),
+                    *path = g_build_filename(directory, name, NULL);
+    g_autoptr(json_t) journal = export_journal_json(&(ExportJournal){.archive = path});
+    if (!job_note(job, journal, error))
+        return FALSE;
+    gboolean good = vzdump_export(source, path, job, error);
+    if (!job_note(job, NULL, good ? error : NULL) || !good)
+        return FALSE;
+    *result = json_pack("{s:s,s:o,s:[o]}", "backup", name, "path", wire_string(path), "remarks",
+                        json_sprintf("%s is written to %s", params.backup, path));
+    return TRUE;
+}
+
+static gboolean recover(const TaskRequest *request, const json_t *note, const Job *job,
+                        char **outcome, GError **error)
+{
+    const ExportJournal journal = export_journal(note);
+    g_autofree char *part = g_strconcat(WIRE_OR(journal, archive, "/"), ".part", NULL);
+    if (unlink(part) != 0 && errno != ENOENT)
+        return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be removed: %s", part,
+                         g_strerror(errno));
+    *outcome = g_strdup(journal.archive && access(journal.archive, F_OK) == 0
+                            ? "the archive is whole"
+                            : "nothing of the archive is left");
+    return TRUE;
+}
+
+const TaskKind backup_export_task_kinds[] = {
+    {.method = "backup.export",
+     .lane = TASK_LANE_BULK,
+     .check = backup_task_check_storage,
+     .run = run,
+     .recover = recover},
+    {.method = NULL},
+};

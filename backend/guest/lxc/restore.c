@@ -1,0 +1,195 @@
+/* The end of a container's restore (guest/restore.h): its configuration, which names the new
+ * volumes from one moment to the next. */
+#include "backend/guest/restore.h"
+
+#include "backend/guest/lxc/act.h"
+#include "backend/guest/lxc/config.h"
+#include "backend/guest/lxc/move_check.h"
+#include "backend/guest/lxc/spec.h"
+#include "backend/proc/program.h"
+#include "backend/wire/error.h"
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { TOOL_SECONDS = 30 };
+
+/* ---- users ---- */
+
+/* newuidmap lets root map only the ids that a file of the node gives to it. */
+static void grant_range(const Job *job, gboolean users, guint64 first, guint64 count)
+{
+    const char *path = users ? "/etc/subuid" : "/etc/subgid";
+    g_autofree char *given = NULL;
+    g_autoptr(GError) failure = NULL;
+    if (g_file_get_contents(path, &given, NULL, NULL) && lxc_subids_hold(given, first, count))
+        return;
+    g_autofree char *range =
+        g_strdup_printf("%" G_GUINT64_FORMAT "-%" G_GUINT64_FORMAT, first, first + count - 1);
+    const char *argv[] = {"usermod", users ? "--add-subuids" : "--add-subgids", range, "root",
+                          NULL};
+    if (program_run(argv, TOOL_SECONDS, NULL, &failure))
+        job_warn(
+            job,
+            "the container needs the ids %s, which %s now gives to root: check that it gives "
+            "them to no other user",
+            range, path);
+    else
+        job_warn(job, "the container can't start before %s gives the ids %s to root: %s", path,
+                 range, failure->message);
+}
+
+typedef struct {
+    gboolean users;
+    guint64 inside, first, count;
+} IdMap;
+
+/* A line is "u 0 100000 65536": kind, first id inside, first id outside, how many. */
+static gboolean read_map(const char *line, IdMap *map)
+{
+    g_auto(GStrv) fields = g_regex_split_simple("[ \t]+", line, G_REGEX_RAW, 0);
+    map->users = *line == 'u';
+    return g_strv_length(fields) == 4 &&
+           g_ascii_string_to_unsigned(fields[1], 10, 0, G_MAXUINT32, &map->inside, NULL) &&
+           g_ascii_string_to_unsigned(fields[2], 10, 1, G_MAXUINT32, &map->first, NULL) &&
+           g_ascii_string_to_unsigned(fields[3], 10, 1, G_MAXUINT32, &map->count, NULL);
+}
+
+static void grant_ids(const Job *job, const char *config)
+{
+    g_auto(GStrv) lines = lxc_config_all(config, "lxc.idmap");
+    IdMap map;
+    for (char **line = lines; *line; line++)
+        if (read_map(*line, &map))
+            grant_range(job, map.users, map.first, map.count);
+}
+
+static void id_range(const char *config, guint32 *first, guint32 *count)
+{
+    g_auto(GStrv) lines = lxc_config_all(config, "lxc.idmap");
+    IdMap map;
+    for (char **line = lines; *line; line++)
+        if (read_map(*line, &map) && map.users && map.inside == 0) {
+            *first = (guint32)map.first;
+            *count = (guint32)map.count;
+        }
+}
+
+/* ---- the configuration ---- */
+
+/* Hooks, scripts, and included files that may have some; but not those that come with LXC. */
+static char *find_privilege(const char *config)
+{
+    static const char program[] = "^\\s*lxc\\.(hook|include|net\\S*script)";
+    static const char shipped[] = "^[^=]*=\\s*/usr/share/lxc(fs)?(/\\w[\\w.-]*)+/?\\s*$";
+    g_autofree char *valid = g_utf8_make_valid(config, -1);
+    g_auto(GStrv) lines = g_strsplit_set(valid, "\r\n", -1);
+    for (char **line = lines; *line; line++)
+        if (g_regex_match_simple(program, *line, 0, 0) &&
+            !g_regex_match_simple(shipped, *line, 0, 0))
+            return g_strdup(*line);
+    return NULL;
+}
+
+static gboolean check(const GuestRestore *restore, GuestSpec **present, GError **error)
+{
+    if (!restore->over)
+        return (lxc_name_valid(restore->name) &&
+                (rmdir(restore->native) == 0 || errno == ENOENT)) ||
+               wire_fail_field(error, WIRE_ERROR_CONFLICT, "name",
+                               "%s can't be a new container: choose another name",
+                               restore->native);
+    g_autofree char *path = g_path_get_dirname(restore->native);
+    g_autoptr(LxcHandle) handle = lxc_handle_open(path, restore->name, error);
+    g_autoptr(GPtrArray) snapshots = lxc_snapshot_names(restore->native);
+    if (!handle)
+        return FALSE;
+    if (snapshots->len > 0)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "container '%s' has snapshots, which belong to its files as they are: "
+                         "delete them first, or restore the backup as a new container",
+                         restore->name);
+    if (g_strcmp0(handle->state(handle), "STOPPED") != 0)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "container '%s' is not off: shut it down first", restore->name);
+    g_autofree char *config =
+        guest_driver_lxc.definition(restore->settings, restore->native, TRUE, error);
+    return config && (*present = lxc_spec_read(config));
+}
+
+/* Else it would share a volume with the original. */
+static gboolean check_volumes(const char *config, const GuestSpec *spec, GError **error)
+{
+    g_autoptr(GuestSpec) written = lxc_spec_read(config);
+    for (const GuestDiskSpec *disk = written->disks; disk; disk = disk->next)
+        if (disk->own &&
+            (guest_spec_disk(written, disk->path) != disk ||
+             g_strcmp0(disk->source, guest_spec_disk(spec, disk->path)->source) != 0))
+            return wire_fail(error, WIRE_ERROR_STATE,
+                             "the container can't be restored: its configuration mounts more "
+                             "than one directory at %s",
+                             disk->path);
+    return TRUE;
+}
+
+/* before: what the file must still be. */
+static gboolean replace_config(const GuestRestore *restore, const char *before,
+                               const char *text, GError **error)
+{
+    g_autofree char *path = g_path_get_dirname(restore->native);
+    int directory = lxc_directory_open(path, restore->name, error);
+    gboolean good = directory >= 0 && lxc_config_write(directory, before, text, error);
+    if (directory >= 0)
+        (void)close(directory);
+    return good;
+}
+
+/* lxc_config_create() gives a fresh one, under which retention would take it for another guest.
+ */
+static void restore_uuid(const GuestRestore *restore)
+{
+    g_autoptr(GError) failure = NULL;
+    g_autofree char *fresh =
+        guest_driver_lxc.definition(restore->settings, restore->native, TRUE, &failure);
+    g_autofree char *own = fresh ? lxc_config_set_uuid(fresh, restore->uuid) : NULL;
+    if (!own || !replace_config(restore, fresh, own, &failure))
+        job_warn(restore->job, "the container has a new UUID: %s", failure->message);
+}
+
+static gboolean define(const GuestRestore *restore, const GuestSpec *saved, GuestSpec *spec,
+                       const GuestSpec *present, GError **error)
+{
+    const char *was = restore->source->native;
+    g_autoptr(GString) config = g_string_new(saved->definition);
+    lxc_spec_write(config, saved, spec);
+    if (!check_volumes(config->str, spec, error))
+        return FALSE;
+    grant_ids(restore->job, config->str);
+    g_autofree char *text =
+        lxc_config_move(config->str, was && *was ? was : restore->native, restore->native);
+    if (present) {
+        g_autofree char *own =
+            present->uuid && !spec->uuid ? lxc_config_set_uuid(text, present->uuid) : NULL;
+        return replace_config(restore, present->definition, own ? own : text, error);
+    }
+    if (!restore->same_macs && g_regex_match_simple("address.*/[0-9]", text, 0, 0))
+        json_array_append_new(
+            restore->remarks,
+            json_string(
+                "it has the same fixed addresses as the old one: change them before both run"));
+    /* It would come up beside the old one, with that one's address. */
+    g_autofree char *manual = lxc_config_drop(text, "lxc.start.auto", "1");
+    if (!lxc_config_create(restore->native, manual, error))
+        return FALSE;
+    if (restore->uuid)
+        restore_uuid(restore);
+    return TRUE;
+}
+
+const GuestRestorer guest_restorer_lxc = {
+    .check = check,
+    .find_privilege = find_privilege,
+    .id_range = id_range,
+    .define = define,
+};

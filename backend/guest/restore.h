@@ -1,0 +1,60 @@
+/* guest/restore - a guest from a source (source.h), the same way for every driver, source and
+ * kind of storage.
+ *
+ * The source's definition, or one that the driver writes for its spec, is checked. The disks go
+ * into new volumes. Then the driver writes the definition, last, with these volumes and the
+ * guest's new identity. In the place of an old guest it has that one's identity, and the old
+ * disks stay as they are, used by nobody: who has restored the wrong backup can go back.
+ *
+ * It runs in a process of its own and may be killed at any moment: the journal leads back.
+ */
+#pragma once
+
+#include "backend/guest/driver.h"
+#include "backend/guest/source.h"
+
+typedef struct GuestRestore {
+    const GuestSettings *settings;
+    GuestSource *source;
+    const char *native, *name; /* of the restored guest */
+    const char *uuid;          /* of a new container; NULL: a fresh one */
+    gboolean over;             /* that guest is there, and must be off */
+    /* A VM's disks by their names; none: all. A new VM has no others, and an old one keeps them
+     * and its definition. */
+    WireStrings disks;
+    gboolean same_macs; /* a new guest keeps the MAC addresses of the source */
+    gboolean trusted;   /* its definition may name programs that the node runs */
+    gboolean salvage;   /* go on past damaged data */
+    /* Makes an empty volume for the disk, which the caller removes again unless a definition
+     * comes to name it. */
+    gboolean (*make)(const struct GuestRestore *restore, const GuestDiskSpec *disk,
+                     VolumeSpec volume, StorageAddress *address, GError **error);
+    gpointer user;
+    json_t *journal; /* the task's; the driver may add to it */
+    json_t *remarks; /* sentences for the person; the driver may add some */
+    const Job *job;
+} GuestRestore;
+
+gboolean guest_restore(const GuestRestore *restore, GError **error);
+
+/* Whether only some disks of a guest that is there are replaced. */
+gboolean guest_restore_is_partial(const GuestRestore *restore);
+
+/* A driver's part: GuestSaver.restorer. */
+typedef struct GuestRestorer {
+    /* Whether the guest can be made, or replaced; then *present is the spec that it has. */
+    gboolean (*check)(const GuestRestore *restore, GuestSpec **present, GError **error);
+    /* What in a definition has the node run a program as root or gives the guest what is the
+     * node's, or NULL. The caller frees it. */
+    char *(*find_privilege)(const char *definition);
+    /* As GuestSourceRead has them. NULL: no files of a guest are seen here. */
+    void (*id_range)(const char *definition, guint32 *first, guint32 *count);
+    /* Writes saved->definition, changed by what differs in spec. present may be NULL. */
+    gboolean (*define)(const GuestRestore *restore, const GuestSpec *saved, GuestSpec *spec,
+                       const GuestSpec *present, GError **error);
+    /* Finishes or removes what define() had made besides the definition. May be NULL. */
+    gboolean (*recover)(const GuestSettings *settings, const json_t *journal, const Job *job,
+                        GError **error);
+} GuestRestorer;
+
+extern const GuestRestorer guest_restorer_kvm, guest_restorer_lxc;

@@ -1,0 +1,26 @@
+/* import/backup - a backup in a store (backup/store.h) as a source of its guest: one that
+ * Gantry has made, by its native definition, or one that Proxmox VE has, by its configuration.
+ */
+#pragma once
+
+#include "backend/guest/backup.h"
+#include "backend/guest/source.h"
+
+/* The store and the job must outlive the source. It reads no index, so it does not wait for a
+ * clean-up. WIRE_ERROR_NOT_FOUND, WIRE_ERROR_PARSE. */
+GuestSource *backup_source_open(BackupStore *store, const char *name, const Job *job,
+                                GError **error);
+
+/* For whoever reads such a source in another way. The indexes are the caller's. */
+const BackupReader *backup_source_reader(const GuestSource *source);
+BackupIndex *backup_source_image(const GuestSource *source, const GuestDiskSpec *disk,
+                                 GError **error);
+gboolean backup_source_tree(const GuestSource *source, const GuestDiskSpec *disk,
+                            Archive *archive, GError **error);
+/* Sets its nvram and tpm. */
+gboolean backup_source_read_state(GuestSource *source, GError **error);
+
+/* Adds qemu-server.conf or pct.conf to a backup that has all its other files, so that Proxmox
+ * VE finds the guest in it. document: its tags and notes. */
+gboolean backup_add_proxmox_config(const GuestBackup *backup, GuestKind kind,
+                                   const json_t *document, GError **error);

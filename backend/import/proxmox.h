@@ -1,0 +1,44 @@
+/* import/proxmox - a guest as Proxmox VE keeps it in a backup, whatever holds the bytes: its
+ * configuration, and for a VM drives that are named after the keys of its disks.
+ *
+ *   scsi0: local-lvm:vm-100-disk-0,size=10G
+ *   #qmdump#map:scsi0:drive-scsi0:local-lvm:raw:
+ *
+ * The UEFI variables and the TPM's state are drives too. A container's mount points are in the
+ * one tree of its files. Pure.
+ */
+#pragma once
+
+#include "backend/guest/source.h"
+
+#define PROXMOX_EFI_DRIVE "drive-efidisk0"
+#define PROXMOX_TPM_DRIVE "drive-tpmstate0-backup"
+#define PROXMOX_TREE      "root"      /* the content of each disk of a container */
+#define PROXMOX_STATE_MAX (16u << 20) /* bytes of those two drives that are looked at */
+
+/* "qemu-server.conf" or "pct.conf" */
+const char *proxmox_config_name(GuestKind kind);
+
+typedef struct {
+    const char *name; /* drive-scsi0 */
+    guint64 size;
+} ProxmoxDrive;
+
+/* Gives the source its spec, and the drives as contents; what has no counterpart here becomes
+ * warnings. group: vm/100. WIRE_ERROR_PARSE when a drive or the root file system is missing. */
+gboolean proxmox_source_fill(GuestSource *source, GuestKind kind, const char *group,
+                             const char *config, gboolean has_firewall,
+                             const ProxmoxDrive *drives, guint count, GError **error);
+/* Gives it the nvram or the tpm that one of those two drives has, or a warning. */
+void proxmox_source_set_state(GuestSource *source, const char *drive, const guint8 *data,
+                              size_t length);
+
+/* The way back: whether UEFI variables can be that drive as they are, and the drive for a TPM's
+ * state. */
+gboolean proxmox_is_efi_drive(GBytes *nvram);
+GBytes *proxmox_tpm_drive(GBytes *state);
+/* The configuration of the guest of a source, for a backup of that group. The names of its
+ * contents are those of a VM's drives. efi, tpm: bytes of those drives; 0: there is none. The
+ * caller frees it. */
+char *proxmox_source_config(const GuestSource *source, const char *group, guint64 efi,
+                            guint64 tpm);

@@ -1,0 +1,106 @@
+#include "backend/import/tar.h"
+
+#include "backend/import/child.h"
+#include "backend/wire/error.h"
+#include "backend/wire/io.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#define ROOT "/volumes" /* in the cell */
+
+enum { BLOCK = 512, NAME_SIZE = 100, SIZE_AT = 124, SIZE_SIZE = 12, TYPE_AT = 156 };
+enum { PIECE = 1 << 20, END_MARK = 2 * BLOCK };
+
+/* Extended headers are members like any other here, and are passed over. */
+char *tar_find_file(const guint8 *head, size_t length, const char *name)
+{
+    for (size_t at = 0; at + BLOCK <= length;) {
+        const char *member = (const char *)head + at;
+        g_autofree char *digits = g_strndup(member + SIZE_AT, SIZE_SIZE);
+        guint64 size;
+        at += BLOCK;
+        if (!g_ascii_string_to_unsigned(g_strstrip(digits), 8, 0, length - at, &size, NULL))
+            return NULL;
+        if (strncmp(member, name, NAME_SIZE) == 0 &&
+            (member[TYPE_AT] == '0' || !member[TYPE_AT]))
+            return g_strndup(member + BLOCK, size);
+        at += (size + BLOCK - 1) / BLOCK * BLOCK;
+    }
+    return NULL;
+}
+
+static GStrv command(const TarVolume *volumes, guint count, guint32 first_id, guint32 id_count)
+{
+    g_autoptr(GStrvBuilder) argv = g_strv_builder_new();
+    g_autofree char *map = g_strdup_printf("b:0:%u:%u", first_id, id_count);
+    if (first_id)
+        g_strv_builder_add_many(argv, "lxc-usernsexec", "-m", map, "--", NULL);
+    g_strv_builder_add_many(argv, "bwrap", "--die-with-parent", "--unshare-ipc",
+                            "--unshare-net", "--unshare-pid", "--ro-bind", "/usr", "/usr",
+                            "--symlink", "usr/lib", "/lib", "--symlink", "usr/lib64", "/lib64",
+                            NULL);
+    for (guint i = 0; i < count; i++) {
+        g_autofree char *inside = g_strconcat(ROOT, volumes[i].path, NULL);
+        g_strv_builder_add_many(argv, "--bind", volumes[i].directory, inside, NULL);
+    }
+    /* The attributes are those that vzdump saves. LXC fills /dev itself. Without --ignore-zeros
+     * a damaged block could pass for the archive's end. */
+    g_strv_builder_add_many(
+        argv, "--remount-ro", "/", "--chdir", ROOT, "/usr/bin/tar", "--extract", "--file=-",
+        "--ignore-zeros", "--blocking-factor=256", "--numeric-owner", "--same-owner",
+        "--preserve-permissions", "--delay-directory-restore", "--acls", "--xattrs",
+        "--xattrs-include=user.*", "--xattrs-include=security.capability",
+        "--warning=no-timestamp", "--warning=no-unknown-keyword", "--anchored",
+        "--exclude=./dev/*", "--exclude=" TAR_CONFIG, "--exclude=" TAR_FIREWALL, NULL);
+    return g_strv_builder_end(argv);
+}
+
+/* Until the archive ends or tar does. *whole: it ended with its mark, which tar does not miss.
+ */
+static gboolean feed(ImportInput *input, int tar, const Job *job, gboolean *whole,
+                     GError **error)
+{
+    g_autofree guint8 *piece = g_malloc(PIECE);
+    size_t zeros = 0;
+    for (gssize got = PIECE; got == PIECE;) {
+        job_progress(job, 0.98 * import_input_percent(input), "restoring files");
+        if (!job_continue(job, error) ||
+            (got = import_input_read(input, piece, PIECE, error)) < 0)
+            return FALSE;
+        size_t length = (size_t)got, last = length;
+        while (last > 0 && length - last < END_MARK && piece[last - 1] == 0)
+            last--;
+        zeros = length - last + (last ? 0 : zeros);
+        if (!io_send_all(tar, piece, length))
+            return TRUE;
+    }
+    *whole = zeros >= END_MARK;
+    return TRUE;
+}
+
+gboolean tar_unpack(ImportInput *input, const TarVolume *volumes, guint count, guint32 first_id,
+                    guint32 id_count, const Job *job, GError **error)
+{
+    g_auto(GStrv) argv = command(volumes, count, first_id, id_count);
+    g_auto(ImportChild) tar = {0};
+    g_autofree char *messages = NULL;
+    gboolean whole = FALSE;
+    int ends[2];
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
+        return wire_fail(error, WIRE_ERROR_FAILED, "no socket can be made: %s",
+                         g_strerror(errno));
+    gboolean good = import_child_start(&tar, (const char *const *)argv, ends[0], -1, error);
+    (void)close(ends[0]);
+    good = good && feed(input, ends[1], job, &whole, error);
+    (void)close(ends[1]);
+    /* Also after a failure: when its volumes are removed, tar must not be at work in them. */
+    if (tar.process && !import_child_finish(&tar, &messages) && good)
+        return wire_fail(error, WIRE_ERROR_PARSE, "it can't be unpacked: %s", messages);
+    if (good && *messages)
+        job_warn(job, "not all of its files are as they were: %s", messages);
+    return good &&
+           (whole || wire_fail(error, WIRE_ERROR_PARSE, "it is cut short: copy it again"));
+}
