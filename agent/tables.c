@@ -37,6 +37,7 @@
 #define TASK_KINDS(TABLE)                                                                      \
     TABLE(backup_all)                                                                          \
     TABLE(backup_clean)                                                                        \
+    TABLE(backup_export)                                                                       \
     TABLE(backup_restore)                                                                      \
     TABLE(backup_run)                                                                          \
     TABLE(backup_verify)                                                                       \

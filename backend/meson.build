@@ -8,6 +8,7 @@ if build_agent
   subdir('backup')
   subdir('guest')
   subdir('proxmox')
+  subdir('import')
   subdir('net')
   subdir('node')
   subdir('store')

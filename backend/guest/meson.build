@@ -14,6 +14,8 @@ guest_sources = files(
   'move_offer.c',
   'needs.c',
   'report.c',
+  'restore.c',
+  'source.c',
   'summary.c',
 )
 subdir('kvm')

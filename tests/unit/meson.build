@@ -17,6 +17,7 @@ if build_agent
     ['history', [node]],
     ['http', [https]],
     ['identity', [agent]],
+    ['import', [guest_import]],
     ['interfaces', [net]],
     ['inventory', [agent]],
     ['kvm', [guest]], ['kvm_files', [guest]],

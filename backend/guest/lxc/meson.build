@@ -30,6 +30,7 @@ guest_sources += files(
   'public.c',
   'pump.c',
   'rename.c',
+  'restore.c',
   'rootfs.c',
   'scan.c',
   'snapshot.c',
