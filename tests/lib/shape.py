@@ -34,6 +34,7 @@ class Rule(NamedTuple):
                     yield f"{name}:{line}: {' '.join(found[0].split())[:100]}"
 
 
+TEXT_TEST = r"\b(str(case)?str|strn?cmp|sscanf|g_strrstr|g_strcmp0|g_str_(equal|has_\w+)|g_(regex|pattern)_match\w*)"
 ARGUMENTS = r"""(?:[^;()"]|"(?:\\.|[^"\\])*"|\((?:[^;()]|\([^;()]*\))*\))*"""
 
 RULES = [
@@ -43,6 +44,10 @@ RULES = [
          ("agent/local/", "agent/core/", "agent/store/", "agent/rpc/", "agent/task/")),
     Rule("methods are defined in backend/wire/methods",
          r"\bWireMethod \w+(\[\w*\])? *=|\(WireMethod\) *\{", ("agent/", "tui/")),
+    Rule("errors are told apart by their code and field, not by their text",
+         rf'{TEXT_TEST}\((?={ARGUMENTS}?(->message\b|->error\b(?!->)|\(\w+, "(error|message)"))',
+         # The first two read a tool's output, which has no other signal. The third only skips a repeated error.
+         but=("backend/storage/tool.c", "backend/guest/kvm/start.c", "backend/store/database.c")),
     Rule("fail in one expression: return wire_fail(...)",
          rf"^( +)wire_error_set(_field)?\({ARGUMENTS}\);\n\1return (FALSE|false|NULL);"),
 ]
