@@ -1,6 +1,7 @@
 #include "agent/move/place.h"
 
 #include "backend/peer/relay.h"
+#include "backend/storage/tree.h"
 #include "backend/wire/error.h"
 
 #include <errno.h>
@@ -113,23 +114,8 @@ gboolean move_place_shut(const char *id)
     return free;
 }
 
-static void remove_directory(const char *path)
-{
-    GDir *directory = g_dir_open(path, 0, NULL);
-    const char *name;
-    while (directory && (name = g_dir_read_name(directory))) {
-        g_autofree char *file = g_build_filename(path, name, NULL);
-        (void)unlink(file);
-    }
-    if (directory)
-        g_dir_close(directory);
-    (void)rmdir(path);
-}
-
 void move_place_remove(const char *id)
 {
     g_autofree char *path = move_place_path(id, NULL);
-    g_autofree char *qemu = g_build_filename(path, QEMU, NULL);
-    remove_directory(qemu);
-    remove_directory(path);
+    (void)tree_remove(path, NULL);
 }

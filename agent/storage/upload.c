@@ -6,6 +6,7 @@
 #include "backend/storage/download.h"
 #include "backend/storage/files.h"
 #include "backend/wire/error.h"
+#include "backend/wire/io.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>
@@ -60,18 +61,6 @@ static int open_part(const char *part, gint64 size, gint64 *offset, GError **err
     return -1;
 }
 
-static gboolean write_all(int file, const char *bytes, ssize_t length)
-{
-    while (length > 0) {
-        ssize_t done = write(file, bytes, (size_t)length);
-        if (done < 0 && errno != EINTR)
-            return FALSE;
-        bytes += MAX(done, 0);
-        length -= MAX(done, 0);
-    }
-    return TRUE;
-}
-
 static gboolean receive(int data, int file, const char *part, gint64 left, GError **error)
 {
     g_autofree char *piece = g_malloc(PIECE);
@@ -84,7 +73,7 @@ static gboolean receive(int data, int file, const char *part, gint64 left, GErro
                 error, WIRE_ERROR_UNAVAILABLE,
                 "the connection was cut; what has come is kept, and the same command "
                 "goes on");
-        if (!write_all(file, piece, got))
+        if (!io_write_all(file, piece, (size_t)got))
             return fail(error, part);
         left -= got;
     }
@@ -128,8 +117,7 @@ gboolean upload_receive(const json_t *upload, int data, GError **error)
     gboolean good =
         storage_files_has_room(&place, &(VolumeSpec){.size = (guint64)(size - offset)},
                                error) &&
-        write_all(data, line, (ssize_t)strlen(line)) &&
-        receive(data, file, part, size - offset, error) &&
+        io_write_text(data, line) && receive(data, file, part, size - offset, error) &&
         (!sum || check_sum(part, sum, error)) &&
         (fchmod(file, 0644) == 0 || fail(error, part)) && storage_files_put(part, path, error);
     (void)close(file);

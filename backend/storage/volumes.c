@@ -1,4 +1,5 @@
 #include "backend/storage/storage.h"
+#include "backend/wire/io.h"
 
 #include "backend/storage/image.h"
 #include "backend/wire/error.h"
@@ -41,17 +42,8 @@ typedef struct {
 
 static size_t read_head(int descriptor, guint8 *head)
 {
-    size_t length = 0;
-    while (length < STORAGE_IMAGE_HEAD) {
-        ssize_t got =
-            pread(descriptor, head + length, STORAGE_IMAGE_HEAD - length, (off_t)length);
-        if (got < 0 && errno == EINTR)
-            continue;
-        if (got <= 0)
-            break;
-        length += (size_t)got;
-    }
-    return length;
+    ssize_t length = io_read_up_to_at(descriptor, head, STORAGE_IMAGE_HEAD, 0);
+    return length > 0 ? (size_t)length : 0;
 }
 
 static gboolean has_image_suffix(const char *name)

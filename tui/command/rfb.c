@@ -1,6 +1,7 @@
 #include "tui/command/rfb.h"
 
 #include "backend/wire/error.h"
+#include "backend/wire/io.h"
 #include "tui/command/picture.h"
 
 #include <errno.h>
@@ -27,35 +28,11 @@ typedef struct {
 
 /* ---- bytes ---- */
 
-static gboolean get(const Rfb *rfb, void *bytes, size_t length)
-{
-    for (char *at = bytes; length > 0;) {
-        ssize_t got = read(rfb->screen, at, length);
-        if (got == 0 || (got < 0 && errno != EINTR))
-            return FALSE;
-        at += MAX(got, 0);
-        length -= (size_t)MAX(got, 0);
-    }
-    return TRUE;
-}
-
-static gboolean put(int descriptor, const void *bytes, size_t length)
-{
-    for (const char *at = bytes; length > 0;) {
-        ssize_t done = write(descriptor, at, length);
-        if (done < 0 && errno != EINTR)
-            return FALSE;
-        at += MAX(done, 0);
-        length -= (size_t)MAX(done, 0);
-    }
-    return TRUE;
-}
-
 static gboolean skip(const Rfb *rfb, size_t length)
 {
     char piece[4096];
     for (; length > 0; length -= MIN(length, sizeof piece))
-        if (!get(rfb, piece, MIN(length, sizeof piece)))
+        if (!io_read_all(rfb->screen, piece, MIN(length, sizeof piece)))
             return FALSE;
     return TRUE;
 }
@@ -87,17 +64,20 @@ static gboolean greet(Rfb *rfb)
     static const guint8 without_password = 1, shared = 1;
     guint8 version[12], count, kind, result[4], start[24];
     gboolean offered = FALSE;
-    if (!get(rfb, version, sizeof version) || memcmp(version, "RFB 003.", 8) != 0 ||
-        !put(rfb->screen, "RFB 003.008\n", sizeof version) || !get(rfb, &count, 1))
+    if (!io_read_all(rfb->screen, version, sizeof version) ||
+        memcmp(version, "RFB 003.", 8) != 0 ||
+        !io_write_all(rfb->screen, "RFB 003.008\n", sizeof version) ||
+        !io_read_all(rfb->screen, &count, 1))
         return FALSE;
     for (guint i = 0; i < count; i++) {
-        if (!get(rfb, &kind, 1))
+        if (!io_read_all(rfb->screen, &kind, 1))
             return FALSE;
         offered |= kind == without_password;
     }
-    return offered && put(rfb->screen, &without_password, 1) &&
-           get(rfb, result, sizeof result) && number32(result) == 0 &&
-           put(rfb->screen, &shared, 1) && get(rfb, start, sizeof start) &&
+    return offered && io_write_all(rfb->screen, &without_password, 1) &&
+           io_read_all(rfb->screen, result, sizeof result) && number32(result) == 0 &&
+           io_write_all(rfb->screen, &shared, 1) &&
+           io_read_all(rfb->screen, start, sizeof start) &&
            skip(rfb, MIN(number32(start + 20), 65536)) &&
            resize(rfb, number16(start), number16(start + 2));
 }
@@ -108,8 +88,8 @@ static gboolean choose_format(const Rfb *rfb)
     static const guint8 format[] = {0, 0,   0, 0,   32, 24, 0, 1, 0, 255,
                                     0, 255, 0, 255, 16, 8,  0, 0, 0, 0};
     static const guint8 encodings[] = {2, 0, 0, 2, 0, 0, 0, 0, 0xff, 0xff, 0xff, 0x21};
-    return put(rfb->screen, format, sizeof format) &&
-           put(rfb->screen, encodings, sizeof encodings);
+    return io_write_all(rfb->screen, format, sizeof format) &&
+           io_write_all(rfb->screen, encodings, sizeof encodings);
 }
 
 static gboolean ask_picture(const Rfb *rfb, gboolean changes)
@@ -125,7 +105,7 @@ static gboolean ask_picture(const Rfb *rfb, gboolean changes)
                           (guint8)width,
                           (guint8)(height >> 8),
                           (guint8)height};
-    return put(rfb->screen, ask, sizeof ask);
+    return io_write_all(rfb->screen, ask, sizeof ask);
 }
 
 /* ---- pictures ---- */
@@ -137,7 +117,7 @@ static gboolean get_pixels(const Rfb *rfb, guint x, guint y, guint width, guint 
         return FALSE;
     for (guint row = y; row < y + height; row++) {
         guint32 *line = picture->pixels + (size_t)row * (size_t)picture->width + x;
-        if (!get(rfb, line, width * sizeof *line))
+        if (!io_read_all(rfb->screen, line, width * sizeof *line))
             return FALSE;
         for (guint i = 0; i < width; i++)
             line[i] = GUINT32_FROM_LE(line[i]) & 0xffffff;
@@ -148,10 +128,10 @@ static gboolean get_pixels(const Rfb *rfb, guint x, guint y, guint width, guint 
 static gboolean get_update(Rfb *rfb, gboolean *resized)
 {
     guint8 head[3], part[12];
-    if (!get(rfb, head, sizeof head))
+    if (!io_read_all(rfb->screen, head, sizeof head))
         return FALSE;
     for (guint i = number16(head + 1); i > 0; i--) {
-        if (!get(rfb, part, sizeof part))
+        if (!io_read_all(rfb->screen, part, sizeof part))
             return FALSE;
         guint width = number16(part + 4), height = number16(part + 6);
         gint32 encoding = (gint32)number32(part + 8);
@@ -177,14 +157,14 @@ static gboolean draw(Rfb *rfb)
             g_string_append_printf(text, "\033[%d;1H%s\033[0m\033[K", i + 1, lines[i]);
     g_strfreev(rfb->shown);
     rfb->shown = lines;
-    return put(rfb->terminal, text->str, text->len);
+    return io_write_all(rfb->terminal, text->str, text->len);
 }
 
 static gboolean on_screen(Rfb *rfb)
 {
     guint8 kind, head[7];
     gboolean resized = FALSE;
-    if (!get(rfb, &kind, 1))
+    if (!io_read_all(rfb->screen, &kind, 1))
         return FALSE;
     switch (kind) {
     case 0:
@@ -193,9 +173,9 @@ static gboolean on_screen(Rfb *rfb)
         g_usleep((gulong)REST * 1000);
         return ask_picture(rfb, !resized);
     case 2: /* a bell */
-        return put(rfb->terminal, "\a", 1);
+        return io_write_all(rfb->terminal, "\a", 1);
     case 3: /* text that was copied there */
-        return get(rfb, head, sizeof head) && skip(rfb, number32(head + 3));
+        return io_read_all(rfb->screen, head, sizeof head) && skip(rfb, number32(head + 3));
     default:
         return FALSE;
     }
@@ -208,7 +188,7 @@ static gboolean send_key(const Rfb *rfb, guint32 key, gboolean down)
     const guint8 event[] = {
         4,          down, 0, 0, (guint8)(key >> 24), (guint8)(key >> 16), (guint8)(key >> 8),
         (guint8)key};
-    return put(rfb->screen, event, sizeof event);
+    return io_write_all(rfb->screen, event, sizeof event);
 }
 
 static gboolean press(const Rfb *rfb, guint32 with, guint32 key)

@@ -6,6 +6,7 @@
  */
 #include "backend/guest/kvm/stream.h"
 #include "backend/guest/kvm/xml.h"
+#include "backend/wire/io.h"
 
 #include "backend/guest/kvm/kvm.h"
 #include "backend/wire/message.h"
@@ -78,7 +79,7 @@ static gboolean write_output(const GuestStreamRequest *request, const json_t *st
     if (!text)
         return TRUE;
     g_autofree guchar *bytes = g_base64_decode(text, &length);
-    return kvm_write_all(request->data, bytes, length);
+    return io_write_all(request->data, bytes, length);
 }
 
 /* Waits so long, or less when the peer hangs up: FALSE then. */

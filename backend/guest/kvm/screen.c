@@ -1,6 +1,7 @@
 /* A VM's screen: QEMU's VNC server, reached through libvirt and so without a port or a
  * password. */
 #include "backend/guest/kvm/stream.h"
+#include "backend/wire/io.h"
 
 #include "backend/wire/pump.h"
 
@@ -23,7 +24,7 @@ gboolean kvm_screen(KvmDomain *domain, const GuestStreamRequest *request, GError
 
 static int write_piece(virStreamPtr stream, const char *piece, size_t length, void *descriptor)
 {
-    return kvm_write_all(*(int *)descriptor, piece, length) ? (int)length : -1;
+    return io_write_all(*(int *)descriptor, piece, length) ? (int)length : -1;
 }
 
 gboolean kvm_picture(KvmConnection *connection, KvmDomain *domain,

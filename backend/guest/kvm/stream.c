@@ -11,6 +11,7 @@
  */
 #include "backend/guest/kvm/stream.h"
 #include "backend/guest/kvm/xml.h"
+#include "backend/wire/io.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -36,25 +37,6 @@ typedef struct {
     gboolean ending; /* by the caller's side: what the stream says then is no news */
     GError *failure; /* the stream broke; a guest that stops ends it without */
 } Console;
-
-gboolean kvm_write_all(int descriptor, const void *bytes, size_t length)
-{
-    const char *next = bytes;
-    while (length > 0) {
-        ssize_t sent = write(descriptor, next, length);
-        if (sent > 0) {
-            next += sent;
-            length -= (size_t)sent;
-        } else if (sent < 0 && errno == EAGAIN) {
-            struct pollfd wait = {descriptor, POLLOUT, 0};
-            if (poll(&wait, 1, -1) < 0 && errno != EINTR)
-                return FALSE;
-        } else if (sent == 0 || errno != EINTR) {
-            return FALSE;
-        }
-    }
-    return TRUE;
-}
 
 static void console_clear(gpointer pointer)
 {
@@ -94,7 +76,7 @@ static gpointer copy_from_guest(gpointer pointer)
                 kvm_error_set(&console->failure, "the console broke");
             g_mutex_unlock(&console->lock);
         }
-        if (length <= 0 || !kvm_write_all(console->data, piece, (size_t)length))
+        if (length <= 0 || !io_write_all(console->data, piece, (size_t)length))
             break;
     }
     thread_ends(console);

@@ -6,10 +6,6 @@
 
 #include "backend/guest/kvm/kvm.h"
 
-/* Writes all of it, waiting as long as the other side does not take it. FALSE
- * when it is gone. */
-gboolean kvm_write_all(int descriptor, const void *bytes, size_t length);
-
 /* screen.c: joins the VM's screen to request->data. */
 gboolean kvm_screen(KvmDomain *domain, const GuestStreamRequest *request, GError **error);
 

@@ -2,6 +2,7 @@
 
 #include "backend/guest/lxc/container.h"
 #include "backend/wire/error.h"
+#include "backend/wire/io.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -180,23 +181,16 @@ char *lxc_config_move(const char *text, const char *old_directory, const char *n
 
 static char *read_plain(int file, GError **error)
 {
-    char piece[4096];
-    ssize_t got = 0;
-    GString *text = g_string_new(NULL);
-    while (text->len <= LXC_CONFIG_LIMIT && (got = read(file, piece, sizeof piece)) > 0)
-        g_string_append_len(text, piece, got);
-    if (got < 0)
-        wire_error_set(error, WIRE_ERROR_FAILED, "the configuration could not be read: %s",
-                       g_strerror(errno));
-    else if (text->len > LXC_CONFIG_LIMIT)
-        wire_error_set(error, WIRE_ERROR_LIMIT, "the configuration is larger than %u bytes",
-                       LXC_CONFIG_LIMIT);
-    else if (strlen(text->str) != text->len)
-        wire_error_set(error, WIRE_ERROR_CONFIG, "the configuration holds a NUL byte");
-    else
-        return g_string_free(text, FALSE);
-    g_string_free(text, TRUE);
-    return NULL;
+    g_autoptr(GString) text = io_read_rest(file, LXC_CONFIG_LIMIT);
+    if (!text && errno == EFBIG)
+        return wire_fail_null(error, WIRE_ERROR_LIMIT,
+                              "the configuration is larger than %u bytes", LXC_CONFIG_LIMIT);
+    if (!text)
+        return wire_fail_null(error, WIRE_ERROR_FAILED,
+                              "the configuration could not be read: %s", g_strerror(errno));
+    if (strlen(text->str) != text->len)
+        return wire_fail_null(error, WIRE_ERROR_CONFIG, "the configuration holds a NUL byte");
+    return g_string_free(g_steal_pointer(&text), FALSE);
 }
 
 char *lxc_config_read(int directory, GError **error)
@@ -218,28 +212,13 @@ char *lxc_config_read(int directory, GError **error)
     return text;
 }
 
-static gboolean write_all(int file, const char *text)
-{
-    gsize left = strlen(text);
-    while (left > 0) {
-        ssize_t written = write(file, text, left);
-        if (written < 0 && errno == EINTR)
-            continue;
-        if (written < 0)
-            return FALSE;
-        text += written;
-        left -= (gsize)written;
-    }
-    return TRUE;
-}
-
 /* Owner and mode of the configuration that it is to replace. */
 static gboolean write_like_config(int directory, int file, const char *text)
 {
     struct stat status;
     return fstatat(directory, "config", &status, AT_SYMLINK_NOFOLLOW) == 0 &&
            fchown(file, status.st_uid, status.st_gid) == 0 &&
-           fchmod(file, status.st_mode & 07777) == 0 && write_all(file, text) &&
+           fchmod(file, status.st_mode & 07777) == 0 && io_write_text(file, text) &&
            fsync(file) == 0;
 }
 

@@ -1,6 +1,7 @@
 #include "backend/guest/lxc/rootfs.h"
 
 #include "backend/wire/error.h"
+#include "backend/wire/io.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -124,15 +125,11 @@ char *lxc_rootfs_read(const LxcRootfs *root, const char *path, GError **error)
 {
     if (!lxc_rootfs_has(root, path))
         return g_strdup("");
-    char piece[4096];
-    ssize_t got = -1;
-    g_autoptr(GString) text = g_string_new(NULL);
     int file = open_file_in(root, path, O_RDONLY, 0);
-    while (file >= 0 && text->len <= FILE_MAX && (got = read(file, piece, sizeof piece)) > 0)
-        g_string_append_len(text, piece, got);
-    if (got >= 0)
-        errno = got > 0 ? EFBIG : EILSEQ;
-    return finish(file, got == 0 && strlen(text->str) == text->len, path, "read", error)
+    g_autoptr(GString) text = file >= 0 ? io_read_rest(file, FILE_MAX) : NULL;
+    if (text)
+        errno = EILSEQ;
+    return finish(file, text && strlen(text->str) == text->len, path, "read", error)
                ? g_strdup(text->str)
                : NULL;
 }
@@ -170,26 +167,13 @@ static void make_parents(const LxcRootfs *root, const char *path)
     }
 }
 
-static gboolean write_text(int file, const char *text)
-{
-    size_t left = strlen(text);
-    while (left > 0) {
-        ssize_t written = write(file, text, left);
-        if (written <= 0)
-            return FALSE;
-        text += written;
-        left -= (size_t)written;
-    }
-    return TRUE;
-}
-
 gboolean lxc_rootfs_write(const LxcRootfs *root, const char *path, mode_t mode,
                           const char *text, GError **error)
 {
     make_parents(root, path);
     /* The file is cut afterwards: a full disk must not leave it empty. */
     int file = open_file_in(root, path, O_WRONLY | O_CREAT, mode);
-    gboolean written = file >= 0 && write_text(file, text) &&
+    gboolean written = file >= 0 && io_write_text(file, text) &&
                        ftruncate(file, (off_t)strlen(text)) == 0 && fsync(file) == 0;
     return finish(file, written, path, "written", error);
 }

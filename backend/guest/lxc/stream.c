@@ -3,6 +3,7 @@
 #include "backend/guest/lxc/act.h"
 #include "backend/guest/lxc/pump.h"
 #include "backend/wire/error.h"
+#include "backend/wire/io.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -49,12 +50,7 @@ static void show_log(LxcHandle *handle, int data)
     struct lxc_console_log log = {.read = true, .read_max = &length};
     if (handle->console_log(handle, &log) != 0 || !log.data)
         return;
-    for (guint64 at = 0; at < length;) {
-        ssize_t put = write(data, log.data + at, length - at);
-        if (put <= 0)
-            break;
-        at += (guint64)put;
-    }
+    (void)io_write_all(data, log.data, length);
     free(log.data); /* liblxc's */
 }
 
