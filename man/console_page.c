@@ -22,49 +22,33 @@ static char *dashed(const char *name)
     return g_strdelimit(g_strdup(name), "_", '-');
 }
 
-static gboolean is_task(const Command *command)
-{
-    const WireMethod *method = command_method(command);
-    return method && method->task && !command->attended;
-}
-
 static void print_synopsis(const Command *command)
 {
-    printf(".It Cm %s%s%s", command->noun, command->verb ? " " : "",
-           command->verb ? command->verb : "");
-
-    for (const WireParameter *p = command->parameters; p->name; p++) {
-        if (!arguments_is_positional(p))
-            continue;
-        g_autofree char *upper = g_ascii_strup(p->name, -1);
-        printf(" Ar %s%s", upper, p->type == WIRE_TYPE_STRINGS ? " ..." : "");
-    }
-
-    for (const WireParameter *p = command->parameters; p->name; p++) {
-        if (arguments_is_positional(p))
-            continue;
-        g_autofree char *name = dashed(p->name);
-        printf(" Oo Fl \\-%s%s Oc", name, p->type == WIRE_TYPE_BOOLEAN ? "" : " Ar VALUE");
-    }
-    puts(is_task(command) ? " Oo Fl \\-no\\-wait Oc" : "");
+    g_autofree char *name = command_name(command), *arguments = help_arguments(command);
+    printf(".It Cm %s%s%s\n", name, *arguments ? " Ar " : "", arguments);
 }
 
 static void print_parameters(const Command *command)
 {
     const WireParameter *parameters = command->parameters;
-    if (!parameters->name)
+    if (!parameters->name || (command->at_node && !parameters[1].name))
         return;
     puts(".Bl -tag -width Ds -compact");
     for (const WireParameter *p = parameters; p->name; p++) {
         gboolean positional = arguments_is_positional(p);
+        if (!positional && command->at_node && g_str_equal(p->name, "node"))
+            continue; /* said once, above the commands */
         g_autofree char *name = positional ? g_ascii_strup(p->name, -1) : dashed(p->name);
-        g_autofree char *kind = wire_parameter_describe(p);
-        /* The help of these says it all. */
-        gboolean plain = p->type == WIRE_TYPE_BOOLEAN || p->type == WIRE_TYPE_GUEST ||
-                         p->type == WIRE_TYPE_TASK;
-        g_autofree char *text =
-            g_strdup_printf("%s%s%s.", p->help, plain ? "" : "; ", plain ? "" : kind);
-        printf(positional ? ".It Ar %s\n" : ".It Fl \\-%s\n", name);
+        g_autofree char *value = help_value_name(p), *explanation = help_parameter(command, p);
+        g_autofree char *text = g_strconcat(explanation, ".", NULL);
+        if (positional)
+            printf(".It Ar %s\n", name);
+        else if (arguments_letter(p))
+            printf(".It Fl %c , \\-%s\n", arguments_letter(p), name);
+        else if (p->type == WIRE_TYPE_BOOLEAN)
+            printf(".It Fl \\-%s\n", name);
+        else
+            printf(".It Fl \\-%s Ar %s\n", name, value);
         page_print_text(text);
     }
     puts(".El");
@@ -73,7 +57,7 @@ static void print_parameters(const Command *command)
 static void print_commands(void)
 {
     const char *noun = "";
-    for (const Command *command = command_table(); command->noun; command++) {
+    for (const Command *command = command_table(); command->noun && !command->type; command++) {
         if (strcmp(noun, command->noun) != 0) {
             printf("%s.Ss %s\n.Bl -tag -width Ds\n", *noun ? ".El\n" : "", command->noun);
             noun = command->noun;
@@ -85,6 +69,13 @@ static void print_commands(void)
         print_synopsis(command);
         page_print_text(text);
         print_parameters(command);
+        g_auto(GStrv) examples = help_examples(command);
+        for (char **example = examples; *example; example++) {
+            g_autofree char *line = g_strconcat("gantry ", *example, NULL);
+            fputs(".Dl ", stdout);
+            page_print_word(line);
+            putchar('\n');
+        }
     }
     puts(".El");
 }

@@ -21,7 +21,7 @@ enum {
 
 typedef struct {
     CommandOptions command;
-    gboolean help, version, plain, own_screen, readonly, ascii, mouse;
+    gboolean help, version, json, plain, own_screen, readonly, ascii, mouse;
     int idle;
     const char *view;
 } Options;
@@ -60,6 +60,7 @@ static gboolean parse(Options *options, int *argc, char ***argv, GError **error)
         {"host", 'H', 0, G_OPTION_ARG_CALLBACK, (gpointer)on_host, NULL, NULL},
         {"output", 'o', 0, G_OPTION_ARG_CALLBACK, (gpointer)on_output, NULL, NULL},
         {"ssh-config", 'F', 0, G_OPTION_ARG_FILENAME, &options->command.ssh_config, NULL, NULL},
+        {"json", 0, 0, G_OPTION_ARG_NONE, &options->json, NULL, NULL},
         {"plain", 0, 0, G_OPTION_ARG_NONE, &options->plain, NULL, NULL},
         {"own-screen", 0, 0, G_OPTION_ARG_NONE, &options->own_screen, NULL, NULL},
         {"view", 0, 0, G_OPTION_ARG_CALLBACK, (gpointer)on_view, NULL, NULL},
@@ -78,6 +79,8 @@ static gboolean parse(Options *options, int *argc, char ***argv, GError **error)
     g_option_context_set_strict_posix(context, TRUE);
     gboolean good = g_option_context_parse(context, argc, argv, error);
     g_option_context_free(context);
+    if (options->json)
+        options->command.format = OUTPUT_JSON;
     return good;
 }
 
@@ -135,7 +138,7 @@ static int dispatch(Options *options, char *const *original, char **words)
 {
     if (words[0] && g_str_equal(words[0], "--"))
         words++;
-    else if (words[0] && !after_dashes(original, words[0]) && command_is_noun(words[0])) {
+    else if (words[0] && !after_dashes(original, words[0]) && command_is_meant(words)) {
         if (!options->help)
             return command_run(&options->command, words);
         const char *const help[] = {"help", words[0], words[1], NULL};
@@ -166,7 +169,7 @@ int main(int argc, char **argv)
     if (parse(&options, &argc, &argv, &error))
         status = dispatch(&options, original, argv + 1);
     else
-        fprintf(stderr, "gantry: %s; see gantry help\n", error->message);
+        fprintf(stderr, "gantry: %s; see gantry help options\n", error->message);
     connection_finish(FINISH);
     g_ptr_array_unref(options.command.targets);
     g_free(options.command.ssh_config);

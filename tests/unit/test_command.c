@@ -8,8 +8,11 @@
 #include "tui/command/numbers.h"
 #include "tui/command/output.h"
 #include "tui/command/picture.h"
+#include "tui/command/spelling.h"
 #include "tui/command/table.h"
+#include "tui/model/parameter.h"
 
+#include <glib/gstdio.h>
 #include <locale.h>
 #include <string.h>
 #include <yaml.h>
@@ -105,7 +108,7 @@ static void test_numbers(void)
 static void test_bad_arguments(void)
 {
     check_bad("guest.show", "");
-    check_bad("guest.show", "vm/100 vm/101");
+    check_bad("guest.fields", "vm/100 vm/101");
     check_bad("guest.set", "vm/100 colour=red");
     check_bad("guest.show", "vm/100 --paused");
     check_bad("guest.shutdown", "vm/100 --timeout");
@@ -175,6 +178,168 @@ static void test_join(void)
     g_assert_true(g_str_has_prefix(text, "usage: gantry cluster join NODE... [OPTIONS]\n"));
 }
 
+static void check_lines(char *text, guint most)
+{
+    g_auto(GStrv) lines = g_strsplit(text, "\n", -1);
+    g_assert_cmpuint(g_strv_length(lines) - 1, <=, most);
+    for (char **line = lines; *line; line++)
+        if (strlen(*line) > 80)
+            g_error("wider than 80 columns: %s", *line);
+    g_free(text);
+}
+
+static void test_help(void)
+{
+    g_autofree char *overview = help_overview();
+    check_lines(help_overview(), 23);
+    check_lines(help_options(), 23);
+    check_lines(help_noun(NULL), G_MAXUINT);
+    for (const Command *c = command_table(); c->noun; c++) {
+        g_autofree char *noun = g_strdup_printf("  %s\\b", c->noun), *text = help_command(c);
+        g_assert_true(g_regex_match_simple(noun, overview, 0, 0));
+        g_assert_null(strstr(text, "a string of"));
+        check_lines(help_command(c), G_MAXUINT);
+    }
+    g_autofree char *create = help_command(command_find("vm", "create"));
+    g_assert_nonnull(strstr(create, "\nCPU and memory:\n"));
+    g_assert_true(g_regex_match_simple("--memory SIZE .*default: 2G", create, 0, 0));
+    g_assert_null(strstr(create, "--swap"));
+    g_autofree char *set = help_command(command_find("guest", "set"));
+    g_assert_null(strstr(set, "default: 2G"));
+}
+
+/* "the command: its parameters its guests", or why the line is refused. */
+static char *understand(const char *line)
+{
+    g_autoptr(GPtrArray) targets = g_ptr_array_new_with_free_func(g_free);
+    g_autoptr(GError) error = NULL;
+    g_auto(Arguments) arguments = {0};
+    g_auto(GStrv) words = NULL;
+    g_assert_true(g_shell_parse_argv(line, NULL, &words, NULL));
+    if (!command_is_meant(words))
+        return g_strdup("nodes");
+    const Command *command = spelling_find(words[0], words[1]);
+    if (!command)
+        return spelling_explain(words);
+    if (!arguments_parse(command, words + (command->verb ? 2 : 1),
+                         &(CommandOptions){.targets = targets}, &arguments, &error))
+        return g_strdup(error->message);
+    g_autofree char *name = command_name(command),
+                    *params = json_dumps(arguments.params, JSON_COMPACT | JSON_SORT_KEYS);
+    GString *text = g_string_new(NULL);
+    g_string_append_printf(text, "%s: %s", name, g_strdelimit(params, "\"", '\''));
+    for (guint i = 0; i < arguments.guests->len; i++)
+        g_string_append_printf(text, " %s", (const char *)arguments.guests->pdata[i]);
+    return g_string_free(text, FALSE);
+}
+
+static void test_examples(void)
+{
+    for (const Command *c = command_table(); c->noun; c++) {
+        g_auto(GStrv) examples = help_examples(c);
+        g_autofree char *name = command_name(c), *start = g_strconcat(name, ": {", NULL);
+        if (!examples[0])
+            g_error("%s has no example in tui/command/examples.c", name);
+        for (char **example = examples; *example; example++) {
+            /* That one reads a file. */
+            g_autofree char *found = strstr(*example, ".json") ? NULL : understand(*example);
+            if (found && !g_str_has_prefix(found, start))
+                g_error("%s: %s", *example, found);
+        }
+    }
+}
+
+static void test_common_verbs(void)
+{
+    static const char *const nouns[] = {"guest",    "vm",     "ct",   "pool",    "ha",
+                                        "storage",  "backup", "node", "cluster", "network",
+                                        "schedule", "notify", "role"};
+    static const char *const verbs[] = {"ls",     "list", "show", "info",   "add",
+                                        "create", "set",  "rm",   "remove", "delete"};
+    for (size_t n = 0; n < G_N_ELEMENTS(nouns); n++)
+        for (size_t v = 0; v < G_N_ELEMENTS(verbs); v++)
+            if (!spelling_find(nouns[n], verbs[v]))
+                g_error("there is no %s %s", nouns[n], verbs[v]);
+}
+
+static void test_lines(void)
+{
+    static const char *const rows[][2] = {
+        {"guest list --json", "guest ls: {}"},
+        {"guest rm web", "guest delete: {'guest':'web'} web"},
+        {"guest nic-rm web net1", "guest nic-remove: {'guest':'web','nic':'net1'} web"},
+        {"vm restart web", "vm reboot: {'guest':'web'} web"},
+        {"cluster add node2", "cluster join: {'node':['node2']}"},
+        {"ct add box --onboot 1", "ct create: {'name':'box','onboot':true,'type':'ct'}"},
+        {"guest start 100 101", "guest start: {'guest':'100'} 100 101"},
+        {"guest start --tag a,b", "guest start: {'guest':'tag:a','tag':['a','b']} tag:a tag:b"},
+        {"guest snapshot a pool:p s1", "guest snapshot: {'guest':'a','name':'s1'} a pool:p"},
+        {"guest migrate --pool p n2",
+         "guest migrate: {'guest':'pool:p','node':'n2','pool':['p']} pool:p"},
+        {"guest set a b pool=p", "guest set: {'guest':'a','pool':'p'} a b"},
+        {"guest autostart a b 1", "guest autostart: {'enable':true,'guest':'a'} a b"},
+        {"cluster address --yes n2 0 a",
+         "cluster address: {'address':'a','link':0,'node':'n2','yes':true}"},
+        {"node show node2", "node show: {'node':'node2'}"},
+        {"node set zone=UTC", "node time: {'zone':'UTC'}"},
+        {"api m '{\"a\":\"=\"}'", "api: {'method':'m','params':'{\\'a\\':\\'=\\'}'}"},
+        {"node1 node2", "nodes"},
+        {"prod test", "nodes"},
+        {"guest strat", "guest has no verb 'strat'. Did you mean guest start?"},
+        {"guest resize", "guest has no verb 'resize'. Did you mean guest disk-resize?"},
+        {"guest pray", "guest has no verb 'pray'; see gantry help guest"},
+        {"alarm rm", "alarm has no verb 'rm'; it has ls"},
+        {"guests ls", "there is no command 'guests'. Did you mean guest ls?"},
+        {"start web", "there is no command 'start'. Did you mean guest start?"},
+        {"list storage", "there is no command 'list'. Did you mean storage ls?"},
+        {"user add anna", "there is no command 'user'. Did you mean role set?"},
+        {"node1 guest ls", "there is no command 'node1'. Did you mean -H node1 guest ls?"},
+        {"guest set box mem=1G", "guest set has no option mem. Did you mean memory=1G?"},
+        {"guest ls --jsno", "guest ls has no option --jsno. Did you mean --json?"},
+        {"storage add s dir --node n2",
+         "storage add has no option --node. Did you mean --nodes?"},
+        {"guest migrate box",
+         "NODE is missing (the target node): gantry guest migrate GUEST... NODE"},
+        {"guest rm a b", "'b' is one word too many: gantry guest delete GUEST"},
+    };
+    for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
+        g_autofree char *found = understand(rows[i][0]);
+        g_assert_cmpstr(found, ==, rows[i][1]);
+    }
+}
+
+#define KEY "AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl"
+
+/* As Windows and PuTTY save them. */
+static void test_key_files(void)
+{
+    static const char *const rows[][3] = {
+        {"UTF-8", "\ufeffssh-ed25519 " KEY " anna\r\n", " anna"},
+        {"UTF-16", "ssh-ed25519 " KEY " anna\r\n", " anna"},
+        {"ISO-8859-1", "ssh-ed25519 " KEY " ren\u00e9\n", " ren\u00e9"},
+        {"UTF-8",
+         "---- BEGIN SSH2 PUBLIC KEY ----\r\nComment: \"anna\"\r\n"
+         "AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9\r\nGKJl\r\n"
+         "---- END SSH2 PUBLIC KEY ----\r\n",
+         ""},
+    };
+    g_autofree char *path = NULL;
+    g_assert_true(g_close(g_file_open_tmp(NULL, &path, NULL), NULL));
+    for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
+        gsize size = 0;
+        g_autofree char *bytes =
+            g_convert(rows[i][1], -1, rows[i][0], "UTF-8", NULL, &size, NULL);
+        g_autoptr(json_t) params = json_pack("{s:[s]}", "sshkeys", path);
+        g_autoptr(json_t) expected =
+            json_pack("{s:[s+]}", "sshkeys", "ssh-ed25519 " KEY, rows[i][2]);
+        g_assert_true(g_file_set_contents(path, bytes, (gssize)size, NULL));
+        g_assert_true(
+            parameter_read_files(command_find("vm", "create")->parameters, params, NULL));
+        g_assert_true(json_equal(params, expected));
+    }
+    g_assert_cmpint(g_unlink(path), ==, 0);
+}
+
 /* A word of an action, with an answer where one belongs. */
 static char *filled(const char *word)
 {
@@ -230,6 +395,7 @@ static void test_methods_have_commands(void)
         "backup.settings",                /* each backup calls it */
         "ha.start",                       /* the manager calls it */
         "guest.place", "guest.place_new", /* node drain, guest recover and guest create */
+        "storage.settings",               /* storage set */
         "guest.unused",                   /* guest disks */
         "network.plan",                   /* network set, add and remove */
         "guest.configure", "guest.set",   /* guest set */
@@ -343,6 +509,11 @@ int main(int argc, char **argv)
     g_test_add_func("/command/arguments/bad", test_bad_arguments);
     g_test_add_func("/command/arguments/global", test_global_options);
     g_test_add_func("/command/table", test_table);
+    g_test_add_func("/command/help", test_help);
+    g_test_add_func("/command/examples", test_examples);
+    g_test_add_func("/command/common-verbs", test_common_verbs);
+    g_test_add_func("/command/lines", test_lines);
+    g_test_add_func("/command/key-files", test_key_files);
     g_test_add_func("/command/actions", test_actions_are_commands);
     g_test_add_func("/command/methods", test_methods_have_commands);
     g_test_add_func("/command/output/table", test_table_output);

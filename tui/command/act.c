@@ -9,6 +9,8 @@
 #include "tui/screen/text.h"
 
 #include <stdio.h>
+#include <string.h>
+#include <unistd.h>
 
 int act_complain(const GError *error)
 {
@@ -38,6 +40,8 @@ gboolean act_print(const Act *act, const json_t *value)
 {
     gboolean table = act->options->format == OUTPUT_TABLE;
     g_autofree char *text = NULL;
+    if (!table && act->results)
+        return json_array_append(act->results, (json_t *)(gintptr)value) == 0;
     if (act->options->format == OUTPUT_YAML)
         text = output_yaml(value);
     else if (table && json_is_array(value) && act->command->columns)
@@ -55,6 +59,30 @@ gboolean act_agrees(const Act *act, const char *question)
         return TRUE;
     g_autofree char *answer = ask_line(question);
     return answer && g_ascii_tolower(*answer) == 'y';
+}
+
+gboolean act_should_ask(const Act *act)
+{
+    return !confirm_arguments(act->params).yes && isatty(STDIN_FILENO) &&
+           isatty(STDOUT_FILENO) && ask_is_possible();
+}
+
+gboolean act_accepts_loss(const Act *act, const char *subject, GError **error)
+{
+    if (!act->command->loses || !act_should_ask(act))
+        return TRUE;
+    g_autofree char *name = command_name(act->command);
+    g_autofree char *question = g_strdup_printf(
+        "%s%s%s: %s.\nGo on? [y/N] ", name, *subject ? " " : "", subject, act->command->loses);
+    return act_agrees(act, question) ||
+           wire_fail(error, WIRE_ERROR_CANCELLED, "nothing was changed");
+}
+
+gboolean act_is_named(const json_t *object, const char *word)
+{
+    const char *id = wire_get_string(object, "id", ""), *number = strchr(id, '/');
+    return strcmp(id, word) == 0 || (number && strcmp(number + 1, word) == 0) ||
+           strcmp(wire_get_string(object, "name", ""), word) == 0;
 }
 
 json_t *act_params(const Act *act, const WireMethod *method)

@@ -11,7 +11,10 @@ struct Act {
     const Command *command;
     const WireMethod *method;
     const CommandOptions *options;
-    json_t *params; /* as given, checked against the command's parameters */
+    json_t *params;          /* as given, checked against the command's parameters */
+    const GPtrArray *guests; /* see Arguments */
+    Connection *connection;  /* of the node that the command is about, if that is known */
+    json_t *results; /* an array that takes what act_print() would print as JSON; may be NULL */
     gboolean no_wait;
     int *status; /* to exit with */
 };
@@ -25,6 +28,13 @@ gboolean act_write(const Act *act, const char *text);
 gboolean act_line(const Act *act, const char *format, ...) G_GNUC_PRINTF(2, 3);
 /* Asks a question that ends in [y/N], unless --yes is given. */
 gboolean act_agrees(const Act *act, const char *question);
+
+/* Whether a person sits at both ends of the command, and has not said --yes. */
+gboolean act_should_ask(const Act *act);
+/* Asks such a person before a command that loses data, about the subject. CANCELLED on a no. */
+gboolean act_accepts_loss(const Act *act, const char *subject, GError **error);
+/* Whether the word is the object's id, the number in that id, or its name. */
+gboolean act_is_named(const json_t *object, const char *word);
 
 /* The one connected node that the command is about: the only one, or the one
  * that has the guest or task. NULL and an error when there is none or several. */
@@ -55,9 +65,15 @@ gboolean act_list_shared(const Act *act, GError **error);
 /* A list that is the same at all nodes of a cluster: one of them is asked. */
 gboolean act_list_once(const Act *act, GError **error);
 gboolean act_show(const Act *act, GError **error);
+gboolean act_show_row(const Act *act, GError **error);
+/* The rows of the noun's ls that have this name, as a new array; NOT_FOUND when none has. */
+json_t *act_find_rows(const Act *act, const char *name, GError **error);
 gboolean act_text(const Act *act, GError **error);
 gboolean act_whoami(const Act *act, GError **error);
 gboolean act_api(const Act *act, GError **error);
+/* backup.c */
+gboolean act_backup_all(const Act *act, GError **error);
+gboolean act_backup_prune(const Act *act, GError **error);
 /* cluster.c */
 gboolean act_cluster_status(const Act *act, GError **error);
 /* join.c */
@@ -79,10 +95,15 @@ gboolean act_cluster_settings(const Act *act, GError **error);
 gboolean act_guest_migrate(const Act *act, GError **error);
 /* networks.c */
 gboolean act_network_set(const Act *act, GError **error);
+/* create.c */
+gboolean act_guest_create(const Act *act, GError **error);
 /* notes.c */
 gboolean act_guest_notes(const Act *act, GError **error);
 /* set.c */
 gboolean act_guest_set(const Act *act, GError **error);
+/* By the method that adds such an object: it must exist, and keeps what is not given. */
+gboolean act_set(const Act *act, GError **error);
+gboolean act_storage_set(const Act *act, GError **error);
 /* view.c */
 gboolean act_view(const Act *act, GError **error);
 /* screenshot.c */
@@ -102,12 +123,11 @@ gboolean act_confirm(const Act *act, GError **error);
 /* Waits for a task's end, with its progress on a terminal; the object it ended as. */
 json_t *act_wait_task(const Act *act, Connection *connection, const char *task, GError **error);
 /* The same; Ctrl-C on a terminal asks whether to leave it, cancel it or wait on. The object is
- * in *ended (may be NULL: it is printed then, but not as a table). An error for one that is
- * not done.  */
+ * in *ended. An error for one that is not done. */
 gboolean act_follow_task(const Act *act, Connection *connection, const char *task,
                          json_t **ended, GError **error);
-/* Ends a command with the answer to its call: follows the task that it names, or prints it.
- * FALSE without an answer. */
+/* Ends a command with the answer to its call: follows the task that it names, and prints
+ * the result, or the id of what was created. FALSE without an answer. */
 gboolean act_finish(const Act *act, Connection *connection, const json_t *answer,
                     GError **error);
 /* What a task has to say to the person who waited (its result's "kept", "pending" and

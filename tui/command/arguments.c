@@ -2,6 +2,10 @@
 
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "tui/command/guests.h"
+#include "tui/command/help.h"
+#include "tui/command/own.h"
+#include "tui/command/spelling.h"
 #include "tui/screen/edit.h"
 
 #include <string.h>
@@ -13,8 +17,9 @@ typedef struct {
     char *const *cursor;
     CommandOptions *options;
     Arguments *out;
-    const WireParameter *next; /* the next one given in order */
-    gboolean plain;            /* no options any more */
+    GPtrArray *required; /* the parameters that are given in order */
+    GPtrArray *words;    /* those that are no options, borrowed */
+    gboolean plain;      /* no options any more */
 } Parser;
 
 gboolean arguments_is_positional(const WireParameter *parameter)
@@ -26,12 +31,6 @@ char arguments_letter(const WireParameter *parameter)
 {
     static const char *const brief[] = {"follow", "no_input", "yes", NULL};
     return g_strv_contains(brief, parameter->name) ? *parameter->name : '\0';
-}
-
-static void skip_options(Parser *parser)
-{
-    while (parser->next->name && !arguments_is_positional(parser->next))
-        parser->next++;
 }
 
 static gboolean put(Parser *parser, const WireParameter *parameter, const char *text,
@@ -76,6 +75,28 @@ static const WireParameter *find_option(const Parser *parser, const char *name, 
     return NULL;
 }
 
+/* prefix and suffix: of the option as it was typed, "--" or "=4G". */
+static gboolean refuse_option(const Parser *parser, const char *prefix, const char *name,
+                              const char *suffix, GError **error)
+{
+    g_autoptr(GPtrArray) names = g_ptr_array_new_with_free_func(g_free);
+    g_autofree char *command = command_name(parser->command);
+    for (const WireParameter *p = parser->command->parameters; p->name; p++)
+        if (!arguments_is_positional(p))
+            g_ptr_array_add(names, g_strdelimit(g_strdup(p->name), "_", '-'));
+    if (*prefix)
+        g_ptr_array_add(names, g_strdup("json"));
+    if (*prefix && command_can_detach(parser->command))
+        g_ptr_array_add(names, g_strdup("no-wait"));
+    const char *nearest = spelling_nearest(name, names);
+    if (!nearest)
+        return wire_fail(error, WIRE_ERROR_PARAMS,
+                         "%s has no option %s%s; see gantry %s --help", command, prefix, name,
+                         command);
+    return wire_fail(error, WIRE_ERROR_PARAMS, "%s has no option %s%s. Did you mean %s%s%s?",
+                     command, prefix, name, *prefix ? "--" : "", nearest, suffix);
+}
+
 /* -H, -o and -F: 1 taken, 0 not one of them, -1 wrong. */
 static int take_global(Parser *parser, const char *word, const char *equals, size_t length,
                        GError **error)
@@ -108,12 +129,26 @@ static int take_global(Parser *parser, const char *word, const char *equals, siz
     return 0;
 }
 
+/* --start 1, as Proxmox VE has it: only where the word can be nothing else. */
+static gboolean has_switch_value(const Parser *parser, const WireParameter *parameter)
+{
+    guint count = parser->required->len;
+    const WireParameter *last = count ? parser->required->pdata[count - 1] : NULL;
+    g_autoptr(json_t) value =
+        *parser->cursor ? wire_parameter_from_text(parameter, *parser->cursor, NULL) : NULL;
+    return value && parser->words->len >= count && (!last || last->type != WIRE_TYPE_STRINGS);
+}
+
 static gboolean take_option(Parser *parser, const char *word, GError **error)
 {
     const char *equals = g_str_has_prefix(word, "--") ? strchr(word, '=') : NULL;
     size_t length = equals ? (size_t)(equals - word) : strlen(word);
     if (g_str_equal(word, "--help") || g_str_equal(word, "-h")) {
         parser->out->help = TRUE;
+        return TRUE;
+    }
+    if (g_str_equal(word, "--json")) {
+        parser->options->format = OUTPUT_JSON;
         return TRUE;
     }
     const WireMethod *method = command_method(parser->command);
@@ -128,95 +163,147 @@ static gboolean take_option(Parser *parser, const char *word, GError **error)
     if (global)
         return global > 0;
     const WireParameter *parameter =
-        length > 2 ? find_option(parser, word + 2, length - 2) : NULL;
+        word[1] == '-' ? find_option(parser, word + 2, length - 2) : NULL;
+    g_autofree char *name = g_strndup(word + strspn(word, "-"), length - strspn(word, "-"));
     if (!parameter)
-        return wire_fail(error, WIRE_ERROR_PARAMS, "there is no option %.*s here", (int)length,
-                         word);
-    if (parameter->type == WIRE_TYPE_BOOLEAN && !equals)
+        return refuse_option(parser, word[1] == '-' ? "--" : "-", name, "", error);
+    if (parameter->type == WIRE_TYPE_BOOLEAN && !equals && !has_switch_value(parser, parameter))
         return put(parser, parameter, "true", error);
     const char *value = take_value(parser, equals, word, error);
     return value && put(parser, parameter, value, error);
 }
 
-/* notes=TEXT, tags+=A, tags-=B: an option by another name, after all words have their
- * place. FALSE without an error: it is none. */
+static gboolean is_assignment(const char *word)
+{
+    return word[strspn(word, G_CSET_a_2_z G_CSET_DIGITS "_-+")] == '=' && *word != '=';
+}
+
+/* notes=TEXT, tags+=A, tags-=B: an option by another name. */
 static gboolean take_assignment(Parser *parser, const char *word, GError **error)
 {
     const char *equals = strchr(word, '=');
-    if (!equals || equals == word)
-        return FALSE;
     gboolean adds = equals[-1] == '+', removes = equals[-1] == '-';
     g_autofree char *stem =
         g_strndup(word, (size_t)(equals - word) - (adds || removes ? 1 : 0));
     g_autofree char *name = g_strconcat(adds ? "add_" : removes ? "remove_" : "", stem, NULL);
     const WireParameter *parameter = find_option(parser, name, strlen(name));
-    return parameter && put(parser, parameter, equals + 1, error);
+    return parameter ? put(parser, parameter, equals + 1, error)
+                     : refuse_option(parser, "", stem, word + strlen(stem), error);
+}
+
+/* The parameter that the next word is for, or NULL. */
+static const WireParameter *next_required(const Parser *parser)
+{
+    guint count = parser->required->len;
+    const WireParameter *last = count ? parser->required->pdata[count - 1] : NULL;
+    return parser->words->len < count ? parser->required->pdata[parser->words->len]
+           : last && last->type == WIRE_TYPE_STRINGS ? last
+                                                     : NULL;
 }
 
 static gboolean take_word(Parser *parser, const char *word, GError **error)
 {
-    skip_options(parser);
-    const WireParameter *parameter = parser->next;
-    const char *optional = parser->command->optional;
-    if (!parameter->name && optional && !json_object_get(parser->out->params, optional))
-        return put(parser, wire_parameters_find(parser->command->parameters, optional), word,
-                   error);
-    if (!parameter->name) {
-        g_autoptr(GError) wrong = NULL;
-        if (take_assignment(parser, word, &wrong))
-            return TRUE;
-        if (wrong) {
-            g_propagate_error(error, g_steal_pointer(&wrong));
-            return FALSE;
-        }
-        return wire_fail(error, WIRE_ERROR_PARAMS, "'%s' is one word too many", word);
-    }
-    if (parameter->type != WIRE_TYPE_STRINGS) {
-        parser->next++;
-        return put(parser, parameter, word, error);
-    }
-    /* A list takes what is left. */
-    parser->plain = parser->plain || parameter->verbatim;
-    json_t *list = json_object_get(parser->out->params, parameter->name);
-    if (!list) {
-        list = json_array();
-        json_object_set_new(parser->out->params, parameter->name, list);
-    }
-    if (json_array_append_new(list, json_string(word)) != 0)
-        return wire_fail_field(error, WIRE_ERROR_PARAMS, parameter->name, "%s is not UTF-8",
-                               parameter->name);
+    const WireParameter *next = next_required(parser);
+    /* --tag and --pool stand in for the guest. */
+    GroupArguments groups =
+        group_arguments(parser->command->several ? parser->out->params : NULL);
+    if ((!next || groups.given.tag || groups.given.pool) && is_assignment(word))
+        return take_assignment(parser, word, error);
+    if (!g_utf8_validate(word, -1, NULL))
+        return wire_fail(error, WIRE_ERROR_PARAMS, "an argument is not UTF-8");
+    parser->plain |= next && next->verbatim;
+    g_ptr_array_add(parser->words, (gpointer)(gintptr)word);
     return TRUE;
 }
 
-/* What is required and missing, in the words of the command line. */
+static gboolean refuse_words(const Parser *parser, const WireParameter *missing,
+                             const char *spare, GError **error)
+{
+    g_autofree char *name = command_name(parser->command),
+                    *usage = help_arguments(parser->command);
+    g_autofree char *upper = missing ? g_ascii_strup(missing->name, -1) : NULL;
+    g_autofree char *choices =
+        missing && missing->choices ? wire_parameter_describe(missing) : NULL;
+    if (missing)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, missing->name,
+                               "%s is missing (%s): gantry %s %s", upper,
+                               choices ? choices : missing->help, name, usage);
+    return wire_fail(error, WIRE_ERROR_PARAMS, "'%s' is one word too many: gantry %s%s%s",
+                     spare, name, *usage ? " " : "", usage);
+}
+
+/* Takes the guests off the front of the words, but for one that stands for them all. */
+static void place_guests(Parser *parser)
+{
+    GPtrArray *guests = parser->out->guests, *words = parser->words;
+    const WireParameter *first = parser->required->len ? parser->required->pdata[0] : NULL;
+    if (!first || first->type != WIRE_TYPE_GUEST)
+        return;
+    GroupArguments groups =
+        group_arguments(parser->command->several ? parser->out->params : NULL);
+    guint least = groups.tag.count || groups.pool.count ? 0 : 1;
+    while (words->len > 0 && (guests->len < least || (parser->command->several &&
+                                                      words->len >= parser->required->len)))
+        g_ptr_array_add(guests, g_strdup(g_ptr_array_remove_index(words, 0)));
+    for (gsize i = 0; i < groups.tag.count; i++)
+        g_ptr_array_add(guests, g_strconcat(GUESTS_TAG, wire_strings_at(groups.tag, i), NULL));
+    for (gsize i = 0; i < groups.pool.count; i++)
+        g_ptr_array_add(guests,
+                        g_strconcat(GUESTS_POOL, wire_strings_at(groups.pool, i), NULL));
+    if (guests->len > 0)
+        g_ptr_array_insert(words, 0, guests->pdata[0]);
+}
+
+static gboolean place_words(Parser *parser, GError **error)
+{
+    const GPtrArray *words = parser->words;
+    const char *optional = parser->command->optional;
+    guint at = 0;
+    place_guests(parser);
+    for (guint i = 0; i < parser->required->len; i++) {
+        const WireParameter *p = parser->required->pdata[i];
+        if (at == words->len)
+            return refuse_words(parser, p, NULL, error);
+        if (p->type != WIRE_TYPE_STRINGS && !put(parser, p, words->pdata[at++], error))
+            return FALSE;
+        if (p->type != WIRE_TYPE_STRINGS)
+            continue;
+        json_t *list = json_array();
+        while (at < words->len)
+            json_array_append_new(list, json_string(words->pdata[at++]));
+        json_object_set_new(parser->out->params, p->name, list);
+    }
+    if (at < words->len && optional && !json_object_get(parser->out->params, optional) &&
+        !put(parser, wire_parameters_find(parser->command->parameters, optional),
+             words->pdata[at++], error))
+        return FALSE;
+    return at == words->len || refuse_words(parser, NULL, words->pdata[at], error);
+}
+
 static gboolean check(const Parser *parser, GError **error)
 {
-    for (const WireParameter *p = parser->command->parameters; p->name; p++) {
-        if (!arguments_is_positional(p) || json_object_get(parser->out->params, p->name))
-            continue;
-        g_autofree char *expected = wire_parameter_describe(p);
-        return wire_fail_field(error, WIRE_ERROR_PARAMS, p->name, "%s is missing: %s", p->name,
-                               expected);
-    }
+    const Command *command = parser->command;
     g_autoptr(GError) failure = NULL;
-    g_autofree char *name = g_strjoin(" ", parser->command->noun, parser->command->verb, NULL);
-    if (wire_parameters_check(name, parser->command->parameters, parser->out->params,
-                              &failure) ||
-        g_strcmp0(wire_error_field(failure), "confirm") == 0)
-        return TRUE;
-    g_propagate_error(error, g_steal_pointer(&failure));
-    return FALSE;
+    g_autofree char *name = command_name(command);
+    if (!wire_parameters_check(name, command->parameters, parser->out->params, &failure) &&
+        g_strcmp0(wire_error_field(failure), "confirm") != 0) {
+        g_propagate_error(error, g_steal_pointer(&failure));
+        return FALSE;
+    }
+    if (command->type && wire_parameter_find(command_method(command), "type"))
+        json_object_set_new(parser->out->params, "type", json_string(command->type));
+    return TRUE;
 }
 
 gboolean arguments_parse(const Command *command, char *const *words, CommandOptions *options,
                          Arguments *out, GError **error)
 {
-    g_auto(Arguments) made = {.params = json_object()};
-    Parser parser = {.command = command,
-                     .cursor = words,
-                     .options = options,
-                     .out = &made,
-                     .next = command->parameters};
+    g_auto(Arguments) made = {json_object(), g_ptr_array_new_with_free_func(g_free)};
+    g_autoptr(GPtrArray) required = g_ptr_array_new(), plain_words = g_ptr_array_new();
+    Parser parser = {command, words, options, &made, required, plain_words};
+    for (const WireParameter *p = command->parameters; p->name; p++)
+        if (arguments_is_positional(p))
+            g_ptr_array_add(required, (gpointer)(gintptr)p);
     while (*parser.cursor) {
         const char *word = *parser.cursor++;
         gboolean good = TRUE;
@@ -229,7 +316,7 @@ gboolean arguments_parse(const Command *command, char *const *words, CommandOpti
         if (!good)
             return FALSE;
     }
-    if (!made.help && !check(&parser, error))
+    if (!made.help && !(place_words(&parser, error) && check(&parser, error)))
         return FALSE;
     *out = made;
     made = (Arguments){0};
@@ -239,5 +326,6 @@ gboolean arguments_parse(const Command *command, char *const *words, CommandOpti
 void arguments_clear(Arguments *arguments)
 {
     json_decref(arguments->params);
+    g_clear_pointer(&arguments->guests, g_ptr_array_unref);
     *arguments = (Arguments){0};
 }

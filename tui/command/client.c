@@ -3,6 +3,7 @@
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "tui/command/ask.h"
+#include "tui/command/spelling.h"
 #include "tui/connection/ways.h"
 
 #include <glib-unix.h>
@@ -11,7 +12,9 @@
 #include <unistd.h>
 
 struct Client {
-    GPtrArray *nodes;     /* of ClientNode */
+    GPtrArray *nodes; /* of ClientNode */
+    GPtrArray
+        *aside; /* those that client_focus() has left out: a session may go through them */
     guint sources[3];     /* of the signals */
     gboolean interrupted; /* by SIGINT: may be taken back */
     gboolean ended;       /* by the others */
@@ -231,8 +234,9 @@ static gboolean is_known(const Client *client, const char *name)
     return FALSE;
 }
 
-/* Those that one connected node tells of and that are new. */
-static void find_peers(Client *client, const ClientNode *teller, GPtrArray *peers)
+/* Those that one connected node tells of and that are new; with a name, only that one. */
+static void find_peers(Client *client, const ClientNode *teller, const char *only,
+                       GPtrArray *peers)
 {
     const RpcPeer *said = connection_peer(teller->connection);
     size_t index;
@@ -240,7 +244,7 @@ static void find_peers(Client *client, const ClientNode *teller, GPtrArray *peer
     json_array_foreach(said ? said->peers : NULL, index, peer)
     {
         const char *name = wire_get_string(peer, "name", "");
-        if (!*name || is_known(client, name))
+        if (!*name || is_known(client, name) || (only && !g_str_equal(name, only)))
             continue;
         ClientNode *node = g_new0(ClientNode, 1);
         node->name = g_strdup(name);
@@ -253,6 +257,16 @@ static void find_peers(Client *client, const ClientNode *teller, GPtrArray *peer
         Peer *wanted = g_new0(Peer, 1);
         wanted->name = g_strdup(name);
         wanted->ways = ways_new(peer, connection_target(teller->connection));
+        if (connection_target(teller->connection)->path) {
+            /* Nodes need not be able to log in to each other, but their agents are connected.
+             */
+            Way relay = {target_copy(connection_target(teller->connection)), FALSE};
+            g_free(relay.target->name);
+            g_free(relay.target->relay);
+            relay.target->name = g_strdup(name);
+            relay.target->relay = g_strdup(name);
+            g_array_prepend_val(wanted->ways, relay);
+        }
         wanted->through =
             connection_target(teller->connection)->host ? teller->connection : NULL;
         wanted->node = node;
@@ -292,7 +306,10 @@ static gboolean is_done(const Peer *peer)
         failure = g_error_copy(connection_error(node->connection));
     }
     gboolean refused = wire_error_code(failure) != WIRE_ERROR_UNREACHABLE;
-    if (node->error && !refused) {
+    gboolean may_log_in = connection_target(node->connection)->relay &&
+                          peer->way < peer->ways->len &&
+                          wire_error_code(failure) != WIRE_ERROR_TIMEOUT;
+    if (may_log_in || (node->error && !refused)) {
         g_error_free(failure);
         return FALSE;
     }
@@ -301,13 +318,14 @@ static gboolean is_done(const Peer *peer)
     return refused;
 }
 
-gboolean client_add_peers(Client *client, const CommandOptions *options, GError **error)
+static gboolean add_peers(Client *client, const char *only, const CommandOptions *options,
+                          GError **error)
 {
     g_autoptr(GPtrArray) peers = g_ptr_array_new_with_free_func(peer_free);
     guint given = client->nodes->len;
     for (guint i = 0; !client->whole && i < given; i++)
         if (!client_node(client, i)->error)
-            find_peers(client, client_node(client, i), peers);
+            find_peers(client, client_node(client, i), only, peers);
     client->whole = TRUE;
     /* All at once, by one way after the other. */
     while (peers->len) {
@@ -325,11 +343,65 @@ gboolean client_add_peers(Client *client, const CommandOptions *options, GError 
     return TRUE;
 }
 
+gboolean client_add_peers(Client *client, const CommandOptions *options, GError **error)
+{
+    return add_peers(client, NULL, options, error);
+}
+
+static gboolean refuse_node(Client *client, const char *name, GError **error)
+{
+    const ClientNode *first = client_node(client, 0);
+    if (first->error) {
+        g_propagate_error(error, g_error_copy(first->error));
+        return FALSE;
+    }
+    const RpcPeer *asked = connection_peer(first->connection);
+    g_autoptr(GPtrArray) names = g_ptr_array_new_with_free_func(g_free);
+    for (size_t i = 0; i < json_array_size(asked->peers); i++)
+        g_ptr_array_add(names,
+                        g_strdup(wire_get_string(json_array_get(asked->peers, i), "name", "")));
+    if (!asked->peers)
+        return wire_fail(error, WIRE_ERROR_NOT_FOUND,
+                         "%s is in no cluster with %s: connect to that node with -H %s",
+                         asked->node, name, name);
+    wire_error_set(error, WIRE_ERROR_NOT_FOUND, "the cluster of %s has no node %s", asked->node,
+                   name);
+    return spelling_suggest(error, spelling_nearest(name, names));
+}
+
+gboolean client_focus(Client *client, const char *name, const CommandOptions *options,
+                      GError **error)
+{
+    if (!add_peers(client, name, options, error))
+        return FALSE;
+    for (guint i = 0; i < client->nodes->len; i++) {
+        const ClientNode *node = client_node(client, i);
+        if (g_strcmp0(node->name ? node->name : connection_name(node->connection), name) != 0)
+            continue;
+        client->aside = client->nodes;
+        client->nodes = g_ptr_array_new_with_free_func(node_free);
+        g_ptr_array_add(client->nodes, g_ptr_array_steal_index(client->aside, i));
+        return TRUE;
+    }
+    return refuse_node(client, name, error);
+}
+
+gboolean client_speaks(const Client *client, int minor)
+{
+    for (guint i = 0; i < client->nodes->len; i++) {
+        const ClientNode *node = client->nodes->pdata[i];
+        if (!node->error && connection_peer(node->connection)->minor < minor)
+            return FALSE;
+    }
+    return TRUE;
+}
+
 void client_free(Client *client)
 {
     if (!client)
         return;
     g_ptr_array_unref(client->nodes);
+    g_clear_pointer(&client->aside, g_ptr_array_unref);
     for (size_t i = 0; i < G_N_ELEMENTS(client->sources); i++)
         g_source_remove(client->sources[i]);
     g_free(client);

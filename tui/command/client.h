@@ -33,11 +33,20 @@ ClientNode *client_add(Client *client, const char *target, const CommandOptions 
 ClientNode *client_add_again(Client *client, const Connection *connection, const char *address,
                              const CommandOptions *options, GError **error);
 
-/* All nodes of the clusters that the connected ones are in, each by its own session; those
+/* All nodes of the clusters that the connected ones are in, each by its own session: through
+ * the agent of this machine if that is the one that tells of them, else by SSH. Those
  * that can't be reached get an error, those that the cluster lost without being tried. Does
  * nothing where there is no cluster, or when it was done. FALSE after a signal. */
 gboolean client_add_peers(Client *client, const CommandOptions *options, GError **error);
 
+/* Makes the node of that name, one of them or of their clusters, the only one. NOT_FOUND when
+ * there is none. */
+gboolean client_focus(Client *client, const char *name, const CommandOptions *options,
+                      GError **error);
+
+/* Whether all connected agents speak that minor version of the protocol. An older one refuses
+ * the parameters that only spare it work. */
+gboolean client_speaks(const Client *client, int minor);
 guint client_count(const Client *client);
 ClientNode *client_node(Client *client, guint index);
 /* Notifications go there; NULL: nowhere. */

@@ -7,8 +7,11 @@
 #include "tui/command/arguments.h"
 #include "tui/command/ask.h"
 #include "tui/command/complete.h"
+#include "tui/command/guests.h"
 #include "tui/command/help.h"
 #include "tui/command/output.h"
+#include "tui/command/own.h"
+#include "tui/command/spelling.h"
 #include "tui/model/parameter.h"
 #include "tui/screen/text.h"
 
@@ -30,18 +33,15 @@ gboolean command_format_from_name(const char *name, OutputFormat *out)
     return FALSE;
 }
 
-static gboolean has_verbs(const char *noun)
-{
-    for (const Command *c = command_table(); c->noun; c++)
-        if (g_str_equal(c->noun, noun))
-            return TRUE;
-    return FALSE;
-}
-
 gboolean command_is_noun(const char *word)
 {
-    return has_verbs(word) || g_str_equal(word, "help") || g_str_equal(word, "version") ||
-           g_str_equal(word, "__complete");
+    return spelling_is_noun(word) || g_str_equal(word, "help") ||
+           g_str_equal(word, "version") || g_str_equal(word, "__complete");
+}
+
+gboolean command_is_meant(char *const *words)
+{
+    return command_is_noun(words[0]) || spelling_is_attempt(words);
 }
 
 static int print_and_free(char *text)
@@ -51,23 +51,27 @@ static int print_and_free(char *text)
     return good ? 0 : 1;
 }
 
-static int unknown_command(const char *word)
+static int unknown_command(char *const *words)
 {
-    g_autofree char *clean = g_utf8_make_valid(word, -1);
-    fprintf(stderr, "gantry: there is no command '%s'; see gantry help\n", clean);
-    return EXIT_USAGE;
+    g_autoptr(GError) error = NULL;
+    g_autofree char *explanation = spelling_explain(words);
+    wire_error_set(&error, WIRE_ERROR_PARAMS, "%s", explanation);
+    return act_complain(error);
 }
 
 static int help(char *const *words)
 {
     if (!words[0])
-        return print_and_free(help_all());
-    const Command *command = command_find(words[0], words[1]);
+        return print_and_free(help_overview());
+    if (g_str_equal(words[0], "options"))
+        return print_and_free(help_options());
+    if (g_str_equal(words[0], "all"))
+        return print_and_free(help_noun(NULL));
+    const Command *command = spelling_find(words[0], words[1]);
     if (command)
         return print_and_free(help_command(command));
-    if (words[1] || !has_verbs(words[0]))
-        return unknown_command(words[1] ? words[1] : words[0]);
-    return print_and_free(help_noun(words[0]));
+    return words[1] || !spelling_is_noun(words[0]) ? unknown_command(words)
+                                                   : print_and_free(help_noun(words[0]));
 }
 
 static gboolean ask_for_secrets(const WireParameter *rows, json_t *params, GError **error)
@@ -116,16 +120,36 @@ static gboolean parse(const Command *command, char *const *words, CommandOptions
              ask_for_secrets(command->parameters, arguments->params, error)));
 }
 
+/* Goes to the node that the command names. */
+static gboolean choose_node(const Act *act, GError **error)
+{
+    const char *node = act->command->at_node ? node_arguments(act->params).node : NULL;
+    if (!node || client_focus(act->client, node, act->options, error))
+        return TRUE;
+    /* The status that node drain has always had. */
+    if (wire_parameters_find(act->command->parameters, "node")->required &&
+        wire_error_code(*error) == WIRE_ERROR_NOT_FOUND)
+        (*error)->code = WIRE_ERROR_UNREACHABLE;
+    return FALSE;
+}
+
+static gboolean perform(const Act *act, GError **error)
+{
+    /* A command with a plan makes one plan for all its guests. */
+    if (act->guests->len > 0 && !act->command->attended)
+        return guests_run(act, error);
+    const char *subject = act->command->loses
+                              ? wire_get_string(act->params, act->command->parameters->name, "")
+                              : "";
+    return act_accepts_loss(act, subject, error) && act->command->run(act, error);
+}
+
 static int run(const Command *command, CommandOptions *options, char *const *words)
 {
     g_autoptr(GError) error = NULL;
     g_auto(Arguments) arguments = {0};
-    if (!parse(command, words, options, &arguments, &error)) {
-        int status = act_complain(error);
-        fprintf(stderr, "See: gantry %s%s%s --help\n", command->noun, command->verb ? " " : "",
-                command->verb ? command->verb : "");
-        return status;
-    }
+    if (!parse(command, words, options, &arguments, &error))
+        return act_complain(error);
     if (arguments.help)
         return print_and_free(help_command(command));
     int status = 0;
@@ -135,11 +159,19 @@ static int run(const Command *command, CommandOptions *options, char *const *wor
                .method = command_method(command),
                .options = options,
                .params = arguments.params,
+               .guests = arguments.guests,
                .no_wait = arguments.no_wait && !command->attended,
                .status = &status};
-    if (!client || !command->run(&act, &error))
-        return act_complain(error);
-    return status;
+    if (arguments.no_wait && command->attended)
+        fputs("gantry: --no-wait has no effect: this command has more to do after its task\n",
+              stderr);
+    if (client && choose_node(&act, &error) && perform(&act, &error))
+        return status;
+    if (client && act.guests->len == 1 && !command->type &&
+        wire_error_code(error) == WIRE_ERROR_NOT_FOUND &&
+        g_strcmp0(wire_error_field(error), "guest") == 0)
+        guests_suggest(&act, act.guests->pdata[0], &error);
+    return act_complain(error);
 }
 
 int command_run(CommandOptions *options, char *const *words)
@@ -151,14 +183,14 @@ int command_run(CommandOptions *options, char *const *words)
         return print_and_free(g_strdup("gantry " GANTRY_VERSION "\n"));
     if (g_str_equal(noun, "__complete"))
         return complete_run(words + 1);
-    const Command *command = command_find(noun, verb);
+    const Command *command = spelling_find(noun, verb);
     if (command)
         return run(command, options, words + (command->verb ? 2 : 1));
+    if (!spelling_is_noun(noun) || (verb && *verb != '-'))
+        return unknown_command(words);
     if (verb && (g_str_equal(verb, "--help") || g_str_equal(verb, "-h")))
         return print_and_free(help_noun(noun));
-    g_autofree char *known = help_noun(noun);
-    if (verb)
-        fprintf(stderr, "gantry: %s has no verb '%s'\n", noun, verb);
-    fputs(known, stderr);
+    g_autofree char *verbs = help_noun(noun);
+    fputs(verbs, stderr);
     return EXIT_USAGE;
 }

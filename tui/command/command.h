@@ -1,7 +1,7 @@
 /* command/command - the command line: gantry NOUN VERB [ARGS].
  *
- * One table (table.c) says for each noun and verb which method of the wire it
- * is and how its result is shown. Arguments come from the method's own row
+ * One table (table.c) says for each noun and verb its function and
+ * its method of the wire. Arguments come from the method's own row
  * (backend/wire/method.h): parameters that it requires are given in order, the
  * others as --name VALUE. Help is made from the same two tables.
  */
@@ -19,6 +19,9 @@ typedef struct {
 
 /* Is that word one that a command begins with? */
 gboolean command_is_noun(const char *word);
+
+/* Are these words a command, though perhaps a mistyped one, rather than targets? */
+gboolean command_is_meant(char *const *words);
 
 /* words: from the noun on, NULL-terminated. Options that may stand anywhere (-H,
  * -o, -F) are taken from them into options. Returns the exit status:

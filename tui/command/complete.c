@@ -2,6 +2,8 @@
 
 #include "backend/wire/message.h"
 #include "tui/command/arguments.h"
+#include "tui/command/guests.h"
+#include "tui/command/spelling.h"
 #include "tui/command/table.h"
 #include "tui/connection/connection.h"
 #include "tui/model/parameter.h"
@@ -10,9 +12,15 @@
 #include <stdio.h>
 #include <string.h>
 
+/* Each word once: many guests have the same tag. */
 static void offer(const char *prefix, const char *word)
 {
-    if (word && g_str_has_prefix(word, prefix))
+    if (!word || !g_str_has_prefix(word, prefix))
+        return;
+    static GHashTable *offered;
+    if (!offered)
+        offered = g_hash_table_new(g_str_hash, g_str_equal);
+    if (g_hash_table_add(offered, (gpointer)(gintptr)g_intern_string(word)))
         puts(word);
 }
 
@@ -25,10 +33,17 @@ typedef struct {
         *member; /* of the answer; NULL: the parameter's name, and the list has strings */
     const char *keys[2]; /* of each object: the words that name it */
     const char *type;    /* only objects of this type; may be NULL */
+    gboolean of_guest;   /* the method takes the guest that the command names */
 } Source;
 
 static const Source sources[WIRE_NAMES_COUNT] = {
-    [WIRE_NAMES_GUEST] = {"guest.list", "guests", {"id", "name"}},
+    [WIRE_NAMES_GUEST] = {"cluster.guests", "guests", {"id", "name"}},
+    [WIRE_NAMES_TAG] = {"cluster.guests", "guests", {"tags"}},
+    [WIRE_NAMES_BACKUP] = {"backup.list", "backups", {"id"}},
+    [WIRE_NAMES_NETWORK] = {"network.list", "networks", {"name"}},
+    [WIRE_NAMES_SNAPSHOT] = {"guest.snapshots", "snapshots", {"name"}, .of_guest = TRUE},
+    [WIRE_NAMES_DISK] = {"guest.disks", "disks", {"disk"}, .of_guest = TRUE},
+    [WIRE_NAMES_VM_DISK] = {"guest.disks", "disks", {"disk"}, .of_guest = TRUE},
     [WIRE_NAMES_TASK] = {"task.list", "tasks", {"id"}},
     [WIRE_NAMES_NODE] = {"cluster.nodes", "nodes", {"name"}},
     [WIRE_NAMES_STORAGE] = {"storage.list", "storages", {"id"}},
@@ -38,37 +53,44 @@ static const Source sources[WIRE_NAMES_COUNT] = {
 };
 
 typedef struct {
-    Connection *connection;
+    const CommandOptions *options;
+    const Command *command;
     const char *prefix;
-    const WireParameter *parameter;
+    const char *first; /* the command's first argument, or NULL */
+    const char *lead;  /* what stands before each word that is offered: "tag:" */
+    const char *member;
     const Source *source;
+    Connection *connection;
     gboolean done;
 } Ask;
 
 /* Leaves out a word that a shell would take apart. */
-static void offer_value(const char *prefix, const json_t *value)
+static void offer_value(const Ask *ask, const json_t *value)
 {
-    g_autofree char *word = text_clean(json_is_string(value) ? json_string_value(value) : "");
-    if (*word && !strpbrk(word, " \t\n'\"\\$`;&|<>(){}*?!"))
-        offer(prefix, word);
+    g_autofree char *clean = text_clean(json_is_string(value) ? json_string_value(value) : "");
+    g_autofree char *word = g_strconcat(ask->lead, clean, NULL);
+    if (*clean && !strpbrk(word, " \t\n'\"\\$`;&|<>(){}*?!"))
+        offer(ask->prefix, word);
 }
 
 static void on_list(const json_t *result, const GError *error, gpointer user)
 {
     Ask *ask = user;
     const Source *source = ask->source;
-    size_t index;
-    const json_t *object;
+    const char *type = source == &sources[WIRE_NAMES_GUEST] ? ask->command->type : source->type;
+    const json_t *objects = json_object_get(result, ask->member);
     ask->done = TRUE;
-    json_array_foreach(
-        json_object_get(result, source->member ? source->member : ask->parameter->name), index,
-        object)
-    {
-        if (source->type && strcmp(wire_get_string(object, "type", ""), source->type) != 0)
+    for (size_t index = 0; index < json_array_size(objects); index++) {
+        const json_t *object = json_array_get(objects, index);
+        if (type && strcmp(wire_get_string(object, "type", ""), type) != 0)
             continue;
-        offer_value(ask->prefix, object);
-        for (size_t i = 0; i < G_N_ELEMENTS(source->keys) && source->keys[i]; i++)
-            offer_value(ask->prefix, json_object_get(object, source->keys[i]));
+        offer_value(ask, object);
+        for (size_t i = 0; i < G_N_ELEMENTS(source->keys) && source->keys[i]; i++) {
+            const json_t *value = json_object_get(object, source->keys[i]);
+            offer_value(ask, value);
+            for (size_t k = 0; k < json_array_size(value); k++)
+                offer_value(ask, json_array_get(value, k));
+        }
     }
 }
 
@@ -76,8 +98,9 @@ static void on_changed(Connection *connection, gpointer user)
 {
     Ask *ask = user;
     if (connection_state(connection) == CONNECTION_CONNECTED)
-        rpc_call(connection_rpc(connection), ask->source->method, NULL, COMPLETE_DEADLINE,
-                 on_list, ask);
+        rpc_call(connection_rpc(connection), ask->source->method,
+                 json_pack("{s:s*}", "guest", ask->source->of_guest ? ask->first : NULL),
+                 COMPLETE_DEADLINE, on_list, ask);
     else if (connection_state(connection) != CONNECTION_CONNECTING)
         ask->done = TRUE; /* not reached, or it would ask something */
 }
@@ -88,23 +111,21 @@ static gboolean on_late(gpointer user)
     return G_SOURCE_CONTINUE;
 }
 
-static void offer_objects(const CommandOptions *options, const char *prefix,
-                          const WireParameter *parameter)
+static void offer_objects(Ask ask, WireNames names, const char *parameter)
 {
     static const ConnectionEvents events = {.changed = on_changed};
-    const char *text = options->targets->len ? g_ptr_array_index(options->targets, 0) : "local";
-    g_autoptr(Target) target = target_parse(text, NULL);
-    Ask ask = {.prefix = prefix,
-               .parameter = parameter,
-               .source = &sources[wire_parameter_names(parameter)]};
+    const GPtrArray *targets = ask.options->targets;
+    g_autoptr(Target) target = target_parse(targets->len ? targets->pdata[0] : "local", NULL);
+    ask.source = &sources[names];
+    ask.member = ask.source->member ? ask.source->member : parameter;
     if (!target || !ask.source->method)
         return;
     guint timer = g_timeout_add(COMPLETE_DEADLINE, on_late, &ask);
-    ask.connection =
-        connection_new(target,
-                       &(ConnectionOptions){
-                           .ssh_config = options->ssh_config, .once = TRUE, .unattended = TRUE},
-                       &events, &ask);
+    ask.connection = connection_new(target,
+                                    &(ConnectionOptions){.ssh_config = ask.options->ssh_config,
+                                                         .once = TRUE,
+                                                         .unattended = TRUE},
+                                    &events, &ask);
     while (!ask.done)
         g_main_context_iteration(NULL, TRUE);
     g_source_remove(timer);
@@ -130,6 +151,9 @@ static void offer_verbs(const char *prefix, const char *noun)
     for (const Command *c = command_table(); c->noun; c++)
         if (strcmp(c->noun, noun) == 0)
             offer(prefix, c->verb);
+    for (const char *const *verb = spelling_common_verbs; *verb; verb++)
+        if (spelling_find(noun, *verb) && !command_find(noun, *verb))
+            offer(prefix, *verb);
 }
 
 static void offer_options(const char *prefix, const Command *command)
@@ -140,67 +164,77 @@ static void offer_options(const char *prefix, const Command *command)
         g_autofree char *option = g_strconcat("--", p->name, NULL);
         offer(prefix, g_strdelimit(option, "_", '-'));
     }
-    if (command->method && command_method(command)->task && !command->attended)
+    if (command_can_detach(command))
         offer(prefix, "--no-wait");
+    offer(prefix, "--json");
     offer(prefix, "--help");
 }
 
-static void offer_values(const CommandOptions *options, const char *prefix,
-                         const WireParameter *p)
+static void offer_values(Ask ask, const WireParameter *p)
 {
-    static const char *const switches[] = {"on", "off"};
-    for (size_t i = 0; p->type == WIRE_TYPE_BOOLEAN && i < G_N_ELEMENTS(switches); i++)
-        offer(prefix, switches[i]);
-    g_auto(GStrv) choices = g_strsplit(p->choices ? p->choices : "", "|", -1);
+    g_auto(GStrv) choices = g_strsplit(p->type == WIRE_TYPE_BOOLEAN ? "on|off"
+                                       : p->choices                 ? p->choices
+                                                                    : "",
+                                       "|", -1);
     for (char **choice = choices; *choice; choice++)
-        offer(prefix, *choice);
-    g_autoptr(json_t) files = p->names == WIRE_NAMES_FILE ? parameter_find_files(prefix) : NULL;
+        offer(ask.prefix, *choice);
+    g_autoptr(json_t) files =
+        p->names == WIRE_NAMES_FILE ? parameter_find_files(ask.prefix) : NULL;
     for (size_t i = 0; i < json_array_size(files); i++)
-        offer_value(prefix, json_array_get(files, i));
-    offer_objects(options, prefix, p);
+        offer_value(&ask, json_array_get(files, i));
+    WireNames names = wire_parameter_names(p);
+    if (names == WIRE_NAMES_GUEST && ask.command->several && strchr(ask.prefix, ':')) {
+        names = g_str_has_prefix(ask.prefix, GUESTS_TAG) ? WIRE_NAMES_TAG : WIRE_NAMES_POOL;
+        ask.lead = names == WIRE_NAMES_TAG ? GUESTS_TAG : GUESTS_POOL;
+    }
+    offer_objects(ask, names, p->name);
 }
 
-/* The parameter that the word after these would be, or NULL. */
-static const WireParameter *next_parameter(const Command *command, GPtrArray *words, guint from)
+/* The parameter whose value follows that word, or NULL. */
+static const WireParameter *find_option(const Command *command, const char *word)
 {
-    const WireParameter *p = command->parameters;
-    for (guint i = from; p && p->name; i++) {
-        while (p->name && !arguments_is_positional(p))
-            p++;
-        if (!p->name || i + 1 >= words->len)
-            break;
-        if (((const char *)words->pdata[i])[0] != '-' && p->type != WIRE_TYPE_STRINGS)
-            p++;
-    }
-    return p && p->name ? p : NULL;
+    g_autofree char *name =
+        g_str_has_prefix(word, "--") ? g_strdelimit(g_strdup(word + 2), "-", '_') : NULL;
+    const WireParameter *p = name ? wire_parameters_find(command->parameters, name) : NULL;
+    return p && p->type != WIRE_TYPE_BOOLEAN ? p : NULL;
 }
 
 static void complete_command(const CommandOptions *options, GPtrArray *words)
 {
-    const char *prefix = words->pdata[words->len - 1];
-    const Command *command = command_find(words->pdata[0], words->pdata[1]);
+    const Command *command = spelling_find(words->pdata[0], words->pdata[1]);
+    Ask ask = {options, command, words->pdata[words->len - 1], .lead = ""};
+    const WireParameter *option = NULL;
+    guint count = 0; /* of the arguments before the last word */
     if (!command)
         return;
-    if (prefix[0] == '-') {
-        offer_options(prefix, command);
+    for (guint i = command->verb ? 2 : 1; i + 1 < words->len; i++) {
+        const char *word = words->pdata[i];
+        /* bash makes three words of --option=value, and two of --option= */
+        if (g_str_equal(word, "="))
+            continue;
+        if (!option && *word != '-' && count++ == 0)
+            ask.first = word;
+        option = find_option(command, word);
+    }
+    if (g_str_equal(ask.prefix, "="))
+        ask.prefix = "";
+    if (*ask.prefix == '-') {
+        offer_options(ask.prefix, command);
         return;
     }
-    /* bash makes three words of --option=value, and two of --option= */
-    guint last = words->len - 1;
-    gboolean equals = g_str_equal(prefix, "=");
-    const char *before =
-        words->pdata[last - (g_str_equal(words->pdata[last - 1], "=") ? 2 : 1)];
-    for (const WireParameter *p = command->parameters; p && p->name; p++) {
-        g_autofree char *option = g_strconcat("--", p->name, NULL);
-        if (p->type != WIRE_TYPE_BOOLEAN &&
-            strcmp(g_strdelimit(option, "_", '-'), before) == 0) {
-            offer_values(options, equals ? "" : prefix, p);
-            return;
-        }
+    guint place = 0;
+    for (const WireParameter *p = command->parameters; !option && p->name; p++) {
+        gboolean repeats =
+            p->type == WIRE_TYPE_STRINGS || (p->type == WIRE_TYPE_GUEST && command->several);
+        /* After the first of several guests, any word may be the next argument. */
+        if (arguments_is_positional(p) &&
+            (place++ == count || (place <= count && (repeats || command->several))))
+            offer_values(ask, p);
     }
-    const WireParameter *p = next_parameter(command, words, 2);
-    if (p)
-        offer_values(options, prefix, p);
+    if (!option && command->optional && count == place)
+        option = wire_parameters_find(command->parameters, command->optional);
+    if (option)
+        offer_values(ask, option);
 }
 
 int complete_run(char *const *words)
@@ -212,6 +246,8 @@ int complete_run(char *const *words)
         gboolean host = g_str_equal(*words, "-H") || g_str_equal(*words, "--host");
         gboolean config = g_str_equal(*words, "-F") || g_str_equal(*words, "--ssh-config");
         gboolean value = host || config || g_str_equal(*words, "-o");
+        if (g_str_equal(*words, "--json") && words[1])
+            continue;
         if (!value || !words[1]) {
             g_ptr_array_add(plain, *words);
             continue;
@@ -222,6 +258,8 @@ int complete_run(char *const *words)
         if (config)
             options.ssh_config = *words;
     }
+    if (plain->len > 1 && g_str_equal(plain->pdata[0], "help"))
+        g_ptr_array_remove_index(plain, 0);
     if (plain->len == 0)
         return 0;
     if (plain->len == 1)

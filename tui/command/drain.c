@@ -5,31 +5,10 @@
 #include "backend/wire/message.h"
 #include "backend/wire/params/node.h"
 #include "tui/command/migrate.h"
-#include "tui/command/own.h"
 
 #include "tui/command/steps.h"
 
 #include <string.h>
-
-/* The session with the agent of that node: one that is given, else one of its cluster. */
-static Connection *find_node(const Act *act, const char *name, GError **error)
-{
-    for (int round = 0; round < 2; round++) {
-        for (guint i = 0; i < client_count(act->client); i++) {
-            const ClientNode *node = client_node(act->client, i);
-            g_autoptr(json_t) list =
-                node->error ? NULL
-                            : act_call(act, node->connection, "node.list", json_object(), NULL);
-            const json_t *own = json_array_get(json_object_get(list, "nodes"), 0);
-            if (g_strcmp0(wire_get_string(own, "id", NULL), name) == 0)
-                return node->connection;
-        }
-        if (round == 0 && !client_add_peers(act->client, act->options, error))
-            return NULL;
-    }
-    return wire_fail_null(error, WIRE_ERROR_UNREACHABLE,
-                          "%s is not reached: name it with -H %s", name, name);
-}
 
 static json_t *start(const Act *act, Connection *connection, gboolean plan, GError **error)
 {
@@ -92,7 +71,7 @@ gboolean act_guest_recover(const Act *act, GError **error)
 gboolean act_node_drain(const Act *act, GError **error)
 {
     NodeDrainParams given = node_drain_params(act->params);
-    Connection *connection = find_node(act, drain_arguments(act->params).node, error);
+    Connection *connection = act_find_connection(act, error);
     g_autoptr(json_t) begun = start(act, connection, TRUE, error);
     g_autoptr(json_t) ended = NULL;
     if (!begun ||

@@ -1,127 +1,356 @@
 #include "tui/command/help.h"
 
 #include "tui/command/arguments.h"
+#include "tui/command/spelling.h"
+#include "tui/screen/text.h"
 
 #include <string.h>
 
-static void append_name(GString *text, const WireParameter *p)
-{
-    g_autofree char *name = g_strdelimit(g_strdup(p->name), "_", '-');
-    g_string_append(text, name);
-}
+enum { WIDTH = 80, VERB_COLUMN = 20, OPTION_COLUMN = 26 };
 
-/* "gantry guest shutdown GUEST [OPTIONS]" */
-static char *usage(const Command *command)
-{
-    GString *text = g_string_new("gantry ");
-    g_string_append(text, command->noun);
-    if (command->verb)
-        g_string_append_printf(text, " %s", command->verb);
+#define OPTIONS "Options"
+#define COMMON  "Common options"
 
-    const WireMethod *method = command_method(command);
-    gboolean options = FALSE;
-    for (const WireParameter *p = command->parameters; p->name; p++) {
-        if (!arguments_is_positional(p)) {
-            options = TRUE;
-            continue;
-        }
-        g_autofree char *upper = g_ascii_strup(p->name, -1);
-        g_string_append_printf(text, p->type == WIRE_TYPE_STRINGS ? " %s..." : " %s", upper);
-    }
-    if (options || (method && method->task))
-        g_string_append(text, " [OPTIONS]");
-    return g_string_free(text, FALSE);
-}
-
-static void append_commands(GString *text, const char *noun)
+char *help_overview(void)
 {
-    size_t width = 0;
-    for (const Command *c = command_table(); c->noun; c++)
-        width = MAX(width, strlen(c->noun) + (c->verb ? strlen(c->verb) : 0) + 1);
-    for (const Command *c = command_table(); c->noun; c++) {
-        if (noun && strcmp(noun, c->noun) != 0)
-            continue;
-        g_autofree char *name = g_strjoin(" ", c->noun, c->verb, NULL);
-        g_string_append_printf(text, "  %-*s  %s\n", (int)width, name, c->help);
-    }
-}
-
-char *help_all(void)
-{
-    GString *text = g_string_new(
-        "usage: gantry [OPTIONS] [TARGET...]         the console, full screen\n"
-        "       gantry [OPTIONS] NOUN VERB [ARGS]    one command\n"
+    return g_strdup(
+        "usage: gantry [-H NODE] NOUN VERB [ARGUMENTS] [--json]   run one command\n"
+        "       gantry [NODE...]                                  open the console\n"
         "\n"
-        "TARGET: node, user@host:port, ssh://user@host:port, unix:/path or local,\n"
-        "or, for the console, the name of a cluster in clusters.yaml. A target that is\n"
-        "named as a noun is written after --.\n"
+        "Nouns:\n"
+        "  guests       guest  vm  ct  pool  ha\n"
+        "  their data   storage  volume  image  backup\n"
+        "  machines     node  cluster  network  link\n"
+        "  activity     task  schedule  event  alarm  notify  audit\n"
+        "  access       role  token  whoami  api\n"
+        "Verbs: ls, show, add (or create), set, rm, and each noun's own.\n"
         "\n"
-        "Options:\n"
-        "  -H, --host TARGET        the node; may be repeated. The agent of this machine\n"
-        "                           when absent\n"
-        "  -o, --output FORMAT      table, json or yaml\n"
+        "Examples:\n"
+        "  gantry -H root@node1 guest ls\n"
+        "  gantry vm create web --image debian-13 --memory 4G --start\n"
+        "  gantry guest shutdown web db tag:test\n"
+        "  gantry guest migrate web node2\n"
+        "  gantry backup run web\n"
+        "\n"
+        "gantry help NOUN         its verbs; 'all' for every command\n"
+        "gantry help NOUN VERB    a command's options, and an example\n"
+        "gantry help options      connecting, the console's options, exit statuses\n");
+}
+
+char *help_options(void)
+{
+    return g_strdup(
+        "usage: gantry [OPTIONS] NOUN VERB [ARGUMENTS]\n"
+        "       gantry [OPTIONS] [TARGET...]\n"
+        "\n"
+        "TARGET is node, user@host:port, ssh://user@host:port, unix:/path or local; for\n"
+        "the console also a cluster of clusters.yaml. Write one that looks like a command\n"
+        "after --.\n"
+        "\n"
+        "  -H, --host TARGET        the node, may be repeated; default: this machine\n"
+        "  -o, --output FORMAT      table, json or yaml; --json is short for -o json\n"
         "  -F, --ssh-config FILE    read instead of ~/.ssh/config\n"
-        "      --plain              print the dashboard once as text\n"
-        "      --view NAME          a console that begins with guests, tasks, setup ...\n"
-        "      --idle MINUTES       a console that ends after so long without a key\n"
-        "      --own-screen         the page of a machine's own screen, before the log-in\n"
-        "      --readonly           a console that changes nothing\n"
+        "      --version            print the version\n"
+        "The console:\n"
+        "      --view NAME          begin with guests, tasks, setup ...\n"
+        "      --idle MINUTES       end after so long without a key\n"
+        "      --readonly           change nothing\n"
         "      --ascii              draw with ASCII only\n"
         "      --mouse              take the mouse\n"
-        "  -h, --help               help; also after a noun or a verb\n"
-        "      --version            the version\n"
+        "      --plain              print the dashboard once, as text\n"
+        "      --own-screen         show the page of a machine's own screen\n"
         "\n"
-        "Commands:\n");
-    append_commands(text, NULL);
-    g_string_append(text, "  version           prints the version\n"
-                          "\n"
-                          "A guest is vm/100, 100 or its name. Exit status: 0 done, 1 failed,\n"
-                          "2 usage, 3 not allowed, 4 not reachable, 5 not found.\n");
-    return g_string_free(text, FALSE);
+        "Exit status: 0 done, 1 failed, 2 usage, 3 not allowed, 4 not reachable,\n"
+        "5 not found.\n");
+}
+
+/* The term, and its explanation from that column on. */
+static void append_item(GString *text, const char *term, int column, const char *explanation)
+{
+    g_auto(GStrv) lines = text_wrap(explanation, WIDTH - column);
+    int used = (int)strlen(term);
+    g_string_append(text, term);
+    if (used > 0 && used + 2 > column) {
+        g_string_append_c(text, '\n');
+        used = 0;
+    }
+    for (char **line = lines; *line; line++, used = 0)
+        g_string_append_printf(text, "%*s%s\n", column - used, "", *line);
+}
+
+/* ---- a noun ---- */
+
+/* Headings for the verbs of guests, which are many. A verb is under the first whose
+ * pattern it matches. */
+static const char *const verb_groups[][2] = {
+    {"Power", "^(start|shutdown|stop|reboot|reset|pause|resume|save|discard|autostart|nmi)$"},
+    {"Consoles", "^(console|shell|exec|view|display|screenshot|sendkey)$"},
+    {"Snapshots and copies", "snapshot|rollback|clone|template"},
+    {"Disks and drives", "disk|drive|insert|eject|media"},
+    {"Network interfaces", "^nic"},
+    {"Between nodes", "migrate|recover|take"},
+};
+
+static void append_verb(GString *text, const char *verb, const Command *command,
+                        GHashTable *shown)
+{
+    g_autofree char *term = g_strconcat("  ", verb, NULL);
+    g_hash_table_add(shown, (gpointer)(gintptr)command);
+    append_item(text, term, VERB_COLUMN, command->help);
+}
+
+static void append_verbs(GString *text, const char *noun, const char *heading,
+                         const char *pattern, GHashTable *shown)
+{
+    for (const Command *c = command_table(); c->noun; c++) {
+        if (strcmp(c->noun, noun) != 0 || g_hash_table_contains(shown, c) ||
+            !g_regex_match_simple(pattern, c->verb, 0, 0))
+            continue;
+        if (heading)
+            g_string_append_printf(text, "\n%s:\n", g_steal_pointer(&heading));
+        append_verb(text, c->verb, c, shown);
+    }
+}
+
+static void append_noun(GString *text, const Command *first)
+{
+    g_autoptr(GHashTable) shown = g_hash_table_new(NULL, NULL);
+    const char *noun = first->noun;
+    if (!first->verb) {
+        g_string_append_printf(text, "usage: gantry %s\n\n", noun);
+        append_item(text, "", 2, first->help);
+        return;
+    }
+    g_string_append_printf(text, "usage: gantry %s VERB [ARGUMENTS]\n\n", noun);
+    for (const char *const *verb = spelling_common_verbs; *verb; verb++) {
+        const Command *command = spelling_find(noun, *verb);
+        g_autofree char *term = g_strconcat("  ", *verb, NULL),
+                        *name = command ? command_name(command) : NULL;
+        g_autofree char *same = g_strconcat("the same as ", name, NULL);
+        if (command && g_str_equal(command->noun, noun) &&
+            spelling_are_synonyms(command->verb, *verb))
+            append_verb(text, g_str_equal(command->verb, "create") ? command->verb : *verb,
+                        command, shown);
+        else if (command)
+            append_item(text, term, VERB_COLUMN, same);
+    }
+    for (size_t i = 0;
+         (first->type || g_str_equal(noun, "guest")) && i < G_N_ELEMENTS(verb_groups); i++)
+        append_verbs(text, noun, verb_groups[i][0], verb_groups[i][1], shown);
+    append_verbs(text, noun, "More", "", shown);
 }
 
 char *help_noun(const char *noun)
 {
     GString *text = g_string_new(NULL);
-    g_string_append_printf(text, "usage: gantry [OPTIONS] %s VERB [ARGS]\n\n", noun);
-    append_commands(text, noun);
+    const char *last = "";
+    for (const Command *c = command_table(); c->noun; last = c->noun, c++) {
+        if (strcmp(c->noun, last) == 0 || (noun ? strcmp(c->noun, noun) != 0 : c->type != NULL))
+            continue;
+        g_string_append(text, text->len ? "\n" : "");
+        append_noun(text, c);
+    }
     return g_string_free(text, FALSE);
 }
 
-static void append_parameter(GString *text, const WireParameter *p)
+/* ---- a command ---- */
+
+static char *upper_name(const char *name)
 {
-    g_autofree char *expected = wire_parameter_describe(p);
-    g_autoptr(GString) name = g_string_new("  ");
-    if (arguments_is_positional(p)) {
-        g_autofree char *upper = g_ascii_strup(p->name, -1);
-        g_string_append(name, upper);
-    } else {
-        if (arguments_letter(p))
-            g_string_append_printf(name, "-%c, ", arguments_letter(p));
-        g_string_append(name, "--");
-        append_name(name, p);
-        if (p->type != WIRE_TYPE_BOOLEAN)
-            g_string_append(name, " VALUE");
+    return g_strdelimit(g_ascii_strup(name, -1), "_", '-');
+}
+
+/* By the parameter's name, where neither its type nor what it names tells. */
+static const char *const value_names[][2] = {
+    {"SECONDS", "timeout|^(delay|step|grace|ha_lease|since)$"},
+    {"DAYS", "days"},
+    {"MIB/S", "bandwidth"},
+    {"ADDRESS", "^(address6?|gateway6?|link[01]|nameserver)$"},
+    {"TEXT", "^(notes|description|comment|text)$"},
+    {"URL", "^(url|ping)$"},
+    {"TAG", "tags$"},
+    {"DISK", "^disks$"},
+    {"DEVICE", "^boot$"},
+    {"SETTING", "^(unset|revert)$"},
+    {"GUEST", "^(guests|except)$"},
+    {"NODE", "^targets$"},
+    {"NAME", "^(confirm|namespace|user|label|searchdomain)$"},
+    {"TYPE", "^(cpu|ostype|vga|bios|machine)$"},
+    {"MODE", "^cache$"},
+    {"WHEN", "^notify$"},
+    {"ACTION", "^then$"},
+    {"FILE", "^config$"},
+    {"KEY=VALUE", "^(with|also|places)$"},
+    {"JSON", "^params$"},
+};
+
+static char *item_name(const WireParameter *p)
+{
+    WireNames names = wire_parameter_names(p);
+    if (p->type == WIRE_TYPE_BYTES)
+        return g_strdup("SIZE");
+    if (p->type == WIRE_TYPE_OBJECT)
+        return g_strdup("FILE");
+    for (size_t i = 0; i < G_N_ELEMENTS(value_names); i++)
+        if (g_regex_match_simple(value_names[i][1], p->name, 0, 0))
+            return g_strdup(value_names[i][0]);
+    if (p->type == WIRE_TYPE_INTEGER)
+        return p->unit ? upper_name(p->unit) : g_strdup("N");
+    const char *word = strrchr(p->name, '_');
+    return upper_name(names != WIRE_NAMES_NOTHING && names <= WIRE_NAMES_FILE
+                          ? wire_names_noun(names)
+                      : word ? word + 1
+                             : p->name);
+}
+
+char *help_value_name(const WireParameter *parameter)
+{
+    g_autofree char *item = item_name(parameter);
+    return g_strconcat(item, parameter->type == WIRE_TYPE_STRINGS ? ",..." : "", NULL);
+}
+
+char *help_arguments(const Command *command)
+{
+    GString *text = g_string_new(NULL);
+    for (const WireParameter *p = command->parameters; p->name; p++) {
+        g_autofree char *name = upper_name(p->name);
+        gboolean many =
+            p->type == WIRE_TYPE_STRINGS || (p->type == WIRE_TYPE_GUEST && command->several);
+        if (arguments_is_positional(p))
+            g_string_append_printf(text, "%s%s%s", text->len ? " " : "", name,
+                                   many ? "..." : "");
     }
-    g_string_append_printf(text, "%-22s  %s", name->str, p->help);
-    if (p->type != WIRE_TYPE_BOOLEAN && p->type != WIRE_TYPE_GUEST && p->type != WIRE_TYPE_TASK)
-        g_string_append_printf(text, "; %s", expected);
-    g_string_append_c(text, '\n');
+    if (command->optional) {
+        g_autofree char *name =
+            item_name(wire_parameters_find(command->parameters, command->optional));
+        g_string_append_printf(text, "%s[%s]", text->len ? " " : "", name);
+    }
+    return g_string_free(text, FALSE);
+}
+
+static void append_words(GString *text, const char *before, const char *words,
+                         const char *between)
+{
+    g_auto(GStrv) each = g_strsplit(words, "|", -1);
+    g_autofree char *joined = g_strjoinv(between, each);
+    g_string_append_printf(text, "%s%s", before, joined);
+}
+
+static const char *spoken(const char *value)
+{
+    return g_str_equal(value, "true") ? "yes" : value;
+}
+
+char *help_parameter(const Command *command, const WireParameter *p)
+{
+    const char *stated = strstr(p->help, "; default: ");
+    GString *text = g_string_new_len(p->help, stated ? stated - p->help : -1);
+    if (p->type == WIRE_TYPE_GUEST && p->required && command->several)
+        g_string_append(text, "; or tag:TAG or pool:POOL for all that have it");
+    if (p->choices)
+        append_words(text, p->type == WIRE_TYPE_STRINGS ? "; any of " : "; one of ", p->choices,
+                     ", ");
+    if (p->type == WIRE_TYPE_BOOLEAN && p->required)
+        g_string_append(text, "; on or off");
+    if (p->when && g_str_has_prefix(p->when, "kind="))
+        append_words(text, "; only for ", strchr(p->when, '=') + 1, ", ");
+    else if (p->when && g_str_has_prefix(p->when, "type=") && !command->type)
+        g_string_append(text,
+                        g_str_equal(p->when, "type=vm") ? "; VMs only" : "; containers only");
+    /* What a change leaves out stays as it is. */
+    gboolean fills = !p->required && !(command->verb && g_str_has_suffix(command->verb, "set"));
+    if (stated)
+        g_string_append(text, stated);
+    else if (fills && p->initial)
+        g_string_append_printf(text, "; default: %s", spoken(p->initial));
+    if (fills && p->unless.when && g_strcmp0(command->type, "ct") != 0) {
+        gboolean beside = stated || p->initial;
+        g_string_append_printf(text, "%s%s",
+                               beside ? " (" : "; default: ", spoken(p->unless.initial));
+        append_words(text, " for ", strchr(p->unless.when, '=') + 1, " and ");
+        g_string_append(text, beside ? ")" : "");
+    }
+    return g_string_free(text, FALSE);
+}
+
+static void append_parameter(GString *text, const Command *command, const WireParameter *p)
+{
+    g_autofree char *explanation = help_parameter(command, p);
+    g_autofree char *value = help_value_name(p), *argument = upper_name(p->name);
+    g_autofree char *option = g_strdelimit(g_strdup(p->name), "_", '-');
+    g_autoptr(GString) term = g_string_new("  ");
+    if (arguments_letter(p))
+        g_string_append_printf(term, "-%c, ", arguments_letter(p));
+    if (arguments_is_positional(p))
+        g_string_append(term, argument);
+    else if (p->type == WIRE_TYPE_BOOLEAN)
+        g_string_append_printf(term, "--%s%s", option,
+                               g_strcmp0(p->initial, "true") == 0 ? "[=no]" : "");
+    else
+        g_string_append_printf(term, "--%s %s", option, value);
+    append_item(text, term->str, OPTION_COLUMN, explanation);
+}
+
+/* The heading of each parameter: the page of its form, where it has one. */
+static GPtrArray *find_headings(const Command *command)
+{
+    GPtrArray *headings = g_ptr_array_new_with_free_func(g_free);
+    const char *page = OPTIONS;
+    for (const WireParameter *p = command->parameters; p->name; p++) {
+        page = p->page ? p->page : page;
+        gboolean common =
+            g_str_equal(p->name, "yes") || (command->at_node && g_str_equal(p->name, "node"));
+        g_ptr_array_add(headings, g_strdup(arguments_is_positional(p) ? "Arguments"
+                                           : common                   ? COMMON
+                                           : p->label                 ? page
+                                                                      : OPTIONS));
+    }
+    return headings;
+}
+
+static void append_group(GString *text, const Command *command, const GPtrArray *headings,
+                         const char *heading)
+{
+    gboolean begun = g_str_equal(heading, COMMON);
+    for (guint i = 0; i < headings->len; i++) {
+        if (!g_str_equal(headings->pdata[i], heading))
+            continue;
+        if (!begun)
+            g_string_append_printf(text, "\n%s:\n", heading);
+        begun = TRUE;
+        append_parameter(text, command, &command->parameters[i]);
+    }
 }
 
 char *help_command(const Command *command)
 {
     const WireMethod *method = command_method(command);
-    g_autofree char *line = usage(command);
+    g_autofree char *name = command_name(command), *arguments = help_arguments(command);
+    g_autofree char *summary = g_strconcat(command->help, ".", NULL);
+    g_autoptr(GPtrArray) headings = find_headings(command);
+    g_auto(GStrv) examples = help_examples(command);
     GString *text = g_string_new(NULL);
-    g_string_append_printf(text, "usage: %s\n\n%s\n\n", line, command->help);
-    for (const WireParameter *p = command->parameters; p->name; p++)
-        append_parameter(text, p);
-    if (method && method->task && !command->attended)
-        g_string_append(text,
-                        "  --no-wait             print the task's identifier, don't wait\n");
+    g_string_append_printf(text, "usage: gantry %s %s%s[OPTIONS]\n\n", name, arguments,
+                           *arguments ? " " : "");
+    *summary = g_ascii_toupper(*summary);
+    append_item(text, "", 0, summary);
     if (method)
-        g_string_append_printf(text, "\nMethod %s, role %s. Result: %s.\n", method->name,
-                               wire_role_name(method->role), method->result);
+        g_string_append_printf(text, "Needs the role %s.\n", wire_role_name(method->role));
+    append_group(text, command, headings, "Arguments");
+    for (guint i = 0, first = 0; i < headings->len; i++)
+        if (g_ptr_array_find_with_equal_func(headings, headings->pdata[i], g_str_equal,
+                                             &first) &&
+            first == i && !arguments_is_positional(&command->parameters[i]) &&
+            !g_str_equal(headings->pdata[i], COMMON))
+            append_group(text, command, headings, headings->pdata[i]);
+    g_string_append(text, "\n" COMMON ":\n");
+    append_group(text, command, headings, COMMON);
+    if (command_can_detach(command))
+        append_item(text, "  --no-wait", OPTION_COLUMN,
+                    "print the task's identifier, do not wait");
+    append_item(text, "  --json", OPTION_COLUMN, "print the result as JSON");
+    for (char **example = examples; *example; example++)
+        g_string_append_printf(text, "%s  gantry %s\n",
+                               example == examples ? "\nExample:\n" : "", *example);
     return g_string_free(text, FALSE);
 }

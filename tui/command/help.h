@@ -1,9 +1,22 @@
-/* command/help - help texts, made from the tables of commands and methods. */
+/* command/help - help texts of at most 80 columns, made from the table of commands. The caller
+ * frees each. */
 #pragma once
 
 #include "tui/command/table.h"
 
-/* Everything; a noun's verbs; one command. Caller frees. */
-char *help_all(void);
+/* One screen: the nouns, and examples. */
+char *help_overview(void);
+/* What may stand before the noun. */
+char *help_options(void);
+/* A noun's verbs; with NULL those of all nouns. */
 char *help_noun(const char *noun);
 char *help_command(const Command *command);
+
+/* "GUEST... NAME": what follows the verb, without the options. */
+char *help_arguments(const Command *command);
+/* "SIZE": what stands for the parameter's value. */
+char *help_value_name(const WireParameter *parameter);
+/* What the parameter is, with its choices and its default, but without its limits. */
+char *help_parameter(const Command *command, const WireParameter *parameter);
+/* Command lines without "gantry"; see examples.c. */
+GStrv help_examples(const Command *command);

@@ -6,6 +6,7 @@
 #include "backend/wire/params/guest.h"
 #include "backend/wire/task.h"
 #include "tui/command/act.h"
+#include "tui/command/guests.h"
 #include "tui/command/own.h"
 
 #include "tui/command/steps.h"
@@ -40,6 +41,7 @@ static gboolean plan_one(const Act *act, Migration *migration, json_t *plans, GE
     g_autoptr(json_t) params = guest_migrate_params_json(&migration->params);
     Act one = *act;
     one.params = params;
+    one.connection = migration->connection;
     migration->connection = act_find_connection(&one, error);
     g_autoptr(json_t) task = run_task(act, migration, "guest.plan", error);
     if (task)
@@ -148,22 +150,28 @@ gboolean act_guest_migrate(const Act *act, GError **error)
     if (given.live + given.offline + given.restart > 1)
         return wire_fail(error, WIRE_ERROR_PARAMS,
                          "--live, --offline and --restart exclude each other");
-    gsize count = given.guests.count - 1;
+
     params.mode = given.live      ? "live"
                   : given.offline ? "offline"
                   : given.restart ? "restart"
                                   : NULL;
-    params.node = wire_strings_at(given.guests, count);
-    g_autofree Migration *migrations = g_new0(Migration, count);
+    g_autoptr(GArray) guests = guests_select(act, error);
+    if (!guests)
+        return FALSE;
+    g_autofree Migration *migrations = g_new0(Migration, guests->len);
     g_autoptr(json_t) plans = json_array();
-    for (gsize i = 0; i < count; i++) {
-        migrations[i].params = params;
-        migrations[i].params.guest = wire_strings_at(given.guests, i);
-        if (!plan_one(act, &migrations[i], plans, error))
+    for (guint i = 0; i < guests->len; i++) {
+        const SelectedGuest *guest = &g_array_index(guests, SelectedGuest, i);
+        Migration *migration = &migrations[json_array_size(plans)];
+        *migration = (Migration){params, guest->connection};
+        migration->params.guest = guest->id;
+        if (!guest->named && g_strcmp0(guest->node, params.node) == 0)
+            fprintf(stderr, "%s is on %s already\n", guest->name, params.node);
+        else if (!plan_one(act, migration, plans, error))
             return FALSE;
     }
     guint obstacles = move_print_plans(act, plans, given.plan);
-    if (given.plan)
+    if (given.plan || json_array_size(plans) == 0)
         return TRUE;
     return obstacles ? move_refuse(obstacles, error)
                      : steps_confirm(act, "moved", error) &&

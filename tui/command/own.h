@@ -9,6 +9,20 @@
 #define CONFIRM(X) X(BOOLEAN, yes, .help = "do not ask for confirmation")
 WIRE_STRUCT(ConfirmArguments, confirm_arguments, CONFIRM)
 
+#define AT_NODE(X) \
+    X(STRING, node, false, 1, 63, .names = WIRE_NAMES_NODE, \
+      .help = "another node of the cluster; default: the one that you connect to")
+WIRE_STRUCT(NodeArguments, node_arguments, AT_NODE)
+
+#define GROUPS(X) \
+    X(STRINGS, tag, false, 1, 64, .names = WIRE_NAMES_TAG, \
+      .help = "the guests that have one of these tags") \
+    X(STRINGS, pool, false, 1, 64, .names = WIRE_NAMES_POOL, .help = "the guests of these pools")
+WIRE_STRUCT(GroupArguments, group_arguments, GROUPS)
+
+#define NAMED(X) X(STRING, name, true, 1, 1024, .help = "its name, as ls lists it")
+WIRE_STRUCT(NamedArguments, named_arguments, NAMED)
+
 #define API(X) \
     X(STRING, method, true, .help = "a method of gantry-protocol(7)") \
     X(STRING, params, false, 0, 1 << 24, .help = "its parameters, as a JSON object")
@@ -16,6 +30,9 @@ WIRE_STRUCT(ApiArguments, api_arguments, API)
 
 #define CONSOLE_SETTINGS(X) X(STRINGS, act, true, 1, 2, .help = "show, edit, set FILE, or remove")
 WIRE_STRUCT(ConsoleSettingsArguments, console_settings_arguments, CONSOLE_SETTINGS)
+
+#define CREATE(X) X(BOOLEAN, any_node, .help = "let the cluster choose the node")
+WIRE_STRUCT(CreateArguments, create_arguments, CREATE)
 
 #define DEVICE(X) \
     X(STRING, act, true, .choices = "add|remove", .help = "what to do") \
@@ -26,7 +43,7 @@ WIRE_STRUCT(DeviceArguments, device_arguments, DEVICE)
 
 #define DRAIN(X) \
     X(STRING, node, true, 1, 63, .names = WIRE_NAMES_NODE, .help = "a node of the cluster")
-WIRE_STRUCT(DrainArguments, drain_arguments, DRAIN)
+
 
 #define EXEC(X) X(BOOLEAN, no_input, .help = "do not read standard input")
 WIRE_STRUCT(ExecArguments, exec_arguments, EXEC)
@@ -44,8 +61,6 @@ WIRE_STRUCT(LinkArguments, link_arguments, LINK)
 WIRE_STRUCT(LogArguments, log_arguments, LOG)
 
 #define MIGRATE(X) \
-    X(STRINGS, guests, true, 2, 256, .names = WIRE_NAMES_GUEST, \
-      .help = "the guests to migrate, followed by the target node") \
     X(BOOLEAN, live, .help = "migrate running VMs without stopping them") \
     X(BOOLEAN, offline, .help = "migrate stopped guests") \
     X(BOOLEAN, restart, .help = "stop the guests and start them on the target") \

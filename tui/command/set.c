@@ -1,7 +1,10 @@
-/* guest set: a guest's words (guest.set) and its fields (guest.configure) by one command. The
+/* The verb set, where no one method does it.
+ *
+ * guest set: a guest's words (guest.set) and its fields (guest.configure) by one command. The
  * difference of the fields comes first, and somebody at a terminal is asked. */
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/storage.h"
 #include "tui/command/act.h"
 
 #include "tui/screen/text.h"
@@ -55,4 +58,38 @@ gboolean act_guest_set(const Act *act, GError **error)
     g_autoptr(json_t) done =
         act_call(act, connection, act->method->name, json_incref(words), error);
     return done && (configures || act->options->format == OUTPUT_TABLE || act_print(act, done));
+}
+
+/* Calls the method with the present settings that it takes, and the given ones over them. */
+static gboolean add_again(const Act *act, const json_t *present, GError **error)
+{
+    g_autoptr(json_t) params = act_params(act, act->method);
+    for (const WireParameter *row = act->method->parameters; row->name; row++) {
+        json_t *value = json_object_get(present, row->name);
+        g_autofree char *text = wire_parameter_to_text(row, value);
+        g_autoptr(json_t) valid = text ? wire_parameter_from_text(row, text, NULL) : NULL;
+        if (valid && !row->secret && !json_object_get(params, row->name))
+            json_object_set(params, row->name, value);
+    }
+    Act again = *act;
+    again.params = params;
+    return act_change(&again, error);
+}
+
+gboolean act_set(const Act *act, GError **error)
+{
+    const char *name =
+        json_string_value(json_object_get(act->params, act->command->parameters->name));
+    g_autoptr(json_t) rows = act_find_rows(act, name, error);
+    return json_array_size(rows) > 0 ? add_again(act, json_array_get(rows, 0), error)
+                                     : rows != NULL;
+}
+
+gboolean act_storage_set(const Act *act, GError **error)
+{
+    StorageSettingsParams asked = {.storage = storage_add_params(act->params).storage};
+    g_autoptr(json_t) present =
+        act_call(act, act_find_connection(act, error), "storage.settings",
+                 storage_settings_params_json(&asked), error);
+    return present && add_again(act, present, error);
 }

@@ -1,172 +1,18 @@
-/* Commands that read, and finding the node that an object is on. */
+/* Commands that read. */
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
 #include "backend/wire/task.h"
 #include "backend/wire/text.h"
 #include "tui/command/act.h"
+#include "tui/command/guests.h"
 #include "tui/command/output.h"
 #include "tui/command/own.h"
+#include "tui/command/spelling.h"
 
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
-
-/* An older agent refuses the parameters that only spare it work. */
-static gboolean all_speak_minor(const Act *act, int minor)
-{
-    for (guint i = 0; i < client_count(act->client); i++) {
-        const ClientNode *node = client_node(act->client, i);
-        const RpcPeer *peer = node->error ? NULL : connection_peer(node->connection);
-        if (!node->error && (!peer || peer->minor < minor))
-            return FALSE;
-    }
-    return TRUE;
-}
-
-/* The parameter that names an object, and the method that looks it up. */
-static const WireParameter *object_parameter(const Act *act, const char **look_up)
-{
-    const WireMethod *method = act->method;
-    for (const WireParameter *p = method ? method->parameters : NULL; p && p->name; p++) {
-        *look_up = p->type == WIRE_TYPE_GUEST  ? "guest.show"
-                   : p->type == WIRE_TYPE_TASK ? "task.show"
-                                               : NULL;
-        if (!*look_up && act->command->object == OBJECT_STORAGE &&
-            p->names == WIRE_NAMES_STORAGE)
-            *look_up = method->name;
-        if (*look_up)
-            return p;
-    }
-    return NULL;
-}
-
-/* One of several nodes has it: ask them all, so that a name that two of them
- * have is not taken for either. */
-static Connection *search(const Act *act, const WireParameter *parameter, const char *look_up,
-                          GError **error)
-{
-    const json_t *name = json_object_get(act->params, parameter->name);
-    g_autoptr(GError) worst = NULL;
-    Connection *found = NULL;
-    for (guint i = 0; i < client_count(act->client); i++) {
-        const ClientNode *node = client_node(act->client, i);
-        g_autoptr(GError) failure = node->error ? g_error_copy(node->error) : NULL;
-        g_autoptr(json_t) result = NULL;
-        if (!failure) {
-            json_t *params = json_object();
-            json_object_set(params,
-                            parameter->type == WIRE_TYPE_GUEST ? "guest" : parameter->name,
-                            (json_t *)(gintptr)name);
-            if (parameter->type == WIRE_TYPE_GUEST && all_speak_minor(act, 1))
-                json_object_set_new(params, "brief", json_true());
-            result = act_call(act, node->connection, look_up, params, &failure);
-        }
-        if (result && found)
-            return wire_fail_field_null(
-                error, WIRE_ERROR_AMBIGUOUS, parameter->name,
-                "both %s and %s have '%s': name one of them with -H", connection_name(found),
-                connection_name(node->connection), json_string_value(name));
-        if (result)
-            found = node->connection;
-        /* A node that could not say weighs more than one that has it not. */
-        if (failure && (!worst || wire_error_code(worst) == WIRE_ERROR_NOT_FOUND)) {
-            g_clear_error(&worst);
-            worst = g_steal_pointer(&failure);
-        }
-    }
-    if (!found)
-        g_propagate_error(error, g_steal_pointer(&worst));
-    return found;
-}
-
-static gboolean is_meant(const json_t *guest, const char *text)
-{
-    const char *id = wire_get_string(guest, "id", ""), *number = strchr(id, '/');
-    return strcmp(id, text) == 0 || (number && strcmp(number + 1, text) == 0) ||
-           strcmp(wire_get_string(guest, "name", ""), text) == 0;
-}
-
-/* Then it is to be said why, and nobody else can speak for its guests. */
-static gboolean was_tried(const Act *act, const char *name)
-{
-    for (guint i = 0; i < client_count(act->client); i++) {
-        const ClientNode *node = client_node(act->client, i);
-        if (node->error && node->connection && g_strcmp0(node->name, name) == 0)
-            return TRUE;
-    }
-    return FALSE;
-}
-
-/* The guest's node is not there: then the first node that is speaks for it, from what the
- * cluster knows. */
-static Connection *find_speaker(const Act *act, const char *guest)
-{
-    for (guint i = 0; i < client_count(act->client); i++) {
-        const ClientNode *node = client_node(act->client, i);
-        g_autoptr(json_t) known = node->error ? NULL
-                                              : act_call(act, node->connection,
-                                                         "cluster.guests", json_object(), NULL);
-        size_t index;
-        const json_t *one;
-        json_array_foreach(json_object_get(known, "guests"), index, one)
-        {
-            if (is_meant(one, guest))
-                return was_tried(act, wire_get_string(one, "node", "")) ? NULL
-                                                                        : node->connection;
-        }
-        if (known)
-            return NULL;
-    }
-    return NULL;
-}
-
-/* In a cluster whoever is asked for may be on another node than the one that was named: it
- * is asked first, and the others are reached only when it has it not. */
-static Connection *search_cluster(const Act *act, const WireParameter *parameter,
-                                  const char *look_up, GError **error)
-{
-    g_autoptr(GError) failure = NULL;
-    Connection *found = search(act, parameter, look_up, &failure);
-    if (!found && wire_error_code(failure) == WIRE_ERROR_NOT_FOUND) {
-        if (!client_add_peers(act->client, act->options, error))
-            return NULL;
-        g_clear_error(&failure);
-        found = search(act, parameter, look_up, &failure);
-    }
-    WireErrorCode code = found ? WIRE_ERROR_FAILED : wire_error_code(failure);
-    if (!found && parameter->type == WIRE_TYPE_GUEST &&
-        (code == WIRE_ERROR_NOT_FOUND || code == WIRE_ERROR_UNREACHABLE))
-        found =
-            find_speaker(act, json_string_value(json_object_get(act->params, parameter->name)));
-    if (!found)
-        g_propagate_error(error, g_steal_pointer(&failure));
-    return found;
-}
-
-static gboolean in_cluster(const Act *act)
-{
-    const ClientNode *node = client_node(act->client, 0);
-    return !node->error && connection_peer(node->connection)->peers;
-}
-
-Connection *act_find_connection(const Act *act, GError **error)
-{
-    const char *look_up = NULL;
-    const WireParameter *parameter = object_parameter(act, &look_up);
-    gboolean named = parameter && json_object_get(act->params, parameter->name);
-    if (named && in_cluster(act))
-        return search_cluster(act, parameter, look_up, error);
-    if (named && client_count(act->client) > 1)
-        return search(act, parameter, look_up, error);
-    if (client_count(act->client) > 1)
-        return wire_fail_null(error, WIRE_ERROR_PARAMS, "%s is for one node: give -H once",
-                              act->method ? act->method->name : act->command->noun);
-    const ClientNode *node = client_node(act->client, 0);
-    if (!node->error)
-        return node->connection;
-    g_propagate_error(error, g_error_copy(node->error));
-    return NULL;
-}
 
 /* Another one of its cluster has answered already. */
 static gboolean is_answered_for(const Act *act, guint index)
@@ -240,7 +86,8 @@ static void ask_for_columns(const Act *act)
 {
     json_t *params = act->params;
     if (!wire_parameter_find(act->method, "rows") || act->options->format != OUTPUT_TABLE ||
-        !all_speak_minor(act, WIRE_PROTOCOL_MINOR)) /* an older one refuses a later column */
+        !client_speaks(act->client,
+                       WIRE_PROTOCOL_MINOR)) /* an older one refuses a later column */
         return;
     /* The fields that a person names are not in the order of the columns. */
     gboolean named = json_object_get(params, "fields") != NULL;
@@ -265,8 +112,19 @@ gboolean act_list(const Act *act, GError **error)
 
 gboolean act_list_once(const Act *act, GError **error)
 {
-    ask_for_columns(act); /* only now is it known what all nodes speak */
+    GroupArguments groups = group_arguments(act->params);
+    gboolean filters = act->command->object == OBJECT_GUEST &&
+                       (act->command->type || groups.given.tag || groups.given.pool);
+    if (filters &&
+        (guest_list_params(act->params).given.fields || guest_list_params(act->params).rows))
+        return wire_fail(error, WIRE_ERROR_PARAMS,
+                         "--fields and --rows are for guest ls without a tag or a pool");
+    if (!filters)
+        ask_for_columns(act); /* only now is it known what all nodes speak */
     g_autoptr(json_t) rows = ask_all(act);
+    for (size_t i = json_array_size(rows); filters && i-- > 0;)
+        if (!guests_is_wanted(act, json_array_get(rows, i)))
+            json_array_remove(rows, i);
     return (json_array_size(rows) == 0 && *act->status != 0) || act_print(act, rows);
 }
 
@@ -279,22 +137,72 @@ gboolean act_list_shared(const Act *act, GError **error)
     return (json_array_size(rows) == 0 && is_told) || act_print(act, rows);
 }
 
+json_t *act_find_rows(const Act *act, const char *name, GError **error)
+{
+    g_autoptr(json_t) none = json_object(), found = json_array();
+    g_autoptr(GPtrArray) names = g_ptr_array_new_with_free_func(g_free);
+    CommandOptions options = *act->options;
+    options.format = OUTPUT_JSON; /* no remarks on empty lists */
+    Act list = {act->client, command_find(act->command->noun, "ls"), .options = &options,
+                .params = none, .status = act->status};
+    list.method = command_method(list.command);
+    if (list.command->run == act_list_shared && !client_add_peers(act->client, &options, error))
+        return NULL;
+    g_autoptr(json_t) rows = ask_all(&list);
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        json_t *row = json_array_get(rows, i);
+        const char *first = wire_get_string(row, list.command->columns->key, "");
+        if (act_is_named(row, name) || g_str_equal(first, name))
+            json_array_append(found, row);
+        g_ptr_array_add(names, g_strdup(wire_get_string(row, "name", first)));
+    }
+    if (json_array_size(found) > 0 || *act->status != 0)
+        return g_steal_pointer(&found);
+    wire_error_set(error, WIRE_ERROR_NOT_FOUND,
+                   "'%s' is not among the %s that gantry %s ls lists", name, list.command->key,
+                   act->command->noun);
+    spelling_suggest(error, spelling_nearest(name, names));
+    return NULL;
+}
+
+static void print_each(const Act *act, const json_t *objects)
+{
+    for (size_t i = 0; i < json_array_size(objects); i++) {
+        act_write(act, i ? "\n" : "");
+        act_print(act, json_array_get(objects, i));
+    }
+}
+
+gboolean act_show_row(const Act *act, GError **error)
+{
+    g_autoptr(json_t) rows = act_find_rows(act, named_arguments(act->params).name, error);
+    if (json_array_size(rows) == 0)
+        return rows != NULL;
+    if (act->options->format != OUTPUT_TABLE)
+        return act_print(act, json_array_size(rows) == 1 ? json_array_get(rows, 0) : rows);
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        for (const CommandColumn *c = command_find(act->command->noun, "ls")->columns; c->key;
+             c++) {
+            g_autofree char *cell =
+                output_cell(c, json_object_get(json_array_get(rows, i), c->key));
+            if (c->as != AS_TEXT)
+                json_object_set_new(json_array_get(rows, i), c->key, json_string(cell));
+        }
+    print_each(act, rows);
+    return TRUE;
+}
+
 gboolean act_show(const Act *act, GError **error)
 {
-    const char *look_up;
-    if (client_count(act->client) > 1 && !object_parameter(act, &look_up)) {
+    const WireParameter *first = act->command->parameters;
+    gboolean located = first->name && wire_parameter_names(first) != WIRE_NAMES_NOTHING &&
+                       first->names != WIRE_NAMES_NODE;
+    if (client_count(act->client) > 1 && !located) {
         /* node show over several nodes: one after the other */
         g_autoptr(json_t) all = ask_all(act);
         if (act->options->format != OUTPUT_TABLE)
             return act_print(act, all);
-        size_t index;
-        json_t *one;
-        json_array_foreach(all, index, one)
-        {
-            if (index)
-                output_print("\n");
-            act_print(act, one);
-        }
+        print_each(act, all);
         return TRUE;
     }
     g_autoptr(json_t) result = act_call_method(act, NULL, error);

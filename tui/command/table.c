@@ -1,5 +1,6 @@
 #include "tui/command/table.h"
 
+#include "backend/wire/message.h"
 #include "tui/command/act.h"
 #include "tui/command/own.h"
 
@@ -197,19 +198,50 @@ static const CommandColumn whoami_columns[] = {{"node", "NODE"},         {"user"
 /* Shows a plan and asks, then makes several calls. */
 #define PLANNED .confirms = true, .attended = true
 
+/* Of what has no method to show it: its row of the noun's ls. */
+#define SHOWS(what)   .without = "*", OWN(NAMED), .help = "shows " what
+#define POWER_CUT     "data that is not yet written to disk is lost"
+#define LATER_DATA    "all data written since the snapshot is lost"
+#define SNAPSHOT_GOES "the snapshot is deleted for good"
+
 static const Command commands[] = {
     {"node", "ls", act_list, "node.list", "nodes", node_columns, .help = "lists the nodes"},
-    {"node", "show", act_show, "node.show", .object = OBJECT_NODE},
-    {"node", "history", act_show, "node.history", .object = OBJECT_NODE},
-    {"node", "syslog", act_text, "node.syslog", "lines"},
-    {"node", "setup", act_show, "node.setup", .object = OBJECT_NODE},
-    {"node", "keys", act_show, "node.keys", .object = OBJECT_NODE},
-    {"node", "zones", act_show, "node.zones", .object = OBJECT_NODE},
-    {"node", "drain", act_node_drain, "node.drain", OWN(DRAIN), .confirms = true},
-    {"node", "undrain", act_node_drain, "node.undrain", OWN(DRAIN), .confirms = true},
-    {"guest", "ls", act_list, "guest.list", "guests", guest_columns,
+    {"node", "show", act_show, "node.show", .object = OBJECT_NODE, .optional = "node"},
+    {"node", "history", act_show, "node.history", .object = OBJECT_NODE, .optional = "node"},
+    {"node", "syslog", act_text, "node.syslog", "lines", .optional = "node"},
+    {"node", "setup", act_show, "node.setup", .object = OBJECT_NODE, .optional = "node"},
+    {"node", "keys", act_show, "node.keys", .object = OBJECT_NODE, .optional = "node"},
+    {"node", "zones", act_show, "node.zones", .object = OBJECT_NODE, .optional = "node"},
+    {"node", "drain", act_node_drain, "node.drain", OWN(DRAIN), .at_node = true,
+     .confirms = true},
+    {"node", "undrain", act_node_drain, "node.undrain", OWN(DRAIN), .at_node = true,
+     .confirms = true},
+    {"node", "time", act_change, "node.time", .optional = "node"},
+    {"guest", "ls", act_list, "guest.list", "guests", guest_columns, OBJECT_GUEST, OWN(GROUPS),
      .help = "lists the guests"},
-    {"guest", "show", act_show, "guest.show", .object = OBJECT_GUEST},
+    {"guest", "show", act_show, "guest.show", .object = OBJECT_GUEST, .several = true},
+    {"guest", "create", act_guest_create, "guest.create", OWN(CREATE), .creates = "guest"},
+    {"guest", "start", act_change, "guest.start", .several = true, .needless = "running"},
+    {"guest", "shutdown", act_change, "guest.shutdown", .several = true, .needless = "stopped"},
+    {"guest", "stop", act_change, "guest.stop", .several = true, .needless = "stopped",
+     .loses = POWER_CUT},
+    {"guest", "reboot", act_change, "guest.reboot", .several = true, .needless = "stopped"},
+    {"guest", "reset", act_change, "guest.reset", .several = true, .loses = POWER_CUT},
+    {"guest", "pause", act_change, "guest.pause", .several = true, .needless = "paused"},
+    {"guest", "resume", act_change, "guest.resume", .several = true, .needless = "running"},
+    {"guest", "save", act_change, "guest.save", .several = true, .needless = "saved"},
+    {"guest", "discard", act_change, "guest.discard", .several = true,
+     .loses = "the saved memory is lost"},
+    {"guest", "autostart", act_change, "guest.autostart", .several = true},
+    {"guest", "snapshot", act_change, "guest.snapshot", .several = true, .creates = "name"},
+    {"guest", "rollback", act_change, "guest.rollback", .loses = LATER_DATA},
+    {"guest", "snapshot-delete", act_change, "guest.snapshot_delete", .loses = SNAPSHOT_GOES},
+    {"guest", "clone", act_change, "guest.clone", .creates = "guest"},
+    {"guest", "disk-add", act_change, "guest.disk_add", .creates = "disk"},
+    {"guest", "disk-import", act_change, "guest.disk_import", .creates = "disk"},
+    {"guest", "drive-add", act_change, "guest.drive_add", .creates = "disk"},
+    {"guest", "nic-add", act_change, "guest.nic_add", .creates = "nic"},
+    {"guest", "take", act_change, "guest.take", OWN(AT_NODE), .at_node = true},
     {"guest", "definition", act_text, "guest.definition", "text"},
     {"guest", "snapshots", act_list, "guest.snapshots", "snapshots", snapshot_columns},
     {"guest", "disks", act_list, "guest.disks", "disks", disk_columns},
@@ -220,9 +252,9 @@ static const Command commands[] = {
     {"guest", "console", act_console, "guest.console"},
     {"guest", "shell", act_console, "guest.shell"},
     {"guest", "exec", act_exec, "guest.exec", OWN(EXEC)},
-    {"guest", "migrate", act_guest_migrate, "guest.migrate", .without = "guest|node|mode",
-     OWN(MIGRATE), PLANNED,
-     .help = "migrates guests to another node of the cluster, given as the last argument"},
+    {"guest", "migrate", act_guest_migrate, "guest.migrate", .without = "mode", OWN(MIGRATE),
+     .several = true, PLANNED,
+     .help = "migrates guests to another node of the cluster; shows a plan first"},
     {"guest", "recover", act_guest_recover, "guest.recover"},
     {"guest", "removal", act_show, "guest.removal", .object = OBJECT_GUEST},
     {"guest", "delete", act_guest_delete, "guest.delete"},
@@ -236,32 +268,67 @@ static const Command commands[] = {
     {"guest", "notes", act_guest_notes, "guest.set", .without = "*", OWN(NOTES),
      .help = "opens a guest's notes in your editor; never overwrites a concurrent change"},
     {"guest", "set", act_guest_set, "guest.set", .also = "guest.configure", .confirms = true,
-     .help = "sets tags, notes and pool, and for admins hardware, network and log-in"},
+     .help = "sets tags, notes and pool, and for admins hardware, network and log-in",
+     .several = true},
     {"pool", "ls", act_list_once, "pool.list", "pools", pool_columns},
+    {"pool", "show", act_show_row, "pool.list", SHOWS("a pool and its guests")},
+    {"pool", "add", act_change, "pool.add", .creates = "pool"},
+    {"pool", "set", act_set, "pool.add", .help = "changes a pool's comment"},
     {"task", "ls", act_list, "task.list", "tasks", task_columns},
     {"task", "show", act_show, "task.show", .object = OBJECT_TASK},
     {"task", "log", act_log, "task.log", OWN(LOG),
      .help = "prints a task's log; -f follows it to its end"},
     {"task", "wait", act_show, "task.wait", .object = OBJECT_TASK},
     {"image", "ls", act_list_once, "image.list", "images", image_columns},
+    {"image", "show", act_show_row, "image.list", SHOWS("an image that can be downloaded")},
+    {"image", "get", act_change, "image.get", .creates = "volume"},
     {"image", "put", act_image_put, "image.put", .without = "*", OWN(UPLOAD),
      .help = "uploads an image to a storage of the node; resumes if interrupted"},
     {"storage", "kinds", act_list_once, "storage.kinds", "kinds", kind_columns},
     {"storage", "ls", act_list, "storage.list", "storages", storage_columns},
     {"storage", "scan", act_show, "storage.scan", .object = OBJECT_STORAGE},
     {"storage", "show", act_show, "storage.show", .object = OBJECT_STORAGE},
-    {"volume", "ls", act_list_shared, "volume.list", "volumes", volume_columns},
-    {"backup", "ls", act_list_shared, "backup.list", "backups", backup_columns},
+    {"storage", "add", act_change, "storage.add", .creates = "storage"},
+    {"storage", "set", act_storage_set, "storage.add", .without = "kind",
+     .help = "changes the given settings of a storage"},
+    {"volume", "ls", act_list_shared, "volume.list", "volumes", volume_columns,
+     .optional = "storage"},
+    {"volume", "show", act_show_row, "volume.list", SHOWS("a volume, and who needs it")},
+    {"volume", "create", act_change, "volume.create", .creates = "volume"},
+    {"volume", "copy", act_change, "volume.copy", .creates = "volume"},
+    {"volume", "snapshot", act_change, "volume.snapshot", .creates = "snapshot"},
+    {"volume", "rollback", act_change, "volume.rollback", .loses = LATER_DATA},
+    {"volume", "snapshot-delete", act_change, "volume.snapshot_delete", .loses = SNAPSHOT_GOES},
+    {"backup", "ls", act_list_shared, "backup.list", "backups", backup_columns,
+     .optional = "of"},
+    {"backup", "show", act_show_row, "backup.list", SHOWS("a backup")},
+    {"backup", "run", act_change, "backup.run", .several = true, .creates = "backup"},
+    {"backup", "all", act_backup_all, "backup.all", .confirms = true},
+    {"backup", "delete", act_change, "backup.delete",
+     .loses = "the backup is deleted for good"},
+    {"backup", "restore", act_change, "backup.restore", .creates = "guest"},
+    {"backup", "job-add", act_change, "backup.job_add", .creates = "name"},
     {"backup", "jobs", act_list_once, "backup.jobs", "jobs", job_columns},
     {"backup", "uncovered", act_list_once, "backup.jobs", "uncovered", uncovered_columns,
      .help = "lists the guests that no backup job covers"},
     {"backup", "restore-settings", act_text, "backup.restore_settings", "report"},
-    {"backup", "prune", act_list, "backup.prune", "backups", prune_columns},
+    {"backup", "prune", act_backup_prune, "backup.prune", "backups", prune_columns,
+     .confirms = true},
     {"notify", "ls", act_list_once, "notify.list", "targets", notify_columns},
+    {"notify", "show", act_show_row, "notify.list", SHOWS("a recipient of notifications")},
+    {"notify", "add", act_change, "notify.add", .creates = "name"},
+    {"notify", "set", act_set, "notify.add", .help = "changes a recipient of notifications"},
     {"schedule", "ls", act_list_once, "schedule.list", "schedules", schedule_columns},
+    {"schedule", "show", act_show_row, "schedule.list",
+     SHOWS("a schedule or a backup job, and its last result")},
+    {"schedule", "add", act_change, "schedule.add", .creates = "name"},
     {"link", "ls", act_list, "link.list", "links", link_columns},
+    {"link", "show", act_show_row, "link.list", SHOWS("a network interface of a node"),
+     .object = OBJECT_LINK},
     {"network", "ls", act_list, "network.list", "networks", network_columns,
      .help = "lists the networks that /etc/network/interfaces describes"},
+    {"network", "show", act_show_row, "network.list",
+     SHOWS("a network's configuration on a node")},
     {"network", "add", act_network_set, "network.add", PLANNED},
     {"network", "bridge", act_network_set, "network.bridge", PLANNED},
     {"network", "remove", act_network_set, "network.remove", PLANNED},
@@ -269,6 +336,7 @@ static const Command commands[] = {
      .help = "changes a node's network; reverted unless confirmed over the new network"},
     {"cluster", "status", act_cluster_status, "cluster.status",
      .help = "shows the cluster: nodes, votes, links, and any problems with their remedies"},
+    {"cluster", "create", act_change, "cluster.create", .creates = "name"},
     {"cluster", "guests", act_list_once, "cluster.guests", "guests", cluster_guest_columns},
     {"cluster", "nodes", act_list_once, "cluster.nodes", "nodes", cluster_node_columns},
     {"cluster", "needs", act_list_once, "cluster.needs", "needs", need_columns},
@@ -292,12 +360,20 @@ static const Command commands[] = {
      .help = "replaces the cluster's key, so that copies of the old one no longer give access"},
     {"cluster", "remove", act_cluster_remove, "cluster.remove"},
     {"ha", "ls", act_list_once, "ha.list", "guests", ha_columns},
+    {"ha", "show", act_show_row, "ha.list",
+     SHOWS("a guest's high-availability settings and state")},
+    {"ha", "add", act_change, "ha.add", .several = true},
+    {"ha", "set", act_change, "ha.set", .several = true},
+    {"ha", "remove", act_change, "ha.remove", .several = true},
     {"event", "ls", act_list, "event.list", "events", event_columns},
     {"event", "watch", act_events, "watch.open", NULL, event_columns, .without = "*",
      .help = "prints events as they happen, until interrupted"},
     {"alarm", "ls", act_list, "alarm.list", "alarms", alarm_columns},
     {"token", "ls", act_list_once, "token.list", "tokens", token_columns},
+    {"token", "show", act_show_row, "token.list", SHOWS("a token, without its secret")},
     {"role", "ls", act_list_once, "role.list", "roles", role_columns},
+    {"role", "show", act_show_row, "role.list",
+     SHOWS("a user's or a group's cluster-wide role")},
     {"audit", "ls", act_audit, "audit.list", "entries", audit_columns},
     {"api", NULL, act_api, OWN(API), .optional = "params",
      .help = "calls METHOD with the parameters of a JSON object, and prints the result"},
@@ -322,15 +398,32 @@ static void add_parameters(GArray *all, const WireParameter *rows, const char *w
             g_array_append_val(all, *rows);
 }
 
+/* Not where the cluster has one answer, or a guest or a task has its node. */
+static gboolean can_choose_node(const WireMethod *method, const WireParameter *parameters)
+{
+    for (const WireParameter *p = parameters; p->name; p++)
+        if (g_str_equal(p->name, "node") ||
+            (p->required && (p->type == WIRE_TYPE_GUEST || p->type == WIRE_TYPE_TASK)))
+            return FALSE;
+    return !method || !(method->stored || method->documents);
+}
+
 static void add_command(GArray *table, Command command)
 {
     static const WireParameter yes[] = {CONFIRM(OWN_ROW){.name = NULL}};
+    static const WireParameter groups[] = {GROUPS(OWN_ROW){.name = NULL}};
+    static const WireParameter node[] = {AT_NODE(OWN_ROW){.name = NULL}};
+
     const WireMethod *method = command_method(&command);
     GArray *all = g_array_sized_new(TRUE, FALSE, sizeof(WireParameter), 1);
     add_parameters(all, method ? method->parameters : NULL, command.without);
     add_parameters(all, command.also ? wire_method_find(command.also)->parameters : NULL, NULL);
     add_parameters(all, command.own, NULL);
-    add_parameters(all, command.confirms ? yes : NULL, NULL);
+    if (command.several && !wire_parameters_find((gpointer)all->data, "pool"))
+        add_parameters(all, groups, NULL);
+    command.at_node |= can_choose_node(method, (gpointer)all->data);
+    add_parameters(all, command.at_node ? node : NULL, NULL);
+    add_parameters(all, command.confirms || command.loses ? yes : NULL, NULL);
     command.parameters = (gpointer)g_array_free(all, FALSE);
     if (method && !command.help)
         command.help = method->help;
@@ -349,6 +442,26 @@ static void add_plain_commands(GArray *table, const char *noun)
     }
 }
 
+/* The commands of guests once more, for one type. never: the verbs that it lacks. */
+static void add_typed_commands(GArray *table, const char *type, const char *never)
+{
+    g_autoptr(json_t) facts = json_pack("{s:s,s:s}", "type", type, "running", type);
+    g_auto(GStrv) left_out = g_strsplit(never, " ", -1);
+    for (guint i = 0, count = table->len; i < count; i++) {
+        Command command = g_array_index(table, Command, i);
+        if (!g_str_equal(command.noun, "guest") ||
+            g_strv_contains((const char *const *)left_out, command.verb))
+            continue;
+        GArray *all = g_array_sized_new(TRUE, FALSE, sizeof(WireParameter), 1);
+        for (const WireParameter *p = command.parameters; p->name; p++)
+            if (wire_parameter_applies(p, facts) && !g_str_equal(p->name, "type"))
+                g_array_append_val(all, *p);
+        command.parameters = (gpointer)g_array_free(all, FALSE);
+        command.noun = command.type = type;
+        g_array_append_val(table, command);
+    }
+}
+
 static gpointer make_table(gpointer unused)
 {
     GArray *table = g_array_new(TRUE, FALSE, sizeof(Command));
@@ -357,6 +470,10 @@ static gpointer make_table(gpointer unused)
         if (g_strcmp0(c[1].noun, c->noun) != 0)
             add_plain_commands(table, c->noun);
     }
+    add_typed_commands(table, "vm", "recover shell");
+    add_typed_commands(table, "ct",
+                       "recover reset save discard nmi sendkey view display screenshot "
+                       "disk-import disk-set drive-add insert eject");
     return g_array_free(table, FALSE);
 }
 
@@ -369,6 +486,16 @@ const Command *command_table(void)
 const WireMethod *command_method(const Command *command)
 {
     return command->method ? wire_method_find(command->method) : NULL;
+}
+
+char *command_name(const Command *command)
+{
+    return g_strjoin(" ", command->noun, command->verb, NULL);
+}
+
+gboolean command_can_detach(const Command *command)
+{
+    return command->method && command_method(command)->task && !command->attended;
 }
 
 const Command *command_find(const char *noun, const char *verb)

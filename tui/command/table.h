@@ -28,11 +28,22 @@ typedef struct {
     const char *optional; /* the option whose value may also follow the arguments, as a word */
     bool confirms;        /* it asks, unless --yes is given */
     bool attended;        /* it does more after its task has begun, so it always waits */
-    const WireParameter *parameters; /* all of the above, made by command_table(); never NULL */
+    bool several;         /* it takes several guests, tags and pools */
+    const char *needless; /* guests of a tag or a pool in this state are left alone */
+    const char *creates; /* the member of the task's result, or the parameter, that is the id */
+    const char *loses;   /* what is lost by it: a person is asked first */
+    /* Filled in by command_table(): */
+    const WireParameter *parameters; /* all of them; never NULL */
+    bool at_node;                    /* its parameter `node` says which node is asked */
+    const char *type; /* of the nouns vm and ct: the only guests that it is for */
 } Command;
 
 /* Ended by one without a noun. */
 const Command *command_table(void);
+/* "guest start"; caller frees. */
+char *command_name(const Command *command);
+/* Whether --no-wait has an effect. */
+gboolean command_can_detach(const Command *command);
 /* NULL when it has none. */
 const WireMethod *command_method(const Command *command);
 /* NULL when there is none. verb may be NULL. */

@@ -182,10 +182,7 @@ gboolean act_follow_task(const Act *act, Connection *connection, const char *tas
     if (!end)
         return FALSE;
     TaskState state = task_state_of(end);
-    if (ended)
-        *ended = json_incref(end);
-    else if (act->options->format != OUTPUT_TABLE)
-        act_print(act, end);
+    *ended = json_incref(end);
     if (state == TASK_DONE) {
         act_tell_kept(json_object_get(end, "result"));
         return TRUE;
@@ -206,10 +203,11 @@ static gboolean tell_removal(const Act *act, GError **error)
     const json_t *entry;
 
     Connection *connection = act_find_connection(act, error);
-    g_autoptr(json_t) plan = connection
-                                 ? client_call(act->client, connection, "guest.removal",
-                                               json_copy(act->params), REMOVAL_DEADLINE, error)
-                                 : NULL;
+    g_autoptr(json_t) plan =
+        connection ? client_call(act->client, connection, "guest.removal",
+                                 act_params(act, wire_method_find("guest.removal")),
+                                 REMOVAL_DEADLINE, error)
+                   : NULL;
     json_array_foreach(json_object_get(plan, "files"), index, entry)
     {
         gint64 bytes = wire_get_integer(entry, "bytes", -1);
@@ -249,10 +247,17 @@ gboolean act_finish(const Act *act, Connection *connection, const json_t *answer
     const char *task = wire_get_string(answer, "task", NULL);
     if (!answer)
         return FALSE;
-    if (task && !act->no_wait)
-        return act_follow_task(act, connection, task, NULL, error);
-    if (act->options->format != OUTPUT_TABLE)
-        return act_print(act, answer);
+    g_autoptr(json_t) ended = NULL;
+    gboolean waits = task && !act->no_wait;
+    gboolean good = !waits || act_follow_task(act, connection, task, &ended, error);
+    if (act->options->format != OUTPUT_TABLE && (ended || !waits))
+        return act_print(act, waits ? ended : answer) && good;
+    const char *key = good && (waits || !task) ? act->command->creates : NULL;
+    const char *created = key ? wire_get_string(json_object_get(ended, "result"), key,
+                                                wire_get_string(act->params, key, NULL))
+                              : NULL;
+    if (created || waits)
+        return good && (!created || act_line(act, "%s", created));
     /* A task that goes on, or the one thing that was asked for, as a token. */
     void *only =
         json_object_size(answer) == 1 ? json_object_iter((json_t *)(gintptr)answer) : NULL;

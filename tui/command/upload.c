@@ -3,6 +3,7 @@
 #include "backend/wire/io.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/image.h"
+#include "backend/wire/params/volume.h"
 #include "tui/command/act.h"
 #include "tui/command/own.h"
 
@@ -65,6 +66,25 @@ static void send_file(int file, int stream, gint64 at, gint64 size)
     }
 }
 
+/* The node has chosen the volume's directory. */
+static gboolean print_volume(const Act *act, Connection *connection,
+                             const ImagePutParams *image)
+{
+    g_autoptr(json_t) listed =
+        act_call(act, connection, "volume.list",
+                 volume_list_params_json(&(VolumeListParams){.storage = image->storage}), NULL);
+    const json_t *volumes = json_object_get(listed, "volumes");
+    for (size_t i = 0; i < json_array_size(volumes); i++) {
+        const char *id = wire_get_string(json_array_get(volumes, i), "volume", "");
+        g_autofree char *name = g_path_get_basename(id);
+        g_autoptr(json_t) result = json_pack("{s:s}", "volume", id);
+        if (g_str_equal(name, image->image))
+            return act->options->format == OUTPUT_TABLE ? act_line(act, "%s", id)
+                                                        : act_print(act, result);
+    }
+    return TRUE;
+}
+
 static gboolean send_image(const Act *act, int file, const char *path, gint64 size,
                            GError **error)
 {
@@ -83,7 +103,7 @@ static gboolean send_image(const Act *act, int file, const char *path, gint64 si
     send_file(file, descriptor, read_offset(descriptor), size);
     g_autoptr(json_t) ended = act_end_stream(act, connection, answer, error);
     (void)close(descriptor);
-    return ended != NULL;
+    return ended && print_volume(act, connection, &params);
 }
 
 gboolean act_image_put(const Act *act, GError **error)

@@ -47,7 +47,8 @@ int connection_open_stream(Connection *connection, const char *stream, GError **
             ? tunnel_open_command(connection->tunnel, CONNECTION_BRIDGE, NULL)
             : local_connect(connection->target->path, connection_name(connection), error);
     if (agent >= 0)
-        return local_join_stream(agent, connection_name(connection), stream, error);
+        return local_join_stream(agent, connection_name(connection), connection->target->relay,
+                                 stream, error);
     if (connection->tunnel)
         wire_error_set(error, WIRE_ERROR_FAILED, "%s: no more descriptors",
                        connection_name(connection));

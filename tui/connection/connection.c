@@ -163,8 +163,8 @@ static void on_rpc_closed(const GError *error, gpointer user)
 static void open_rpc(Connection *connection, int descriptor)
 {
     static const RpcEvents events = {on_rpc_ready, on_rpc_notified, on_rpc_closed};
-    connection->rpc =
-        rpc_client_new(descriptor, connection_name(connection), &events, connection);
+    connection->rpc = rpc_client_new(descriptor, connection_name(connection),
+                                     connection->target->relay, &events, connection);
 }
 
 /* ---- SSH ---- */

@@ -13,7 +13,8 @@ int local_connect(const char *path, const char *name, GError **error);
 /* A stream's raw bytes over a connection to the agent, of this machine or another, which is
  * taken over. The hello is exchanged by a thread, which then moves bytes until either side
  * ends; the descriptor returned can be used at once. */
-int local_join_stream(int agent, const char *name, const char *stream, GError **error);
+int local_join_stream(int agent, const char *name, const char *relay, const char *stream,
+                      GError **error);
 
 /* The user's login shell on a new pty; *pid is its process, to be reaped with
  * local_shell_close(). */

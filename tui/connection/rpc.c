@@ -301,8 +301,8 @@ void rpc_cancel(RpcClient *client, gint64 call)
     g_hash_table_remove(client->calls, &call);
 }
 
-RpcClient *rpc_client_new(int descriptor, const char *name, const RpcEvents *events,
-                          gpointer user)
+RpcClient *rpc_client_new(int descriptor, const char *name, const char *relay,
+                          const RpcEvents *events, gpointer user)
 {
     static const WireChannelEvents channel_events = {.line = take_line, .closed = on_closed};
     RpcClient *client = g_new0(RpcClient, 1);
@@ -315,8 +315,8 @@ RpcClient *rpc_client_new(int descriptor, const char *name, const RpcEvents *eve
     g_queue_init(&client->early);
     client->channel = wire_channel_new(descriptor, &channel_events, client);
     rpc_call(client, "hello",
-             json_pack("{s:i,s:i,s:s}", "major", WIRE_PROTOCOL_MAJOR, "minor",
-                       WIRE_PROTOCOL_MINOR, "client", "gantry " GANTRY_VERSION),
+             json_pack("{s:s*,s:i,s:i,s:s}", "node", relay, "major", WIRE_PROTOCOL_MAJOR,
+                       "minor", WIRE_PROTOCOL_MINOR, "client", "gantry " GANTRY_VERSION),
              HELLO_DEADLINE, on_hello, client);
     return client;
 }

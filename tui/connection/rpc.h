@@ -42,9 +42,9 @@ typedef struct {
     void (*closed)(const GError *error, gpointer user);
 } RpcEvents;
 
-/* Takes the descriptor. name is the node's name for messages. */
-RpcClient *rpc_client_new(int descriptor, const char *name, const RpcEvents *events,
-                          gpointer user);
+/* Takes the descriptor. name is the node's name for messages; for relay see Target. */
+RpcClient *rpc_client_new(int descriptor, const char *name, const char *relay,
+                          const RpcEvents *events, gpointer user);
 /* May be called from inside any event or reply. */
 void rpc_client_free(RpcClient *client);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(RpcClient, rpc_client_free)

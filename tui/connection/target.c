@@ -120,6 +120,7 @@ Target *target_copy(const Target *target)
     copy->host = g_strdup(target->host);
     copy->user = g_strdup(target->user);
     copy->port = target->port;
+    copy->relay = g_strdup(target->relay);
     copy->address = g_strdup(target->address);
     return copy;
 }
@@ -133,5 +134,6 @@ void target_free(Target *target)
     g_free(target->host);
     g_free(target->user);
     g_free(target->address);
+    g_free(target->relay);
     g_free(target);
 }

@@ -23,6 +23,7 @@ typedef struct {
     int port;      /* 0: what ssh_config says, or 22 */
     char *address; /* where that host is to be found, with the same key; NULL: where its name
                       leads */
+    char *relay;   /* with a socket: the member that its agent is to pass the session on to */
 } Target;
 
 /* WIRE_ERROR_PARAMS when the text is not a target. */

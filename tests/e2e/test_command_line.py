@@ -1,0 +1,115 @@
+#!/usr/bin/env python3
+"""test_command_line.py - the command line as docs/command-line.md tells it, on a cluster of two."""
+import json
+
+import lib
+from lib import check, holds, proves, same
+from making import IMAGES, media
+from terminal import GANTRY, Terminal
+
+NODES = {"a": "node1", "b": "node2", "c": "node2"}
+
+
+def test(lab):
+    def run(line):
+        return lab.command("ws", GANTRY, "-H", "node1", *line.split())
+
+    def out(line):
+        return lab("ws", GANTRY, "-H", "node1", *line.split())
+
+    def mistake(line, status, ending):
+        ended = run(line)
+        check(f"{line}: one line, status {status}", (ended.returncode, ended.stderr.count("\n")) == (status, 1) and
+              ended.stderr.strip().endswith(ending), ended)
+
+    def running():
+        return [name for name, node in NODES.items() if lab.lxc_state(name, node=node) == "RUNNING"]
+
+    def names(line):
+        return sorted(row["name"] for row in json.loads(out(line + " --json")))
+
+    media(lab)
+    lab.sh(f"mkdir -p {IMAGES}/template/cache && gzip -1 <$1/rootfs.tar >{IMAGES}/template/cache/busybox.tar.gz",
+           lab("image").split()[-1], node="node2")
+    same("creating prints the id, on any node", ["ct/100", "ct/101", "ct/102"],
+         [out(f"ct create {name} --template busybox --bridge none --node {node}") for name, node in NODES.items()])
+    same("a VM's too", "vm/103", out("vm add web --disk 0 --memory 64 --bios SeaBIOS --mac 52-54-00-12-34-56"))
+    holds("which has the MAC address", "52:54:00:12:34:56", lab.virsh("dumpxml", "web"))
+    same("a disk's", "sda", out("vm disk-add web 1G"))
+    same("a pool's", "shop", out("pool create shop --comment old"))
+    same("vm and ct list their own", [["web"], ["a", "b", "c"]], [names("vm list"), names("ct ls")])
+
+    out("guest set a b tags+=prod")
+    out("guest set b c pool=shop")
+    same("ls by tag, pool and node", [["a", "b"], ["b", "c"], ["a", "web"]],
+         [names("guest ls --tag prod"), names("guest ls --pool shop"), names("guest ls --node node1")])
+    mistake("guest start a wbe", 5, "Did you mean web?")
+    mistake("guest start wbe", 5, "node1. Did you mean web?")
+    mistake("vm start a", 5, "Did you mean ct/100, with the noun guest?")
+    mistake("guest start tag:none", 5, "no guest has tag:none")
+    mistake("guest rm tag:prod", 2, "not for a tag or a pool")
+    mistake("guest strat a", 2, "Did you mean guest start?")
+    mistake("node show nod2", 5, "Did you mean node2?")
+    same("these have started nothing", [], running())
+    tasks = json.loads(out("guest start 100 B --json"))
+    same("several guests start, on two nodes", (["a", "b"], ["done", "done"]), (running(), [t["state"] for t in tasks]))
+    ended = run("guest start --pool shop")
+    same("a pool's running guest is no failure", (0, "b is running already\n", ["a", "b", "c"]),
+         (ended.returncode, ended.stderr, running()))
+    out("guest stop tag:prod")
+    same("a script is not asked", ["c"], running())
+    ended = run("guest start c a")
+    check("one failure stops no other guest", ended.returncode == 1 and ended.stderr.startswith("gantry: c: ") and
+          running() == ["a", "c"], ended)
+
+    with proves("on a terminal, what loses data asks, and Enter says no"):
+        with Terminal("-H", "node1", "guest", "stop", "a", "pool:shop") as terminal:
+            terminal.shows(r"guest stop a, c: data .* is lost", r"Go on\? \[y/N\]")
+            terminal.type("Enter")
+            assert terminal.ends() == 1 and running() == ["a", "c"]
+    with proves("y goes on"), Terminal("-H", "node1", "guest", "stop", "a") as terminal:
+        terminal.shows("Go on")
+        terminal.type("y", "Enter")
+        assert terminal.ends() == 0 and running() == ["c"]
+    first, second = out("backup run a"), lib.until(lambda: run("backup add a").stdout.strip(), "a second backup")
+    same("a backup is shown by the id that it printed", first, json.loads(out(f"backup show {first} --json"))["id"])
+    prune = ["backup", "prune", "--last", "1", "--node", "node1"]
+    with proves("pruning shows what goes, and asks"), Terminal("-H", "node1", *prune) as terminal:
+        terminal.shows(f"{first} +a +no", "Go on")
+        assert len(names("backup ls a")) == 2, "something is gone already"
+        terminal.type("y", "Enter")
+        assert terminal.ends() == 0, terminal.screen()
+        assert [row["id"] for row in json.loads(out("backup ls --json"))] == [second]
+    with proves("-y does not ask"), Terminal("-H", "node1", "backup", "rm", second, "-y") as terminal:
+        assert terminal.ends() == 0 and names("backup ls") == []
+
+    out("pool set shop --comment new")
+    holds("set changes, and show shows", "comment  new", out("pool show shop"))
+    mistake("pool set shpo --comment x", 5, "Did you mean shop?")
+    same("a storage's id", "two", out("storage create two dir --path /srv/two --content backup --nodes node1"))
+    out("storage set two content=backup,ISO")
+    same("storage set keeps what it is not given",
+         {"kind": "dir", "path": "/srv/two", "content": ["backup", "iso"], "nodes": ["node1"]},
+         lab.rpc().call("storage.settings", storage="two"))
+    volume = lab.run("gantry", "image", "put", f"{IMAGES}/template/iso/tiny.iso", "two")
+    same("an upload prints its volume", volume, json.loads(out(f"volume show {volume} --json"))["volume"])
+    out("notify add ops ops@example.org --severity warning")
+    out("notify set ops root@example.org")
+    holds("notify set keeps the severity", "severity  warning", out("notify show ops"))
+    holds("a link of another node", "node2", out("link show vmbr0 --node node2"))
+    same("the shell completes tags, and one type", [["tag:prod"], ["vm/103", "web"]],
+         [lab.run("gantry", "__complete", *words).split()
+          for words in (["guest", "stop", "tag:"], ["vm", "restart", ""])])
+
+    # No node can log in to another from here on.
+    lab.sh("mkdir -p /tmp/no-ssh && echo 'ProxyCommand false' >/tmp/no-ssh/config")
+    local = ["gantry", "-F", "/tmp/no-ssh/config"]
+    lib.fails("node1 has no SSH to node2", lab.try_run(*local, "-H", "node2", "whoami"))
+    same("yet it shows node2", "node2", json.loads(lab.run(*local, "--json", "node", "show", "node2"))["id"])
+    same("and runs a program in a guest there", "c", lab.run(*local, "guest", "exec", "c", "--", "hostname"))
+    out("guest migrate pool:shop a node2 --with-disks --yes")
+    same("a pool's guests that are there already stay, the other migrates", ["a", "b", "c"],
+         names("guest ls --node node2"))
+
+
+lib.run(test, nodes=2, cluster=True)

@@ -1,0 +1,145 @@
+/* Finding the node that a command is about. */
+#include "backend/wire/error.h"
+#include "backend/wire/message.h"
+#include "tui/command/act.h"
+
+/* The parameter that names an object, and the method that looks it up. */
+static const WireParameter *object_parameter(const Act *act, const char **look_up)
+{
+    const WireMethod *method = act->method;
+    for (const WireParameter *p = method ? method->parameters : NULL; p && p->name; p++) {
+        *look_up = p->type == WIRE_TYPE_GUEST  ? "guest.show"
+                   : p->type == WIRE_TYPE_TASK ? "task.show"
+                                               : NULL;
+        if (!*look_up && act->command->object == OBJECT_STORAGE &&
+            p->names == WIRE_NAMES_STORAGE)
+            *look_up = method->name;
+        if (*look_up)
+            return p;
+    }
+    return NULL;
+}
+
+/* One of several nodes has it: ask them all, so that a name that two of them
+ * have is not taken for either. */
+static Connection *search(const Act *act, const WireParameter *parameter, const char *look_up,
+                          GError **error)
+{
+    const json_t *name = json_object_get(act->params, parameter->name);
+    g_autoptr(GError) worst = NULL;
+    Connection *found = NULL;
+    for (guint i = 0; i < client_count(act->client); i++) {
+        const ClientNode *node = client_node(act->client, i);
+        g_autoptr(GError) failure = node->error ? g_error_copy(node->error) : NULL;
+        g_autoptr(json_t) result = NULL;
+        if (!failure) {
+            json_t *params = json_object();
+            json_object_set(params,
+                            parameter->type == WIRE_TYPE_GUEST ? "guest" : parameter->name,
+                            (json_t *)(gintptr)name);
+            if (parameter->type == WIRE_TYPE_GUEST && client_speaks(act->client, 1))
+                json_object_set_new(params, "brief", json_true());
+            result = act_call(act, node->connection, look_up, params, &failure);
+        }
+        if (result && found)
+            return wire_fail_field_null(
+                error, WIRE_ERROR_AMBIGUOUS, parameter->name,
+                "both %s and %s have '%s': name one of them with -H", connection_name(found),
+                connection_name(node->connection), json_string_value(name));
+        if (result)
+            found = node->connection;
+        /* A node that could not say weighs more than one that has it not. */
+        if (failure && (!worst || (wire_error_code(worst) == WIRE_ERROR_NOT_FOUND &&
+                                   wire_error_code(failure) != WIRE_ERROR_NOT_FOUND))) {
+            g_clear_error(&worst);
+            worst = g_steal_pointer(&failure);
+        }
+    }
+    if (!found)
+        g_propagate_error(error, g_steal_pointer(&worst));
+    return found;
+}
+
+/* Then it is to be said why, and nobody else can speak for its guests. */
+static gboolean was_tried(const Act *act, const char *name)
+{
+    for (guint i = 0; i < client_count(act->client); i++) {
+        const ClientNode *node = client_node(act->client, i);
+        if (node->error && node->connection && g_strcmp0(node->name, name) == 0)
+            return TRUE;
+    }
+    return FALSE;
+}
+
+/* The guest's node is not there: then the first node that is speaks for it, from what the
+ * cluster knows. */
+static Connection *find_speaker(const Act *act, const char *guest)
+{
+    for (guint i = 0; i < client_count(act->client); i++) {
+        const ClientNode *node = client_node(act->client, i);
+        g_autoptr(json_t) known = node->error ? NULL
+                                              : act_call(act, node->connection,
+                                                         "cluster.guests", json_object(), NULL);
+        size_t index;
+        const json_t *one;
+        json_array_foreach(json_object_get(known, "guests"), index, one)
+        {
+            if (act_is_named(one, guest))
+                return was_tried(act, wire_get_string(one, "node", "")) ? NULL
+                                                                        : node->connection;
+        }
+        if (known)
+            return NULL;
+    }
+    return NULL;
+}
+
+/* In a cluster whoever is asked for may be on another node than the one that was named: it
+ * is asked first, and the others are reached only when it has it not. */
+static Connection *search_cluster(const Act *act, const WireParameter *parameter,
+                                  const char *look_up, GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    Connection *found = search(act, parameter, look_up, &failure);
+    if (!found && wire_error_code(failure) == WIRE_ERROR_NOT_FOUND) {
+        if (!client_add_peers(act->client, act->options, error))
+            return NULL;
+        g_clear_error(&failure);
+        found = search(act, parameter, look_up, &failure);
+    }
+    WireErrorCode code = found ? WIRE_ERROR_FAILED : wire_error_code(failure);
+    if (!found && parameter->type == WIRE_TYPE_GUEST &&
+        (code == WIRE_ERROR_NOT_FOUND || code == WIRE_ERROR_UNREACHABLE))
+        found =
+            find_speaker(act, json_string_value(json_object_get(act->params, parameter->name)));
+    if (!found)
+        g_propagate_error(error, g_steal_pointer(&failure));
+    return found;
+}
+
+static gboolean in_cluster(const Act *act)
+{
+    const ClientNode *node = client_node(act->client, 0);
+    return !node->error && connection_peer(node->connection)->peers;
+}
+
+Connection *act_find_connection(const Act *act, GError **error)
+{
+    if (act->connection)
+        return act->connection;
+    const char *look_up = NULL;
+    const WireParameter *parameter = object_parameter(act, &look_up);
+    gboolean named = parameter && json_object_get(act->params, parameter->name);
+    if (named && in_cluster(act))
+        return search_cluster(act, parameter, look_up, error);
+    if (named && client_count(act->client) > 1)
+        return search(act, parameter, look_up, error);
+    if (client_count(act->client) > 1)
+        return wire_fail_null(error, WIRE_ERROR_PARAMS, "%s is for one node: give -H once",
+                              act->method ? act->method->name : act->command->noun);
+    const ClientNode *node = client_node(act->client, 0);
+    if (!node->error)
+        return node->connection;
+    g_propagate_error(error, g_error_copy(node->error));
+    return NULL;
+}

@@ -1,0 +1,233 @@
+#include "tui/command/spelling.h"
+
+#include <string.h>
+
+enum { WORD_MAX = 64, VERBS_LISTED = 8 };
+
+const char *const spelling_common_verbs[] = {"ls", "show", "add", "set", "rm", NULL};
+
+/* In the order of the common verbs. They also hold at the end of a verb: nic-rm. */
+static const char *const synonyms[] = {"ls|list", "show|info|status|get|describe|inspect",
+                                       "add|create", "set|change|modify",
+                                       "rm|remove|delete|del|destroy"};
+
+/* A noun and a verb (of synonyms the first), and the command that they stand for. */
+static const struct {
+    const char *noun, *verb, *its_noun, *its_verb;
+} aliases[] = {
+    {"node", "add", "cluster", "join"},
+    {"node", "set", "node", "time"},
+    {"node", "rm", "cluster", "remove"},
+    {"node", "key-ls", "node", "keys"},
+    {"node", "log", "node", "syslog"},
+    {"guest", "restart", "guest", "reboot"},
+    {"guest", "halt", "guest", "shutdown"},
+    {"guest", "poweroff", "guest", "shutdown"},
+    {"guest", "suspend", "guest", "pause"},
+    {"guest", "move", "guest", "migrate"},
+    {"guest", "config", "guest", "fields"},
+    {"guest", "enter", "guest", "shell"},
+    {"guest", "disk-ls", "guest", "disks"},
+    {"guest", "snapshot-ls", "guest", "snapshots"},
+    {"guest", "snapshot-add", "guest", "snapshot"},
+    {"task", "logs", "task", "log"},
+    {"image", "add", "image", "get"},
+    {"image", "download", "image", "get"},
+    {"image", "upload", "image", "put"},
+    {"image", "rm", "volume", "delete"},
+    {"backup", "add", "backup", "run"},
+    {"backup", "job-ls", "backup", "jobs"},
+    {"backup", "job-show", "schedule", "show"},
+    {"backup", "job-run", "schedule", "run"},
+    {"backup", "job-rm", "schedule", "remove"},
+    {"cluster", "ls", "cluster", "nodes"},
+    {"cluster", "add", "cluster", "join"},
+    {"cluster", "set", "cluster", "settings"},
+    {"role", "add", "role", "set"},
+};
+
+/* Nouns of other programs. They are only suggested, since each may be the name of a node. */
+static const char *const foreign_nouns[][2] = {
+    {"user", "role"}, {"users", "role"},   {"container", "ct"}, {"containers", "ct"},
+    {"lxc", "ct"},    {"pct", "ct"},       {"qm", "vm"},        {"host", "node"},
+    {"iso", "image"}, {"job", "schedule"}, {"disk", "volume"},  {"bridge", "network"},
+};
+
+static gboolean is_among(const char *list, const char *word)
+{
+    g_auto(GStrv) words = g_strsplit(list, "|", -1);
+    return word && g_strv_contains((const char *const *)words, word);
+}
+
+static char *common_form(const char *verb)
+{
+    g_autofree char *form = g_strdelimit(g_ascii_strdown(verb, -1), "_", '-');
+    const char *dash = strrchr(form, '-'), *last = dash ? dash + 1 : form;
+    for (size_t i = 0; i < G_N_ELEMENTS(synonyms); i++)
+        if (is_among(synonyms[i], last))
+            return g_strdup_printf("%.*s%s", (int)(last - form), form,
+                                   spelling_common_verbs[i]);
+    return g_steal_pointer(&form);
+}
+
+gboolean spelling_are_synonyms(const char *verb, const char *other)
+{
+    g_autofree char *form = common_form(verb), *other_form = common_form(other);
+    return g_str_equal(form, other_form);
+}
+
+static const Command *first_of(const char *noun)
+{
+    const Command *command = command_table();
+    while (command->noun && strcmp(command->noun, noun) != 0)
+        command++;
+    return command;
+}
+
+gboolean spelling_is_noun(const char *word)
+{
+    return first_of(word)->noun != NULL;
+}
+
+const Command *spelling_find(const char *noun, const char *verb)
+{
+    const Command *first = first_of(noun), *found = command_find(noun, verb);
+    if (found || !verb || !first->noun)
+        return found;
+    g_autofree char *form = common_form(verb);
+    for (size_t i = 0; i < G_N_ELEMENTS(aliases); i++)
+        if (g_str_equal(aliases[i].noun, first->type ? "guest" : noun) &&
+            g_str_equal(aliases[i].verb, form))
+            return command_find(first->type ? noun : aliases[i].its_noun, aliases[i].its_verb);
+    for (const Command *command = first; g_strcmp0(command->noun, noun) == 0; command++)
+        if (spelling_are_synonyms(command->verb, verb))
+            return command;
+    return NULL;
+}
+
+/* Letters that are missing, too many, wrong or swapped with the next one. */
+static size_t distance(const char *a, const char *b)
+{
+    size_t rows = strlen(a), columns = strlen(b), cost[WORD_MAX][WORD_MAX];
+    if (rows >= WORD_MAX || columns >= WORD_MAX)
+        return WORD_MAX;
+    for (size_t i = 0; i <= rows; i++)
+        for (size_t j = 0; j <= columns; j++) {
+            cost[i][j] = i + j;
+            if (i && j)
+                cost[i][j] = MIN(MIN(cost[i - 1][j], cost[i][j - 1]) + 1,
+                                 cost[i - 1][j - 1] +
+                                     (g_ascii_tolower(a[i - 1]) != g_ascii_tolower(b[j - 1])));
+            if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1])
+                cost[i][j] = MIN(cost[i][j], cost[i - 2][j - 2] + 1);
+        }
+    return cost[rows][columns];
+}
+
+const char *spelling_nearest(const char *word, const GPtrArray *candidates)
+{
+    const char *nearest = NULL;
+    size_t length = strlen(word), least = G_MAXSIZE;
+    for (guint i = 0; i < candidates->len; i++) {
+        const char *candidate = candidates->pdata[i];
+        size_t slips = distance(word, candidate);
+        /* A part of a word counts as less than two slips: mem, resize. */
+        size_t cost =
+            length >= 3 && slips > 1 &&
+                    (g_str_has_prefix(candidate, word) || g_str_has_suffix(candidate, word))
+                ? 3
+            : slips <= MAX(length / 3, 1) ? 2 * slips
+                                          : G_MAXSIZE;
+        if (cost < least) {
+            least = cost;
+            nearest = candidate;
+        }
+    }
+    return nearest;
+}
+
+gboolean spelling_suggest(GError **error, const char *suggestion)
+{
+    if (suggestion && error && *error) {
+        g_autofree char *message = (*error)->message;
+        (*error)->message = g_strdup_printf("%s. Did you mean %s?", message, suggestion);
+    }
+    return FALSE;
+}
+
+static const char *guess_noun(const char *word)
+{
+    g_autoptr(GPtrArray) nouns = g_ptr_array_new();
+    for (size_t i = 0; i < G_N_ELEMENTS(foreign_nouns); i++)
+        if (g_str_equal(word, foreign_nouns[i][0]))
+            return foreign_nouns[i][1];
+    for (const Command *command = command_table(); command->noun; command++)
+        g_ptr_array_add(nouns, (gpointer)(gintptr)command->noun);
+    return spelling_nearest(word, nouns);
+}
+
+/* The noun's own verbs; free it with g_ptr_array_unref(). */
+static GPtrArray *verbs_of(const char *noun)
+{
+    GPtrArray *verbs = g_ptr_array_new_null_terminated(0, g_free, TRUE);
+    for (const Command *c = first_of(noun); g_strcmp0(c->noun, noun) == 0 && c->verb; c++)
+        g_ptr_array_add(verbs, g_strdup(c->verb));
+    return verbs;
+}
+
+static const Command *guess_verb(const char *noun, const char *word)
+{
+    g_autoptr(GPtrArray) verbs = verbs_of(noun);
+    if (!word || spelling_find(noun, word))
+        return spelling_find(noun, word);
+    for (size_t i = 0; i < G_N_ELEMENTS(synonyms); i++) {
+        g_auto(GStrv) words = g_strsplit(synonyms[i], "|", -1);
+        for (char **synonym = words; *synonym && spelling_find(noun, *synonym); synonym++)
+            g_ptr_array_add(verbs, g_strdup(*synonym));
+    }
+    return spelling_find(noun, spelling_nearest(word, verbs));
+}
+
+/* "node1 guest ls" */
+static gboolean lacks_host_option(char *const *words)
+{
+    return words[1] && words[2] && !spelling_is_noun(words[0]) &&
+           spelling_find(words[1], words[2]);
+}
+
+gboolean spelling_is_attempt(char *const *words)
+{
+    static const char verbs[] =
+        "ls|list|show|add|create|set|rm|remove|delete|start|stop|shutdown|reboot";
+    const char *noun = guess_noun(words[0]);
+    return is_among(verbs, words[0]) || is_among(verbs, words[1]) || lacks_host_option(words) ||
+           (noun && words[1] && command_find(noun, words[1]));
+}
+
+char *spelling_explain(char *const *words)
+{
+    const char *verb = words[1];
+    gboolean known = spelling_is_noun(words[0]);
+    g_autofree char *mistake = known ? g_strdup_printf("%s has no verb '%s'", words[0], verb)
+                                     : g_strdup_printf("there is no command '%s'", words[0]);
+    if (lacks_host_option(words))
+        return g_strdup_printf("%s. Did you mean -H %s %s %s?", mistake, words[0], verb,
+                               words[2]);
+    /* The verb may stand first, or alone. */
+    const Command *meant =
+        known ? NULL : spelling_find(verb && spelling_is_noun(verb) ? verb : "guest", words[0]);
+    const char *noun = known ? words[0] : guess_noun(words[0]);
+    if (!meant && noun)
+        meant = guess_verb(noun, verb);
+    if (!meant && known && first_of(noun)->type)
+        meant = spelling_find("guest", verb);
+    if (meant)
+        return g_strdup_printf("%s. Did you mean %s%s%s?", mistake, meant->noun,
+                               meant->verb ? " " : "", meant->verb ? meant->verb : "");
+    g_autoptr(GPtrArray) verbs = verbs_of(words[0]);
+    if (!known || verbs->len > VERBS_LISTED)
+        return g_strdup_printf("%s; see gantry help%s%s", mistake, noun ? " " : "",
+                               noun ? noun : "");
+    g_autofree char *list = g_strjoinv(", ", (char **)verbs->pdata);
+    return g_strdup_printf("%s; it has %s", mistake, list);
+}

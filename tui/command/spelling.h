@@ -1,0 +1,23 @@
+/* command/spelling - the synonyms of verbs, and what a mistyped word may have meant. Pure. */
+#pragma once
+
+#include "tui/command/table.h"
+
+/* The verbs that all nouns share, ended by NULL: ls, show, add, set, rm. */
+extern const char *const spelling_common_verbs[];
+
+gboolean spelling_is_noun(const char *word);
+gboolean spelling_are_synonyms(const char *verb, const char *other);
+/* The command for that verb or a synonym of it; it may be another noun's. verb may be NULL. */
+const Command *spelling_find(const char *noun, const char *verb);
+
+/* Whether words that begin with no noun are a mistyped command rather than the names of nodes.
+ */
+gboolean spelling_is_attempt(char *const *words);
+/* Why these words are no command, with a suggestion: one line. Caller frees. */
+char *spelling_explain(char *const *words);
+
+/* The candidate (char *) that the word most likely is a slip for, or NULL. Borrowed. */
+const char *spelling_nearest(const char *word, const GPtrArray *candidates);
+/* Ends the error's message with a question, if there is a suggestion. Returns FALSE. */
+gboolean spelling_suggest(GError **error, const char *suggestion);
