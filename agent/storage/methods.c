@@ -253,6 +253,28 @@ static void serve_add(Request *request)
     storage_secrets_seal(request, add_sealed);
 }
 
+static void serve_settings(Request *request)
+{
+    g_autofree char *path = g_strdup_printf(STORAGE_CATALOG_PATH "/%s", asked(request));
+    g_autoptr(json_t) stored = document_read(request->agent->store, path, NULL);
+    g_autoptr(json_t) own = storage_catalog_documents(request->agent);
+    const json_t *document =
+        json_object_size(stored) ? stored : json_object_get(own, asked(request));
+    json_t *settings = document ? json_object() : NULL;
+    GError *error = NULL;
+    for (const WireParameter *row = wire_method_find("storage.add")->parameters;
+         settings && row->name; row++) {
+        json_t *value = json_object_get(json_object_get(document, "parameters"), row->name);
+        if (!row->secret)
+            json_object_set(settings, row->name,
+                            value ? value : json_object_get(document, row->name));
+    }
+    if (!document)
+        wire_error_set_field(&error, WIRE_ERROR_NOT_FOUND, "storage",
+                             "the cluster has no storage %s", asked(request));
+    request_finish(request, settings, error);
+}
+
 static void serve_remove(Request *request)
 {
     request->object = g_strdup(asked(request));
@@ -260,9 +282,15 @@ static void serve_remove(Request *request)
 }
 
 const HandlerRow handlers_storage[] = {
-    {"image.list", images_serve},   {"image.put", upload_serve},
-    {"storage.kinds", serve_kinds}, {"storage.list", serve_list},
-    {"storage.show", serve_show},   {"storage.scan", serve_scan},
-    {"storage.add", serve_add},     {"storage.remove", serve_remove},
-    {"volume.list", volumes_serve}, {NULL, NULL},
+    {"image.list", images_serve},
+    {"image.put", upload_serve},
+    {"storage.kinds", serve_kinds},
+    {"storage.list", serve_list},
+    {"storage.show", serve_show},
+    {"storage.scan", serve_scan},
+    {"storage.add", serve_add},
+    {"storage.remove", serve_remove},
+    {"storage.settings", serve_settings},
+    {"volume.list", volumes_serve},
+    {NULL, NULL},
 };

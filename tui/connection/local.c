@@ -116,7 +116,8 @@ static gpointer carry(gpointer user)
     return NULL;
 }
 
-int local_join_stream(int agent, const char *name, const char *stream, GError **error)
+int local_join_stream(int agent, const char *name, const char *relay, const char *stream,
+                      GError **error)
 {
     int pair[2];
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, pair) != 0) {
@@ -127,10 +128,11 @@ int local_join_stream(int agent, const char *name, const char *stream, GError **
     Pump *self = g_new0(Pump, 1);
     self->agent = agent;
     self->pair = pair[1];
-    char *line = wire_message_request(
-        1, "hello",
-        json_pack("{s:i,s:i,s:s,s:s}", "major", WIRE_PROTOCOL_MAJOR, "minor",
-                  WIRE_PROTOCOL_MINOR, "client", "gantry " GANTRY_VERSION, "stream", stream));
+    char *line =
+        wire_message_request(1, "hello",
+                             json_pack("{s:s*,s:i,s:i,s:s,s:s}", "node", relay, "major",
+                                       WIRE_PROTOCOL_MAJOR, "minor", WIRE_PROTOCOL_MINOR,
+                                       "client", "gantry " GANTRY_VERSION, "stream", stream));
     self->hello = g_strconcat(line ? line : "", "\n", NULL);
     free(line);
     g_thread_unref(g_thread_new("stream", carry, self));
