@@ -110,6 +110,7 @@ static const char *const examples[] = {
     "backup delete vm/100/2026-12-17T20:00:00Z",
     "backup restore vm/100/2026-12-17T20:00:00Z --over web",
     "backup restore-all --storage usb",
+    "backup export vm/100/2026-12-17T20:00:00Z usb",
     "backup restore-settings --storage usb --preview",
     "backup prune --daily 14 --monthly 6 --preview",
     "backup job-add nightly 02:30 --keep-daily 14",
