@@ -10,16 +10,16 @@
 #include <unistd.h>
 
 enum {
-    RECEPTION_SECONDS = 60, /* for a reception that was just asked for to be there */
+    INCOMING_SECONDS = 60, /* for a migration that was just asked for to be there */
     LOOK_MS = 50,
     ANSWER_SECONDS = 300, /* for libvirt to answer somebody who has gone */
 };
 
 /* Its task may still be waiting for its turn, or be in its first steps. */
-static int open_reception(const PeerPurpose *purpose, GError **error)
+static int open_incoming(const PeerPurpose *purpose, GError **error)
 {
     g_autofree char *path = move_place_path(purpose->id, MOVE_DOOR);
-    gint64 deadline = g_get_monotonic_time() + (gint64)RECEPTION_SECONDS * G_USEC_PER_SEC;
+    gint64 deadline = g_get_monotonic_time() + (gint64)INCOMING_SECONDS * G_USEC_PER_SEC;
     while (purpose->fresh && !g_file_test(path, G_FILE_TEST_EXISTS) &&
            g_get_monotonic_time() < deadline)
         g_usleep((gulong)LOOK_MS * 1000);
@@ -32,8 +32,8 @@ static int open_libvirt(const PeerPurpose *purpose, GError **error)
                                           "/run/libvirt/virtqemud-sock"};
     /* Held until this process ends. */
     if (move_place_hold(purpose->id) < 0) {
-        wire_error_set(error, WIRE_ERROR_NOT_FOUND, "there is no reception %s (any more)",
-                       purpose->id);
+        wire_error_set(error, WIRE_ERROR_NOT_FOUND,
+                       "there is no incoming migration %s (any more)", purpose->id);
         return -1;
     }
     int made = peer_socket_connect(sockets[0], NULL);
@@ -43,7 +43,7 @@ static int open_libvirt(const PeerPurpose *purpose, GError **error)
 static int open_wanted(const PeerPurpose *purpose, GError **error)
 {
     if (purpose->kind == PEER_PURPOSE_RECEPTION)
-        return open_reception(purpose, error);
+        return open_incoming(purpose, error);
     if (purpose->kind == PEER_PURPOSE_LIBVIRT)
         return open_libvirt(purpose, error);
     return move_place_connect(purpose->id, purpose->name, error);

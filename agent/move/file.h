@@ -8,7 +8,7 @@
  *
  * Offsets grow; what no record covers reads as zeros. The hash covers the records as they
  * stand on the wire. The receiver writes into a file that it has made itself, and answers
- * nothing here: the command's answer says how it went (reception.h).
+ * nothing here: the command's answer says how it went (incoming.h).
  *
  * Internal snapshots, bitmaps and the format of an image come over as they are, since it is
  * the file that is copied.

@@ -2,7 +2,9 @@
  * asked is asked in a worker. */
 #include "agent/agent.h"
 #include "agent/guest/guests.h"
+#include "agent/move/incoming_plan.h"
 #include "agent/move/place.h"
+#include "agent/move/protocol.h"
 #include "agent/rpc/handlers.h"
 #include "agent/storage/catalog.h"
 #include "agent/task/board.h"
@@ -10,6 +12,7 @@
 #include "backend/guest/driver.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/migration.h"
 
 #include <string.h>
 
@@ -19,26 +22,24 @@ enum { CHECK_DEADLINE = 30000, LOOK_DEADLINE = 15000 /* ms */ };
  * node sends another's to a third. */
 static void serve_send(Request *request)
 {
-    const char *node = wire_get_string(request->params, "node", "");
+    const MigrationSendParams params = migration_send_params(request->params);
     GError *error = NULL;
     if (g_strcmp0(request->peer, request->agent->node) != 0 &&
-        g_strcmp0(request->peer, node) != 0) {
+        g_strcmp0(request->peer, params.node) != 0) {
         wire_error_set_field(&error, WIRE_ERROR_NOT_ALLOWED, "node",
                              "%s may have guests of %s brought to itself only", request->peer,
                              request->agent->node);
         request_fail(request, error);
         return;
     }
-    task_start_serve_as(request, wire_get_boolean(request->params, "plan", FALSE)
-                                     ? "guest.plan"
-                                     : "guest.migrate");
+    task_start_serve_as(request, params.plan ? "guest.plan" : "guest.migrate");
 }
 
 static void serve_cancel(Request *request)
 {
     GError *error = NULL;
     TaskEngine *engine = task_board_engine(request->agent->tasks);
-    const char *id = wire_get_string(request->params, "task", "");
+    const char *id = migration_cancel_params(request->params).task;
     const TaskInfo *task = task_engine_find(engine, id);
     const TaskKind *kind =
         task ? task_board_hooks(request->agent->tasks)->find(task->method) : NULL;
@@ -53,8 +54,8 @@ typedef struct {
     GuestSettings settings;
     char *uri;
     GStrv paths;
-    MoveOffer *offer; /* of a check */
-    char *storage;
+    MigrationOffer *offer; /* of a check */
+    json_t *catalog;
     GuestKind kind; /* of a look */
     char *native;
 } Question;
@@ -72,10 +73,10 @@ static Question *question_new(const Request *request)
 static void question_free(gpointer data)
 {
     Question *question = data;
-    move_offer_free(question->offer);
+    migration_offer_free(question->offer);
     g_strfreev(question->paths);
     g_free(question->uri);
-    g_free(question->storage);
+    json_decref(question->catalog);
     g_free(question->native);
     g_free(question);
 }
@@ -93,28 +94,18 @@ static void ask(Request *request, Question *question, WorkerFunction run, guint 
                                                         .user = request});
 }
 
-static MoveOffer *read_offer(const Request *request, GError **error)
+static MigrationOffer *read_offer(const Request *request, GError **error)
 {
-    const char *text = wire_get_string(request->params, "offer", "");
-    return move_offer_parse(text, strlen(text), error);
-}
-
-/* NULL for a storage that is no directory: only those take disks that move. */
-static char *storage_path(const Agent *agent, const char *name)
-{
-    g_autoptr(json_t) catalog = storage_catalog(agent);
-    const json_t *storage = name ? json_object_get(catalog, name) : NULL;
-    return g_strdup(wire_get_string(json_object_get(storage, "parameters"), "path", NULL));
+    const char *text = migration_check_params(request->params).offer;
+    return migration_offer_parse(text, strlen(text), error);
 }
 
 static gpointer run_check(gpointer data, GError **error)
 {
     const Question *question = data;
-    const GuestMover *mover = guest_driver_of(question->offer->kind)->mover;
-    g_autoptr(MoveVerdict) verdict = move_verdict_new();
-    return mover->check(&question->settings, question->offer, question->storage, verdict, error)
-               ? move_verdict_json(verdict)
-               : NULL;
+    g_autoptr(MigrationVerdict) verdict =
+        incoming_plan(&question->settings, question->offer, error);
+    return verdict ? migration_verdict_json(verdict) : NULL;
 }
 
 static void on_answer(gpointer result, const GError *error, gpointer user)
@@ -125,14 +116,15 @@ static void on_answer(gpointer result, const GError *error, gpointer user)
 static void serve_check(Request *request)
 {
     GError *error = NULL;
-    MoveOffer *offer = read_offer(request, &error);
+    MigrationOffer *offer = read_offer(request, &error);
     if (!offer) {
         request_fail(request, error);
         return;
     }
     Question *question = question_new(request);
     question->offer = offer;
-    question->storage = storage_path(request->agent, offer->storage);
+    g_autoptr(json_t) catalog = storage_catalog(request->agent);
+    question->settings.storages = question->catalog = json_deep_copy(catalog);
     ask(request, question, run_check, CHECK_DEADLINE, on_answer);
 }
 
@@ -143,16 +135,17 @@ static gpointer run_look(gpointer data, GError **error)
     if (!guest_driver_of(question->kind)
              ->mover->look(&question->settings, question->native, &here, error))
         return NULL;
-    return json_pack("{s:b,s:b,s:b,s:b}", "working", here.working, "defined", here.defined,
-                     "active", here.active, "paused", here.paused);
+    return migration_outcome_json(&(MigrationOutcome){here.working, here.defined, here.active,
+                                                      here.paused,
+                                                      .given = {true, true, true, true}});
 }
 
-/* Whether a task is at work on it is looked at after where it is: see reception.c. */
+/* Whether a task is at work on it is looked at after where it is: see incoming.c. */
 static void on_looked(gpointer result, const GError *error, gpointer user)
 {
     Request *request = user;
     const TaskEngine *engine = task_board_engine(request->agent->tasks);
-    const char *native = wire_get_string(request->params, "native", "");
+    const char *native = migration_outcome_params(request->params).native;
     if (!result) {
         request_fail(request, g_error_copy(error));
         return;
@@ -163,15 +156,17 @@ static void on_looked(gpointer result, const GError *error, gpointer user)
         const TaskInfo *task = tasks->pdata[i];
         busy = !task_info_ended(task) && g_strcmp0(task->native, native) == 0;
     }
-    json_object_set_new(result, "busy", json_boolean(busy));
+    json_object_update_new(
+        result, migration_outcome_json(&(MigrationOutcome){.busy = busy, .given.busy = true}));
     request_answer(request, result);
 }
 
 static void serve_outcome(Request *request)
 {
     Question *question = question_new(request);
-    (void)guest_kind_from_name(wire_get_string(request->params, "kind", ""), &question->kind);
-    question->native = g_strdup(wire_get_string(request->params, "native", ""));
+    const MigrationOutcomeParams params = migration_outcome_params(request->params);
+    (void)guest_kind_from_name(params.kind, &question->kind);
+    question->native = g_strdup(params.native);
     ask(request, question, run_look, LOOK_DEADLINE, on_looked);
 }
 
@@ -184,7 +179,7 @@ static void on_receiving(const char *task, const GError *error, gpointer user)
 {
     g_autofree Receiving *receiving = user;
     request_finish(receiving->request,
-                   task ? json_pack("{s:s,s:i}", "task", task, "number", receiving->number)
+                   task ? migration_receipt_json(&(MigrationReceipt){task, receiving->number})
                         : NULL,
                    error ? g_error_copy(error) : NULL);
 }
@@ -192,9 +187,10 @@ static void on_receiving(const char *task, const GError *error, gpointer user)
 static void serve_receive(Request *request)
 {
     GError *error = NULL;
-    g_autoptr(MoveOffer) offer = read_offer(request, &error);
+    g_autoptr(MigrationOffer) offer = read_offer(request, &error);
     if (offer && !peer_id_is_valid(offer->id))
-        wire_error_set_field(&error, WIRE_ERROR_PARAMS, "offer", "the move has no identifier");
+        wire_error_set_field(&error, WIRE_ERROR_PARAMS, "offer",
+                             "the migration has no identifier");
     if (!offer || error) {
         request_fail(request, error);
         return;

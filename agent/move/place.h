@@ -9,7 +9,7 @@
  * tunnelled migration, since libvirt's AppArmor profile lets QEMU use those. It is root's; only
  * "qemu" in it, where the sockets of VMs are, belongs on the target to the user that QEMU runs
  * as. A guest that has broken out of QEMU is that user: root makes nothing there, and connects
- * to nothing there that is not that user's own. "control" is the target's door: the reception
+ * to nothing there that is not that user's own. "control" is the target's door: its task
  * listens there, and while it is there others are let in.
  */
 #pragma once
@@ -35,7 +35,7 @@ gboolean move_place_share(const char *id, gid_t gid, GError **error);
 /* A connection to a socket there, or -1. */
 int move_place_connect(const char *id, const char *name, GError **error);
 /* Whoever is let in to libvirt holds the place until libvirt has answered: a descriptor to be
- * closed; -1 when the reception is not there (any more), or has shut the door. */
+ * closed; -1 when the incoming migration is not there (any more), or has shut the door. */
 int move_place_hold(const char *id);
 /* Shuts the door: nobody is let in any more. TRUE when nobody holds it (any more), as when it
  * is not there. */

@@ -4,6 +4,8 @@
 #include "agent/peer/purpose.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
+#include "backend/wire/params/migration.h"
 
 gboolean move_route_open(MoveRoute *route, const TaskRequest *request, const Job *job,
                          const char *node, GError **error)
@@ -25,11 +27,12 @@ gboolean move_route_open(MoveRoute *route, const TaskRequest *request, const Job
     g_ptr_array_add(route->lxc_paths, NULL);
     route->settings.libvirt_uri = wire_get_string(settings, "libvirt_uri", "qemu:///system");
     route->settings.lxc_paths = (const char *const *)route->lxc_paths->pdata;
+    route->settings.storages = json_object_get(settings, "storages");
     route->door = task_needs_door(request);
     route->settings.needs = &route->door;
     route->book = peer_book_read(error);
     if (route->book)
-        route->book->link = (guint)wire_get_integer(request->params, "link", 0);
+        route->book->link = (guint)guest_migrate_params(request->params).link;
     return route->book != NULL;
 }
 
@@ -40,13 +43,6 @@ void move_route_clear(MoveRoute *route)
     if (route->lxc_paths)
         g_ptr_array_unref(route->lxc_paths);
     *route = (MoveRoute){0};
-}
-
-const char *move_settings_storage(const json_t *settings, const char *name)
-{
-    const json_t *storage =
-        name ? json_object_get(json_object_get(settings, "storages"), name) : NULL;
-    return wire_get_string(json_object_get(storage, "parameters"), "path", NULL);
 }
 
 /* ---- calls ---- */
@@ -66,7 +62,17 @@ json_t *move_route_call(const MoveRoute *route, const char *method, json_t *para
     return peer_call(move_route_target(route), method, params, error);
 }
 
-/* The same of this node's agent. */
+gboolean move_route_outcome(const MoveRoute *route, GuestKind kind, const char *native,
+                            MigrationOutcome *outcome, GError **error)
+{
+    const MigrationOutcomeParams params = {.kind = guest_kind_name(kind), .native = native};
+    g_autoptr(json_t) answer = move_route_call(route, "migration.outcome",
+                                               migration_outcome_params_json(&params), error);
+    *outcome = migration_outcome(answer);
+    return answer != NULL;
+}
+
+/* move_route_call() of this node's agent. */
 static json_t *call_own(const MoveRoute *route, const char *method, json_t *params,
                         GError **error)
 {
@@ -98,8 +104,8 @@ gboolean move_route_is_given(const MoveRoute *route, const char *native)
     return FALSE;
 }
 
-PeerStream *move_route_reception(const MoveRoute *route, const char *id, gboolean fresh,
-                                 GError **error)
+PeerStream *move_route_control(const MoveRoute *route, const char *id, gboolean fresh,
+                               GError **error)
 {
     json_t *purpose = peer_purpose_line(
         &(PeerPurpose){.kind = PEER_PURPOSE_RECEPTION, .id = id, .fresh = fresh});
@@ -126,7 +132,7 @@ json_t *move_command(PeerStream *control, const MoveRoute *route, json_t *comman
 {
     g_autoptr(json_t) line = command;
     const PeerPatience patience = {is_cancelled, (gpointer)(gintptr)route};
-    g_autoptr(json_t) answer = peer_stream_send(control, line, seconds, error)
+    g_autoptr(json_t) answer = !line || peer_stream_send(control, line, seconds, error)
                                    ? peer_stream_receive(control, seconds, &patience, error)
                                    : NULL;
     const json_t *failure = json_object_get(answer, "error");

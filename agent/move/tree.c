@@ -13,7 +13,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -256,10 +255,6 @@ gboolean move_tree_receive(const char *path, const json_t *extras, int stream, c
     g_autoptr(GError) failure = NULL;
     if (!check_rsync(error) || !read_options(stream, options, error))
         return FALSE;
-    /* Its owner and mode come over with it. */
-    if (mkdir(path, 0700) < 0 && errno != EEXIST)
-        return wire_fail(error, WIRE_ERROR_STORAGE, "making the directory %s: %s", path,
-                         g_strerror(errno));
     if (!tree_extras_prepare(path, extras, error))
         return FALSE;
     /* Times to the nanosecond, or the second pass skips what changed in the first one's second.

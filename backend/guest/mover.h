@@ -3,7 +3,7 @@
  * availability uses those that bring a guest here when its node is lost.
  *
  *   source   offer()       what there is, and what stands in the way here
- *   target   check()       what stands in the way there; where each disk will be
+ *   target   check()       what stands in the way there, but for its disks
  *   source   live()        its memory, and the disks that both do not share; or the
  *                          agents copy its files while it does not run, and then
  *   target   define()      makes it a guest there
@@ -18,21 +18,21 @@
  */
 #pragma once
 
-#include "backend/guest/move_offer.h"
 #include "backend/job/job.h"
 
 #include <sys/types.h>
 
 struct GuestSettings;
+typedef struct MigrationOffer MigrationOffer; /* migration.h */
+typedef struct MigrationVerdict MigrationVerdict;
 
-/* What somebody wishes. */
 typedef struct {
-    const char *id, *node, *from; /* of the move; target; this node */
+    const char *id, *node, *from; /* of the migration; target; this node */
     int number;
-    int mode; /* a MoveMode, or -1: as its state has it */
+    int mode; /* a MigrationMode, or -1: as its state has it */
     gboolean with_disks;
     const char *storage; /* or NULL */
-} MoveWish;
+} MigrationOptions;
 
 /* Where a guest is, by its driver's word. */
 typedef struct {
@@ -42,46 +42,50 @@ typedef struct {
 } GuestPresence;
 
 typedef struct {
-    const MoveOffer *offer;
-    const MoveVerdict *verdict;
+    const MigrationOffer *offer;
+    const MigrationVerdict *verdict;
     const char *target;                      /* a socket here that leads to libvirtd there */
     const char *memory_socket, *disk_socket; /* paths, the same at both ends */
     guint bandwidth;                         /* MiB a second; 0: no limit */
     const Job *job;
-} GuestLiveMove;
+} GuestLiveMigration;
+
+/* All 0 where it is not known. */
+typedef struct {
+    gint64 ms, downtime_ms, bytes;
+} MigrationStatistics;
 
 typedef struct GuestMover {
     /* NULL: it can't be read. */
-    MoveOffer *(*offer)(const struct GuestSettings *settings, const char *native,
-                        const MoveWish *wish, MoveVerdict *verdict, GError **error);
-    /* storage: the directory that the offer's storage means here, or NULL when it names none
-     * that is known. */
-    gboolean (*check)(const struct GuestSettings *settings, const MoveOffer *offer,
-                      const char *storage, MoveVerdict *verdict, GError **error);
+    MigrationOffer *(*offer)(const struct GuestSettings *settings, const char *native,
+                             const MigrationOptions *options, MigrationVerdict *verdict,
+                             GError **error);
+    /* The verdict has the destinations of its disks already. */
+    gboolean (*check)(const struct GuestSettings *settings, const MigrationOffer *offer,
+                      MigrationVerdict *verdict, GError **error);
 
     /* Who reads the sockets of a live move, which is the user that guests run as. */
     gboolean (*owner)(const struct GuestSettings *settings, uid_t *uid, gid_t *gid,
                       GError **error);
-    /* Until it has moved and is paused at the target. *figures: a new object with what is
-     * known of it. After a failure only look() tells where it is. */
-    gboolean (*live)(const struct GuestSettings *settings, const GuestLiveMove *move,
-                     json_t **figures, GError **error);
+    /* Until it has moved and is paused at the target. After a failure only look() tells where
+     * it is. */
+    gboolean (*live)(const struct GuestSettings *settings, const GuestLiveMigration *move,
+                     MigrationStatistics *statistics, GError **error);
     /* One has come live: sets what did not come along. */
-    void (*complete)(const struct GuestSettings *settings, const MoveOffer *offer);
+    void (*complete)(const struct GuestSettings *settings, const MigrationOffer *offer);
 
     /* Makes the empty directory of one whose files come as a tree. */
     gboolean (*make)(const char *native, GError **error);
     /* Removes that directory with all that is in it, unless it is a guest's. */
     gboolean (*clear)(const char *native, GError **error);
-    /* The definition with the disks where the verdict says; NULL: it stands as it is. */
-    char *(*placed)(const MoveOffer *offer, const MoveVerdict *verdict, GError **error);
+    /* The definition with the disks where the verdict says, once they are there. It writes the
+     * records of snapshots that are not part of it. */
+    char *(*placed)(const struct GuestSettings *settings, const MigrationOffer *offer,
+                    const MigrationVerdict *verdict, GError **error);
     /* Makes it a guest here, unless it is one. */
     gboolean (*define)(const struct GuestSettings *settings, const char *native,
                        const char *definition, gboolean autostart, GError **error);
 
-    /* Adds what this node lacks to start a guest of that definition, beside its own disks
-     * (g_strdup): media, directories, bridges. */
-    void (*lacks)(const char *definition, GPtrArray *missing);
     /* Adds the paths of the small files that hold its state beside its disks (g_strdup): UEFI
      * variables, a TPM. They need not exist yet. */
     void (*state_files)(const char *definition, GPtrArray *paths);

@@ -2,8 +2,9 @@
 and LXC's own tools say of guests, and what must be so after a move."""
 import base64
 import json
+from xml.etree import ElementTree
 
-from lib import becomes, check, done, eventually, note, same
+from lib import becomes, check, done, eventually, kill_task, note, same, succeeds
 
 NODES = ("node1", "node2")
 MOVE = 480.0  # until a move has ended, whatever broke
@@ -146,3 +147,89 @@ def wait_ended(site, what, node, task):
 def no_task_left(site, what):
     becomes(f"{what}: no task is left", [], lambda: [
         t["id"] for n in NODES for t in site.rpc[n].call("task.list")["tasks"] if t["state"] in ("queued", "running")], MOVE)
+
+
+class Guest:
+    """A guest that Gantry has made, on whichever of two nodes it is. A VM has one disk and no system."""
+
+    def __init__(self, lab, rpc, name):
+        self.lab, self.rpc, self.name, self.node = lab, rpc, name, "node1"
+
+    @classmethod
+    def vm(cls, lab, rpc, name, storage, size):
+        done(f"{name} is made on {storage}", rpc["node1"], "guest.create", type="vm", name=name, storage=storage,
+             disk=size, memory=32 << 20, vga="none", machine="pc")
+        return cls(lab, rpc, name)
+
+    def task(self, what, method, **params):
+        eventually(lambda: (found := self.rpc[self.node].guest(self.name)) and not found.get("task"))
+        return done(what, self.rpc[self.node], method, guest=self.name, **params)
+
+    def start(self, paused=True):
+        self.task(f"{self.name} starts", "guest.start", paused=paused)
+
+    def stop(self):
+        self.task(f"{self.name} stops", "guest.stop")
+
+    def snapshot(self, name, **params):
+        self.task(f"{self.name} gets the snapshot {name}", "guest.snapshot", name=name, **params)
+
+    def roll_back(self, name):
+        self.task(f"{self.name} goes back to {name}", "guest.rollback", snapshot=name)
+
+    def delete(self):
+        self.task(f"{self.name} is deleted", "guest.delete", confirm=self.name, all_disks=True)
+
+    def migrate(self, what, **params):
+        task = self.task(what, "guest.migrate", node=other(self.node), with_disks=True, **params)
+        if task["state"] != "done":
+            raise RuntimeError(f"{self.name} has not migrated")
+        self.node = other(self.node)
+        return task
+
+    def obstacles(self, **params):
+        plan = self.task("it is planned", "guest.plan", node=other(self.node), with_disks=True, **params)
+        return " | ".join(one["text"] for one in plan["result"]["obstacles"])
+
+    def listing(self, storage, node=None):
+        volumes = self.rpc[node or self.node].call("storage.show", storage=storage)["volumes"]
+        return [one for one in volumes if one["name"].split("/")[-1][:3] in ("vm-", "ct-")]
+
+    def volumes(self, storage, node=None):
+        return [one["name"] for one in self.listing(storage, node)]
+
+    def allocation(self, storage):
+        return sum(one["allocation"] for one in self.listing(storage))
+
+    def io(self, *commands):
+        """qemu-io on the disk that the VM's definition names."""
+        disk = ElementTree.fromstring(self.lab.run("virsh", "dumpxml", self.name, node=self.node)).find("devices/disk")
+        source = disk.find("source")
+        words = [word for command in commands for word in ("-c", command)]
+        return self.lab.try_run("qemu-io", "-f", disk.find("driver").get("type"), *words,
+                                source.get("file") or source.get("dev"), node=self.node)
+
+    def write(self, byte):
+        succeeds(f"{self.name} gets the data {byte}", self.io(f"write -P {byte} 1M 3M", f"write -P {byte} 60M 4k"))
+
+    def has(self, what, byte):
+        succeeds(what, self.io("read -P 0 0 1M", f"read -P {byte} 1M 3M", "read -P 0 4M 8M", f"read -P {byte} 60M 4k"))
+
+
+def kill_while_copying(guest, storage, leftovers):
+    """The task of either node is killed while a disk is sent: the guest stays, and the target keeps nothing.
+    leftovers: a command that lists what the storage has, hidden things too."""
+    source, target = guest.node, other(guest.node)
+
+    def found():
+        return [guest.lab.sh(leftovers, node=node) for node in NODES]
+    before = found()
+    for end in (source, target):
+        task = guest.rpc[source].call("guest.migrate", guest=guest.name, node=target, with_disks=True, storage=storage,
+                                      bandwidth=1)["task"]
+        check("the target has begun a volume", eventually(lambda: found()[NODES.index(target)] != before[NODES.index(target)]))
+        kill_task(next(one["id"] for one in guest.rpc[end].call("task.list")["tasks"] if one["state"] == "running"))
+        ended = guest.rpc[source].call("task.wait", task=task)
+        check(f"its task on {end} is killed, and it stays", f"stays on {source}" in (ended["error"] or ""), ended)
+        becomes("both storages are as they were", before, found)
+        eventually(lambda: all(one["state"] != "running" for one in guest.rpc[target].call("task.list")["tasks"]))

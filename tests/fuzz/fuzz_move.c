@@ -3,7 +3,7 @@
 #include "agent/move/calls.h"
 #include "agent/move/file.h"
 #include "agent/move/tree.h"
-#include "backend/guest/move_offer.h"
+#include "backend/guest/migration.h"
 #include "backend/wire/message.h"
 
 #include <stdint.h>
@@ -28,11 +28,11 @@ static void try_record(const uint8_t *data, size_t size)
 /* What is taken is written and taken again. */
 static void try_offer(const char *text, size_t size)
 {
-    g_autoptr(MoveOffer) offer = move_offer_parse(text, size, NULL);
+    g_autoptr(MigrationOffer) offer = migration_offer_parse(text, size, NULL);
     if (!offer)
         return;
-    g_autofree char *written = move_offer_text(offer);
-    g_autoptr(MoveOffer) again = move_offer_parse(written, strlen(written), NULL);
+    g_autofree char *written = migration_offer_text(offer);
+    g_autoptr(MigrationOffer) again = migration_offer_parse(written, strlen(written), NULL);
     if (!again || again->disks->len != offer->disks->len)
         __builtin_trap();
 }
@@ -55,7 +55,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const char *text = (const char *)data;
     g_autoptr(json_t) json = json_loadb(text, size, 0, NULL);
-    g_autoptr(MoveVerdict) verdict G_GNUC_UNUSED = json ? move_verdict_parse(json, NULL) : NULL;
+    g_autoptr(MigrationVerdict) verdict G_GNUC_UNUSED =
+        json ? migration_verdict_parse(json, NULL) : NULL;
     g_autofree char *word = g_strndup(text, size);
     (void)move_tree_options_valid(word);
     try_record(data, size);

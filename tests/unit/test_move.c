@@ -16,16 +16,16 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-static MoveOffer *make_offer(void)
+static MigrationOffer *make_offer(void)
 {
-    MoveOffer *offer = move_offer_new();
+    MigrationOffer *offer = migration_offer_new();
     offer->id = g_strdup("0123456789ab");
     offer->number = 101;
     offer->name = g_strdup("web");
     offer->native = g_strdup("1b4e28ba-2fa1-11d2-883f-0016d3cca427");
     offer->from = g_strdup("node1");
     offer->definition = g_strdup("<domain/>");
-    MoveDisk *disk = move_offer_add_disk(offer);
+    MigrationDisk *disk = migration_offer_add_disk(offer);
     disk->target = g_strdup("vda");
     disk->path = g_strdup("/a/vda.qcow2");
     disk->format = g_strdup("qcow2");
@@ -33,18 +33,18 @@ static MoveOffer *make_offer(void)
     return offer;
 }
 
-static gboolean parses(const MoveOffer *offer)
+static gboolean parses(const MigrationOffer *offer)
 {
-    g_autofree char *text = move_offer_text(offer);
-    g_autoptr(MoveOffer) again = move_offer_parse(text, strlen(text), NULL);
+    g_autofree char *text = migration_offer_text(offer);
+    g_autoptr(MigrationOffer) again = migration_offer_parse(text, strlen(text), NULL);
     return again && again->disks->len == offer->disks->len && again->number == offer->number;
 }
 
 static void test_offer(void)
 {
-    g_autoptr(MoveOffer) offer = make_offer();
+    g_autoptr(MigrationOffer) offer = make_offer();
     g_assert_true(parses(offer));
-    MoveDisk *disk = offer->disks->pdata[0];
+    MigrationDisk *disk = offer->disks->pdata[0];
     static const char *const wrong[] = {"relative", "/a/../etc/shadow", "/a/..", ""};
     for (size_t i = 0; i < G_N_ELEMENTS(wrong); i++) {
         g_free(disk->path);
@@ -55,15 +55,15 @@ static void test_offer(void)
 
 static void test_verdict(void)
 {
-    g_autoptr(MoveOffer) offer = make_offer();
-    g_autoptr(MoveVerdict) verdict = move_verdict_new();
+    g_autoptr(MigrationOffer) offer = make_offer();
+    g_autoptr(MigrationVerdict) verdict = migration_verdict_new();
     g_autoptr(GError) error = NULL;
-    move_verdict_place(verdict, "vda", TRUE, "/b/vda.qcow2");
-    g_assert_true(move_verdict_allows(verdict, "web", NULL));
-    g_assert_cmpuint(move_verdict_bytes(verdict, offer), ==, 5);
-    move_verdict_add(verdict, "make it", "there is no bridge %s", "br0");
-    move_verdict_add(verdict, "", "another");
-    g_assert_false(move_verdict_allows(verdict, "web", &error));
+    migration_verdict_place(verdict, "vda", TRUE, "/b/vda.qcow2");
+    g_assert_true(migration_verdict_allows(verdict, "web", NULL));
+    g_assert_cmpuint(migration_verdict_bytes(verdict, offer), ==, 5);
+    migration_verdict_add(verdict, "make it", "there is no bridge %s", "br0");
+    migration_verdict_add(verdict, "", "another");
+    g_assert_false(migration_verdict_allows(verdict, "web", &error));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_STATE);
     g_assert_cmpstr(error->message, ==, "web: there is no bridge br0 (make it); another");
 }
@@ -78,10 +78,11 @@ static void test_xml(void)
         "</backingStore><target dev='vda'/></disk>"
         "<disk type='file' device='disk'><source file='/keep'/><target dev='vdb'/></disk>"
         "</devices></domain>";
-    g_autoptr(MoveVerdict) verdict = move_verdict_new();
-    move_verdict_place(verdict, "vda", TRUE, "/new/vda.qcow2");
-    move_verdict_place(verdict, "vdb", FALSE, "/keep");
-    g_autofree char *moved = kvm_move_xml(text, verdict, NULL);
+    g_autoptr(MigrationVerdict) verdict = migration_verdict_new();
+    g_autoptr(MigrationOffer) offer = make_offer();
+    migration_verdict_place(verdict, "vda", TRUE, "/new/vda.qcow2");
+    migration_verdict_place(verdict, "vdb", FALSE, "/keep");
+    g_autofree char *moved = kvm_move_xml(text, offer, verdict, NULL);
     g_assert_nonnull(strstr(moved, "file=\"/new/vda.qcow2\""));
     g_assert_null(strstr(moved, "pool="));
     g_assert_null(strstr(moved, "/base"));
@@ -90,11 +91,11 @@ static void test_xml(void)
 
 /* ---- what another node may lack ---- */
 
-static void check_obstacles(MoveVerdict *verdict, guint count, const char *word)
+static void check_obstacles(MigrationVerdict *verdict, guint count, const char *word)
 {
     g_assert_cmpuint(verdict->obstacles->len, ==, count);
     for (guint i = 0; i < count; i++) {
-        const MoveObstacle *obstacle = verdict->obstacles->pdata[i];
+        const MigrationObstacle *obstacle = verdict->obstacles->pdata[i];
         g_assert_nonnull(strstr(obstacle->text, word));
         g_assert_cmpstr(obstacle->fix, !=, "");
     }
@@ -104,11 +105,11 @@ static void check_obstacles(MoveVerdict *verdict, guint count, const char *word)
 /* Only what runs needs the same versions or newer ones; patch levels do not count. */
 static void test_versions(void)
 {
-    g_autoptr(MoveOffer) offer = make_offer();
-    g_autoptr(MoveVerdict) verdict = move_verdict_new();
+    g_autoptr(MigrationOffer) offer = make_offer();
+    g_autoptr(MigrationVerdict) verdict = migration_verdict_new();
     offer->libvirt = 9000005;
     offer->qemu = 7002009;
-    offer->mode = MOVE_LIVE;
+    offer->mode = MIGRATION_LIVE;
     kvm_move_check_versions(offer, 9000000, 7002001, verdict);
     kvm_move_check_versions(offer, 10000000, 8000000, verdict);
     kvm_move_check_versions(offer, 0, 0, verdict);
@@ -117,11 +118,11 @@ static void test_versions(void)
     check_obstacles(verdict, 1, "libvirt there is 8.10, older than the 9.0");
     kvm_move_check_versions(offer, 9000000, 7001000, verdict);
     check_obstacles(verdict, 1, "QEMU there is 7.1, older than the 7.2");
-    offer->mode = MOVE_RESTART;
+    offer->mode = MIGRATION_RESTART;
     kvm_move_check_versions(offer, 8000000, 6000000, verdict);
     check_obstacles(verdict, 0, "");
-    g_autofree char *text = move_offer_text(offer);
-    g_autoptr(MoveOffer) again = move_offer_parse(text, strlen(text), NULL);
+    g_autofree char *text = migration_offer_text(offer);
+    g_autoptr(MigrationOffer) again = migration_offer_parse(text, strlen(text), NULL);
     g_assert_cmpuint(again->qemu, ==, 7002009);
     g_assert_cmpuint(again->libvirt, ==, 9000005);
 }
@@ -142,7 +143,7 @@ static void test_idmap(void)
 {
     static const char ids[] = "anna:100000:65536\nroot:200000:65536\nbroken\n0:1000000:1000\n";
     static const char maps[] = "u 0 200000 65536\ng 0 300000 1000\n";
-    g_autoptr(MoveVerdict) verdict = move_verdict_new();
+    g_autoptr(MigrationVerdict) verdict = migration_verdict_new();
     g_assert_true(lxc_subids_hold(ids, 200000, 65536));
     g_assert_true(lxc_subids_hold(ids, 1000999, 1));
     g_assert_false(lxc_subids_hold(ids, 1000999, 2));
@@ -159,8 +160,8 @@ static void test_idmap(void)
 
 static void test_cgroup(void)
 {
-    g_autoptr(MoveOffer) offer = make_offer();
-    g_autoptr(MoveVerdict) verdict = move_verdict_new();
+    g_autoptr(MigrationOffer) offer = make_offer();
+    g_autoptr(MigrationVerdict) verdict = migration_verdict_new();
     g_free(offer->definition);
     offer->definition = g_strdup(" lxc.cgroup.memory.limit_in_bytes = 64M\n");
     lxc_check_cgroup(offer, FALSE, verdict);
@@ -177,7 +178,7 @@ static void test_apparmor(void)
 {
     static const char loaded[] =
         "lxc-container-default-cgns (enforce)\n/usr/sbin/x (complain)\n";
-    g_autoptr(MoveVerdict) verdict = move_verdict_new();
+    g_autoptr(MigrationVerdict) verdict = migration_verdict_new();
     lxc_check_apparmor("lxc-container-default-cgns", loaded, verdict);
     lxc_check_apparmor("unconfined", loaded, verdict);
     lxc_check_apparmor("mine", NULL, verdict);

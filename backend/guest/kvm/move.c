@@ -1,5 +1,6 @@
 #include "backend/guest/kvm/move.h"
 
+#include "backend/guest/kvm/disk.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
@@ -8,47 +9,68 @@
 
 /* ---- the definition at its new place ---- */
 
-static void remove_children(xmlNode *node, const char *name)
+/* A copied disk is one image without anything below it. A file that stays one keeps what else
+ * its <source> says. */
+static void repoint(xmlNode *disk, const MigrationDestination *to)
 {
-    for (xmlNode *child = node->children, *next; child; child = next) {
-        next = child->next;
-        if (child->type == XML_ELEMENT_NODE && strcmp((const char *)child->name, name) == 0) {
-            xmlUnlinkNode(child);
-            xmlFreeNode(child);
+    xmlNode *source = kvm_edit_find(disk, "source");
+    if (to->address.kind != STORAGE_AT_FILE || !kvm_xml_attribute(source, "file")) {
+        const StorageAddress file = {.path = to->path, .format = to->address.format};
+        if (to->format) {
+            kvm_disk_replace_source(disk, to->address.path || to->address.network ? &to->address
+                                                                                  : &file);
+            return;
         }
+        kvm_edit_drop(source);
+        source = kvm_edit_add(disk, "source", NULL);
     }
+    kvm_edit_attribute(disk, "type", "file");
+    kvm_edit_attribute(source, "file", migration_destination_path(to));
+    if (to->format)
+        kvm_edit_attribute(kvm_edit_element(disk, "driver"), "type", to->format);
+    kvm_edit_remove(disk, "backingStore", NULL, NULL);
+    kvm_edit_remove(disk, "mirror", NULL, NULL);
 }
 
-/* A copied disk is one image without anything below it. */
-static void move_disk(xmlNode *disk, const MoveVerdict *verdict)
+static gboolean have_same_source(const xmlNode *one, const xmlNode *other)
 {
-    const char *target = kvm_xml_attribute(kvm_xml_child(disk, "target"), "dev");
-    const MovePlace *place = move_verdict_find(verdict, target);
-    xmlNode *source = (xmlNode *)(gintptr)kvm_xml_child(disk, "source");
-    if (!place || !place->copy || !source)
-        return;
-    (void)xmlSetProp(disk, BAD_CAST "type", BAD_CAST "file");
-    (void)xmlUnsetProp(source, BAD_CAST "pool");
-    (void)xmlUnsetProp(source, BAD_CAST "volume");
-    (void)xmlSetProp(source, BAD_CAST "file", BAD_CAST place->path);
-    remove_children(disk, "backingStore");
-    remove_children(disk, "mirror");
+    static const char *const keys[] = {"file", "dev", "name", "pool", "volume"};
+    for (size_t i = 0; i < G_N_ELEMENTS(keys); i++)
+        if (g_strcmp0(kvm_xml_attribute(kvm_xml_child(one, "source"), keys[i]),
+                      kvm_xml_attribute(kvm_xml_child(other, "source"), keys[i])) != 0)
+            return FALSE;
+    return TRUE;
 }
 
-char *kvm_move_xml(const char *text, const MoveVerdict *verdict, GError **error)
+/* element: the disk's in the present definition; NULL for a file of a snapshot. */
+static void repoint_snapshot(xmlNode *snapshot, const MigrationDisk *disk,
+                             const xmlNode *element, const MigrationDestination *to)
+{
+    static const char *const files[] = {"memory", "nvram"};
+    for (size_t i = 0; disk->of_snapshot && i < G_N_ELEMENTS(files); i++)
+        if (g_strcmp0(kvm_xml_attribute(snapshot, files[i]), disk->path) == 0)
+            kvm_edit_attribute(snapshot, files[i], to->path);
+    xmlNode *then = element ? kvm_edit_find(snapshot, "domain/devices/disk") : NULL;
+    for (; then; then = kvm_edit_next(then))
+        if (have_same_source(then, element))
+            repoint(then, to);
+}
+
+char *kvm_move_xml(const char *text, const MigrationOffer *offer,
+                   const MigrationVerdict *verdict, GError **error)
 {
     g_autoptr(KvmXml) xml = kvm_xml_parse(text, strlen(text), error);
-    xmlChar *dumped = NULL;
-    int size = 0;
-    if (!xml)
-        return NULL;
-    const xmlNode *disk = kvm_xml_child(kvm_xml_child(kvm_xml_root(xml), "devices"), "disk");
-    for (; disk; disk = kvm_xml_next(disk))
-        move_disk((xmlNode *)(gintptr)disk, verdict);
-    xmlDocDumpMemory(xml, &dumped, &size);
-    char *moved = g_strndup((const char *)dumped, (gsize)MAX(size, 0));
-    xmlFree(dumped);
-    return moved;
+    for (guint i = 0; xml && i < offer->disks->len; i++) {
+        const MigrationDisk *disk = offer->disks->pdata[i];
+        const MigrationDestination *to = migration_verdict_copy(verdict, disk->target);
+        xmlNode *element = kvm_disk_find(xml, disk->target);
+        xmlNode *snapshot = kvm_edit_find(kvm_edit_root(xml), "metadata/snapshots/snapshot");
+        for (; to && snapshot; snapshot = kvm_edit_next(snapshot))
+            repoint_snapshot(snapshot, disk, element, to);
+        if (to && kvm_xml_child(element, "source"))
+            repoint(element, to);
+    }
+    return xml ? kvm_edit_print(xml) : NULL;
 }
 
 char *kvm_host_uuid(KvmConnection *connection)

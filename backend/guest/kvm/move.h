@@ -3,7 +3,7 @@
  * The steps, in their order, are put together by agent/move; here is what needs libvirt:
  *
  *   source   kvm_move_offer()     what there is, and what stands in the way at the source
- *   target   kvm_move_check()     what stands in the way there; where each disk will be
+ *   target   kvm_move_check()     what stands in the way there, but for its disks
  *   source   kvm_move_live()      libvirt's migration, over Unix sockets
  *   target   kvm_move_define()    for a domain that does not run
  *   both     kvm_move_state(), kvm_move_resume(), kvm_move_remove()
@@ -18,46 +18,49 @@
 
 #include "backend/guest/kvm/kvm.h"
 #include "backend/guest/kvm/xml.h"
+#include "backend/guest/migration.h"
 #include "backend/guest/mover.h"
 
 /* Bytes of a VM's name that fit into the path of a migration's socket. */
 #define KVM_MOVE_NAME_MAX 43
 
 /* Reads the domain. What stands in the way here is put into verdict. NULL: it can't be read. */
-MoveOffer *kvm_move_offer(KvmConnection *connection, KvmDomain *domain, const MoveWish *wish,
-                          MoveVerdict *verdict, GError **error);
-/* Checks it against this node, into verdict. storage: the directory that the offer's
- * storage means here, or NULL when it names none that is known. */
-gboolean kvm_move_check(KvmConnection *connection, const MoveOffer *offer, const char *storage,
-                        MoveVerdict *verdict, GError **error);
+MigrationOffer *kvm_move_offer(KvmConnection *connection, KvmDomain *domain,
+                               const MigrationOptions *options, MigrationVerdict *verdict,
+                               GError **error);
+/* Checks it against this node, into verdict. */
+gboolean kvm_move_check(KvmConnection *connection, const MigrationOffer *offer,
+                        MigrationVerdict *verdict, GError **error);
 
 /* Versions as libvirt counts them, 0: not known. A domain that runs is taken by the same QEMU
  * and libvirt or newer ones; patch levels do not count. Pure. */
-void kvm_move_check_versions(const MoveOffer *offer, guint64 libvirt, guint64 qemu,
-                             MoveVerdict *verdict);
+void kvm_move_check_versions(const MigrationOffer *offer, guint64 libvirt, guint64 qemu,
+                             MigrationVerdict *verdict);
 /* Whether the text of domain capabilities offers a value of an <enum> in <os>, such as
  * firmware efi. Pure. */
 gboolean kvm_move_capable(const char *capabilities, const char *name, const char *value);
 
-/* The definition with the disks where the verdict says. Caller frees. */
-char *kvm_move_xml(const char *xml, const MoveVerdict *verdict, GError **error);
+/* The definition with the disks where the verdict says, also in the record of its snapshots.
+ * Caller frees. */
+char *kvm_move_xml(const char *xml, const MigrationOffer *offer,
+                   const MigrationVerdict *verdict, GError **error);
 /* Who QEMU's processes are, by libvirt's word. */
 gboolean kvm_move_owner(KvmConnection *connection, uid_t *uid, gid_t *gid, GError **error);
 
 typedef struct {
     KvmConnection *source, *target;
     KvmDomain *domain;
-    const MoveOffer *offer;
-    const MoveVerdict *verdict;
+    const MigrationOffer *offer;
+    const MigrationVerdict *verdict;
     const char *memory_socket, *disk_socket; /* paths, the same at both ends */
     guint bandwidth;                         /* MiB a second; 0: no limit */
     const Job *job;
 } KvmLiveMove;
 
-/* Blocks until it has moved and is paused at the target. *figures (may be NULL): a new
- * object with what libvirt says of it. On failure nothing is known about where it is:
- * see kvm_move_state(). */
-gboolean kvm_move_live(const KvmLiveMove *move, json_t **figures, GError **error);
+/* Blocks until it has moved and is paused at the target. On failure nothing is known about
+ * where it is: see kvm_move_state(). */
+gboolean kvm_move_live(const KvmLiveMove *move, MigrationStatistics *statistics,
+                       GError **error);
 
 /* Persistently; it must not be there yet. */
 gboolean kvm_move_define(KvmConnection *connection, const char *xml, gboolean autostart,

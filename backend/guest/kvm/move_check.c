@@ -1,23 +1,17 @@
 /* Whether a domain of another node could live here. Everything that stands in the way is
  * said at once. */
-#include "backend/guest/kvm/disk.h"
-#include "backend/guest/kvm/image.h"
 #include "backend/guest/kvm/move.h"
+#include "backend/guest/kvm/spec.h"
 #include "backend/storage/credentials.h"
 #include "backend/wire/message.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 typedef struct {
     KvmConnection *connection;
-    const MoveOffer *offer;
-    const char *storage;
-    MoveVerdict *verdict;
+    const MigrationOffer *offer;
+    MigrationVerdict *verdict;
     KvmXml *xml; /* the one that will run, else the saved one */
 } KvmMoveCheck;
 
@@ -29,21 +23,21 @@ static char *version_text(guint64 version)
     return g_strdup_printf("%u.%u", (guint)(version / 1000000), (guint)(version / 1000 % 1000));
 }
 
-static void check_version(const MoveOffer *offer, const char *what, guint64 here, guint64 there,
-                          MoveVerdict *verdict)
+static void check_version(const MigrationOffer *offer, const char *what, guint64 here,
+                          guint64 there, MigrationVerdict *verdict)
 {
     if (!here || !there || there / 1000 >= here / 1000)
         return;
     g_autofree char *ours = version_text(here), *theirs = version_text(there);
-    move_verdict_add(verdict, "update it there, or move it by restart",
-                     "%s there is %s, older than the %s that it runs with on %s", what, theirs,
-                     ours, offer->from);
+    migration_verdict_add(verdict, "update it there, or move it by restart",
+                          "%s there is %s, older than the %s that it runs with on %s", what,
+                          theirs, ours, offer->from);
 }
 
-void kvm_move_check_versions(const MoveOffer *offer, guint64 libvirt, guint64 qemu,
-                             MoveVerdict *verdict)
+void kvm_move_check_versions(const MigrationOffer *offer, guint64 libvirt, guint64 qemu,
+                             MigrationVerdict *verdict)
 {
-    if (offer->mode != MOVE_LIVE)
+    if (offer->mode != MIGRATION_LIVE)
         return;
     check_version(offer, "libvirt", offer->libvirt, libvirt, verdict);
     check_version(offer, "QEMU", offer->qemu, qemu, verdict);
@@ -61,9 +55,9 @@ static void check_versions(const KvmMoveCheck *check)
 static void check_host(const KvmMoveCheck *check)
 {
     g_autofree char *own = kvm_host_uuid(check->connection);
-    if (check->offer->mode != MOVE_LIVE || !own || g_strcmp0(own, check->offer->host) != 0)
+    if (check->offer->mode != MIGRATION_LIVE || !own || g_strcmp0(own, check->offer->host) != 0)
         return;
-    move_verdict_add(
+    migration_verdict_add(
         check->verdict,
         "set another there: host_uuid in /etc/libvirt/libvirtd.conf (of uuidgen), and "
         "restart libvirtd; or move it by restart",
@@ -95,8 +89,8 @@ static void check_file(const KvmMoveCheck *check, const xmlNode *parent, const c
 {
     const char *path = kvm_xml_text(kvm_xml_child(parent, element));
     if (path && *path == '/' && access(path, R_OK) != 0)
-        move_verdict_add(check->verdict, "put the same file there", "%s, %s, is not there",
-                         what, path);
+        migration_verdict_add(check->verdict, "put the same file there", "%s, %s, is not there",
+                              what, path);
 }
 
 /* Firmware is a file that the definition names, or of a kind for which libvirt finds one when
@@ -105,17 +99,17 @@ static void check_firmware(const KvmMoveCheck *check, const xmlNode *os, const c
 {
     const char *kind = kvm_xml_attribute(os, "firmware");
     const char *template = kvm_xml_attribute(kvm_xml_child(os, "nvram"), "template");
-    gboolean has_variables = move_verdict_find(check->verdict, "nvram") != NULL;
+    gboolean has_variables = migration_verdict_find(check->verdict, "nvram") != NULL;
     check_file(check, os, "loader", "its firmware");
     if (kind && known && !kvm_xml_child(os, "loader") &&
         !kvm_move_capable(known, "firmware", kind))
-        move_verdict_add(check->verdict, "install it there: apt install ovmf",
-                         "there is no firmware of the kind %s there", kind);
-    if (template && *template == '/' && !has_variables && check->offer->mode != MOVE_LIVE &&
-        access(template, R_OK) != 0)
-        move_verdict_add(check->verdict, "install the same firmware there",
-                         "the template of its firmware's variables, %s, is not there",
-                         template);
+        migration_verdict_add(check->verdict, "install it there: apt install ovmf",
+                              "there is no firmware of the kind %s there", kind);
+    if (template && *template == '/' && !has_variables &&
+        check->offer->mode != MIGRATION_LIVE && access(template, R_OK) != 0)
+        migration_verdict_add(check->verdict, "install the same firmware there",
+                              "the template of its firmware's variables, %s, is not there",
+                              template);
 }
 
 static void check_machine(const KvmMoveCheck *check)
@@ -130,10 +124,10 @@ static void check_machine(const KvmMoveCheck *check)
     char *known =
         virConnectGetDomainCapabilities(check->connection, emulator, arch, machine, virtual, 0);
     if (!known)
-        move_verdict_add(check->verdict, "update QEMU there, or give it an older machine type",
-                         "QEMU there can't run it (machine %s, type %s): %s",
-                         machine ? machine : "?", virtual ? virtual : "?",
-                         virGetLastErrorMessage());
+        migration_verdict_add(
+            check->verdict, "update QEMU there, or give it an older machine type",
+            "QEMU there can't run it (machine %s, type %s): %s", machine ? machine : "?",
+            virtual ? virtual : "?", virGetLastErrorMessage());
     check_file(check, os, "kernel", "its kernel");
     check_file(check, os, "initrd", "its initial RAM disk");
     check_firmware(check, os, known);
@@ -145,7 +139,7 @@ static void check_cpu(const KvmMoveCheck *check)
 {
     const xmlNode *root = kvm_xml_root(check->xml), *cpu = kvm_xml_child(root, "cpu");
     const xmlNode *type = kvm_xml_child(kvm_xml_child(root, "os"), "type");
-    if (!cpu || check->offer->mode == MOVE_OFFLINE)
+    if (!cpu || check->offer->mode == MIGRATION_OFFLINE)
         return;
     xmlBuffer *buffer = xmlBufferCreate();
     (void)xmlNodeDump(buffer, (xmlDoc *)(gintptr)check->xml, (xmlNode *)(gintptr)cpu, 0, 0);
@@ -156,9 +150,9 @@ static void check_cpu(const KvmMoveCheck *check)
         kvm_xml_attribute(root, "type"), (const char *)xmlBufferContent(buffer),
         VIR_CONNECT_COMPARE_CPU_FAIL_INCOMPATIBLE);
     if (result < 0 && virGetLastErrorCode() == VIR_ERR_CPU_INCOMPATIBLE)
-        move_verdict_add(check->verdict,
-                         "give it a CPU model that both nodes have, or move it by restart",
-                         "the CPU there lacks what it uses: %s", virGetLastErrorMessage());
+        migration_verdict_add(check->verdict,
+                              "give it a CPU model that both nodes have, or move it by restart",
+                              "the CPU there lacks what it uses: %s", virGetLastErrorMessage());
     xmlBufferFree(buffer);
 }
 
@@ -173,112 +167,23 @@ static void kvm_check_machine(const KvmMoveCheck *check)
 
 /* ---- disks ---- */
 
-static char *place_of(const KvmMoveCheck *check, const MoveDisk *disk)
-{
-    g_autofree char *base = g_path_get_basename(disk->path);
-    return check->storage && !disk->readonly && !move_target_goes_along(disk->target)
-               ? g_build_filename(check->storage, base, NULL)
-               : g_strdup(disk->path);
-}
-
-static void check_copy(const KvmMoveCheck *check, const MoveDisk *disk, const char *path)
-{
-    const char *from = check->offer->from;
-    struct stat status;
-    g_autofree char *directory = g_path_get_dirname(path);
-    /* A storage gets its folder for disks with the first of them. */
-    if (g_str_has_suffix(directory, "/images") && lstat(directory, &status) < 0)
-        *strrchr(directory, '/') = '\0';
-    if (move_target_goes_along(disk->target))
-        return;
-    if (!check->offer->with_disks)
-        move_verdict_add(check->verdict, "copy it, with --with-disks",
-                         "disk %s (%s) is on storage that only %s has", disk->target,
-                         disk->path, from);
-    else if (lstat(path, &status) == 0)
-        move_verdict_add(check->verdict,
-                         "choose another storage with --storage, or remove the file",
-                         "disk %s can't be copied: there is a %s already", disk->target, path);
-    else if (stat(directory, &status) < 0 || !S_ISDIR(status.st_mode))
-        move_verdict_add(check->verdict, "make the directory, or choose one with --storage",
-                         "disk %s can't be copied: there is no directory %s", disk->target,
-                         directory);
-}
-
-static void check_disk(const KvmMoveCheck *check, const MoveDisk *disk)
-{
-    struct stat status;
-    if (move_disk_is_shared(disk)) {
-        move_verdict_place(check->verdict, disk->target, FALSE, disk->path);
-        return;
-    }
-    if (disk->readonly) {
-        move_verdict_place(check->verdict, disk->target, FALSE, disk->path);
-        if (stat(disk->path, &status) < 0)
-            move_verdict_add(check->verdict, "eject it, or put the same file there",
-                             "the medium in %s, %s, is not there", disk->target, disk->path);
-        else if (S_ISREG(status.st_mode) && disk->size && (guint64)status.st_size != disk->size)
-            move_verdict_add(check->verdict, "eject it, or put the same file there",
-                             "the medium in %s, %s, is another one there", disk->target,
-                             disk->path);
-        return;
-    }
-    g_autofree char *path = place_of(check, disk);
-    check_copy(check, disk, path);
-    move_verdict_place(check->verdict, disk->target, TRUE, path);
-}
-
 /* QEMU gets the key of a Ceph disk from the libvirt of its own node. */
 static void check_secrets(const KvmMoveCheck *check)
 {
-    const xmlNode *disk =
-        kvm_xml_child(kvm_xml_child(kvm_xml_root(check->xml), "devices"), "disk");
+    g_autoptr(GuestSpec) spec = kvm_spec_read(check->xml);
     (void)storage_credentials_publish(check->connection, NULL);
-    for (; disk; disk = kvm_xml_next(disk)) {
-        const char *usage = kvm_disk_secret(disk);
-        if (!usage || !g_str_has_prefix(usage, STORAGE_CREDENTIAL_USAGE))
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        const char *storage = wire_get_string(disk->address.network, "credential", NULL);
+        if (!storage || migration_verdict_copy(check->verdict, disk->name))
             continue;
+        g_autofree char *usage = g_strconcat(STORAGE_CREDENTIAL_USAGE, storage, NULL);
         virSecretPtr secret =
             virSecretLookupByUsage(check->connection, VIR_SECRET_USAGE_TYPE_CEPH, usage);
         if (secret)
             (void)virSecretFree(secret);
         else
-            move_verdict_add(check->verdict, "see gantry storage ls for its state there",
-                             "libvirt there has no key for the storage %s",
-                             usage + strlen(STORAGE_CREDENTIAL_USAGE));
-    }
-}
-
-static void check_room(const KvmMoveCheck *check)
-{
-    g_autoptr(GHashTable) wanted =
-        g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
-    GHashTableIter iterator;
-    gpointer directory, bytes;
-    for (guint i = 0; i < check->offer->disks->len; i++) {
-        const MoveDisk *disk = check->offer->disks->pdata[i];
-        const MovePlace *place = move_verdict_find(check->verdict, disk->target);
-        if (!place || !place->copy)
-            continue;
-        char *where = g_path_get_dirname(place->path);
-        guint64 *sum = g_hash_table_lookup(wanted, where);
-        guint64 *total = g_new(guint64, 1);
-        *total = disk->allocation + (sum ? *sum : 0);
-        g_hash_table_insert(wanted, where, total);
-    }
-    g_hash_table_iter_init(&iterator, wanted);
-    while (g_hash_table_iter_next(&iterator, &directory, &bytes)) {
-        struct statvfs room;
-        if (statvfs(directory, &room) < 0)
-            continue; /* said already */
-        guint64 left = (guint64)room.f_bavail * room.f_frsize;
-        if (left >= *(guint64 *)bytes)
-            continue;
-        g_autofree char *need = g_format_size_full(*(guint64 *)bytes, G_FORMAT_SIZE_IEC_UNITS);
-        g_autofree char *have = g_format_size_full(left, G_FORMAT_SIZE_IEC_UNITS);
-        move_verdict_add(check->verdict, "choose another storage with --storage, or make room",
-                         "the disks need %s in %s, which has %s free", need, (char *)directory,
-                         have);
+            migration_verdict_add(check->verdict, "see gantry storage ls for its state there",
+                                  "libvirt there has no key for the storage %s", storage);
     }
 }
 
@@ -298,8 +203,8 @@ static void check_memory(const KvmMoveCheck *check)
         return;
     g_autofree char *need = g_format_size_full(check->offer->memory, G_FORMAT_SIZE_IEC_UNITS);
     g_autofree char *have = g_format_size_full(free_bytes, G_FORMAT_SIZE_IEC_UNITS);
-    move_verdict_add(check->verdict, "stop or move others there first",
-                     "it needs %s of memory, and %s are free there", need, have);
+    migration_verdict_add(check->verdict, "stop or move others there first",
+                          "it needs %s of memory, and %s are free there", need, have);
 }
 
 /* ---- the network ---- */
@@ -309,11 +214,11 @@ static void check_network(const KvmMoveCheck *check, const char *name)
     virNetworkPtr network = virNetworkLookupByName(check->connection, name);
     int active = network ? virNetworkIsActive(network) : 0;
     if (active != 1)
-        move_verdict_add(check->verdict,
-                         network ? "start it: virsh net-start" : "define it there as here",
-                         network ? "the libvirt network %s is not started there"
-                                 : "there is no libvirt network %s there",
-                         name);
+        migration_verdict_add(check->verdict,
+                              network ? "start it: virsh net-start" : "define it there as here",
+                              network ? "the libvirt network %s is not started there"
+                                      : "there is no libvirt network %s there",
+                              name);
     if (network)
         (void)virNetworkFree(network);
 }
@@ -332,10 +237,10 @@ static void check_networks(const KvmMoveCheck *check)
         if (network)
             check_network(check, network);
         else if (link && (strchr(link, '/') || !g_file_test(path, G_FILE_TEST_EXISTS)))
-            move_verdict_add(check->verdict, "make it there, or connect it to another",
-                             bridge ? "there is no bridge %s there"
-                                    : "there is no network link %s there",
-                             link);
+            migration_verdict_add(check->verdict, "make it there, or connect it to another",
+                                  bridge ? "there is no bridge %s there"
+                                         : "there is no network link %s there",
+                                  link);
     }
 }
 
@@ -346,33 +251,27 @@ static void check_names(const KvmMoveCheck *check)
     virDomainPtr same = virDomainLookupByUUIDString(check->connection, check->offer->native);
     virDomainPtr named = virDomainLookupByName(check->connection, check->offer->name);
     if (same)
-        move_verdict_add(check->verdict, "remove that definition, if it is a copy left over",
-                         "libvirt there has a domain with its UUID (%s)",
-                         virDomainGetName(same));
+        migration_verdict_add(
+            check->verdict, "remove that definition, if it is a copy left over",
+            "libvirt there has a domain with its UUID (%s)", virDomainGetName(same));
     else if (named)
-        move_verdict_add(check->verdict, "rename one of the two",
-                         "libvirt there has another domain named %s", check->offer->name);
+        migration_verdict_add(check->verdict, "rename one of the two",
+                              "libvirt there has another domain named %s", check->offer->name);
     if (same)
         (void)virDomainFree(same);
     if (named)
         (void)virDomainFree(named);
 }
 
-gboolean kvm_move_check(KvmConnection *connection, const MoveOffer *offer, const char *storage,
-                        MoveVerdict *verdict, GError **error)
+gboolean kvm_move_check(KvmConnection *connection, const MigrationOffer *offer,
+                        MigrationVerdict *verdict, GError **error)
 {
     const char *text = offer->live ? offer->live : offer->definition;
     g_autoptr(KvmXml) xml = kvm_xml_parse(text, strlen(text), error);
-    KvmMoveCheck check = {connection, offer, storage, verdict, xml};
+    KvmMoveCheck check = {connection, offer, verdict, xml};
     if (!xml)
         return FALSE;
-    if (offer->storage && !storage)
-        move_verdict_add(verdict, "see gantry storage ls for those it has",
-                         "there is no storage %s there", offer->storage);
-    for (guint i = 0; i < offer->disks->len; i++)
-        check_disk(&check, offer->disks->pdata[i]);
     check_secrets(&check);
-    check_room(&check);
     kvm_check_machine(&check);
     check_memory(&check);
     check_networks(&check);

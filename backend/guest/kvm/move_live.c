@@ -1,5 +1,5 @@
 /* libvirt's migration, from the process between both daemons, in a thread; beside it its
- * progress is told and a wish to stop is heard. */
+ * progress is told and a options to stop is heard. */
 #include "backend/guest/kvm/move.h"
 #include "backend/wire/message.h"
 
@@ -55,9 +55,9 @@ static gboolean fill(Work *work, GError **error)
     int room = 0;
     g_autofree char *memory = g_strconcat("unix://", move->memory_socket, NULL);
     g_autofree char *disks = g_strconcat("unix://", move->disk_socket, NULL);
-    g_autofree char *live = kvm_move_xml(move->offer->live, move->verdict, error);
+    g_autofree char *live = kvm_move_xml(move->offer->live, move->offer, move->verdict, error);
     g_autofree char *saved =
-        live ? kvm_move_xml(move->offer->definition, move->verdict, error) : NULL;
+        live ? kvm_move_xml(move->offer->definition, move->offer, move->verdict, error) : NULL;
     gboolean copies = FALSE;
     if (!saved)
         return FALSE;
@@ -69,13 +69,12 @@ static gboolean fill(Work *work, GError **error)
         (!move->bandwidth ||
          virTypedParamsAddULLong(&work->params, &work->count, &room,
                                  VIR_MIGRATE_PARAM_BANDWIDTH, move->bandwidth) == 0);
-    for (guint i = 0; good && i < move->verdict->places->len; i++) {
-        const MovePlace *place = move->verdict->places->pdata[i];
-        const MoveDisk *disk = move_offer_find(move->offer, place->target);
-        if (!place->copy || !disk || disk->seed)
+    for (guint i = 0; good && i < move->offer->disks->len; i++) {
+        const MigrationDisk *disk = move->offer->disks->pdata[i];
+        if (!migration_is_mirrored(move->offer, move->verdict, disk))
             continue;
         copies = TRUE;
-        good = add_text(work, &room, VIR_MIGRATE_PARAM_MIGRATE_DISKS, place->target);
+        good = add_text(work, &room, VIR_MIGRATE_PARAM_MIGRATE_DISKS, disk->target);
     }
     good = good && add_text(work, &room, VIR_MIGRATE_PARAM_DISKS_URI, copies ? disks : NULL);
     if (!good)
@@ -125,20 +124,41 @@ static void tell_progress(const KvmLiveMove *move)
     job_progress(move->job, 10 + 80 * (1 - (double)left / (double)MAX(total, left)), text);
 }
 
-static json_t *read_figures(const KvmLiveMove *move)
+static void read_statistics(const KvmLiveMove *move, MigrationStatistics *statistics)
 {
     virTypedParameterPtr params = NULL;
     int type, count = 0;
     g_autoptr(KvmDomain) there = virDomainLookupByUUIDString(move->target, move->offer->native);
     if (!there ||
         virDomainGetJobStats(there, &type, &params, &count, VIR_DOMAIN_JOB_STATS_COMPLETED) < 0)
-        return json_object();
-    json_t *figures = json_pack(
-        "{s:I,s:I,s:I}", "ms", (json_int_t)number(params, count, VIR_DOMAIN_JOB_TIME_ELAPSED),
-        "downtime_ms", (json_int_t)number(params, count, VIR_DOMAIN_JOB_DOWNTIME), "bytes",
-        (json_int_t)number(params, count, VIR_DOMAIN_JOB_DATA_PROCESSED));
+        return;
+    statistics->ms = (gint64)number(params, count, VIR_DOMAIN_JOB_TIME_ELAPSED);
+    statistics->downtime_ms = (gint64)number(params, count, VIR_DOMAIN_JOB_DOWNTIME);
+    statistics->bytes += (gint64)number(params, count, VIR_DOMAIN_JOB_DATA_PROCESSED);
     virTypedParamsFree(params, count);
-    return figures;
+}
+
+/* QEMU mirrors a disk only to one of the same size, and LVM and ZFS round a new volume up. */
+static gboolean grow_disks(const KvmLiveMove *move, GError **error)
+{
+    for (guint i = 0; i < move->offer->disks->len; i++) {
+        const MigrationDisk *disk = move->offer->disks->pdata[i];
+        const MigrationDestination *to = migration_verdict_copy(move->verdict, disk->target);
+        if (!to || to->size <= disk->size)
+            continue;
+        g_autofree char *text = g_format_size_full(to->size, G_FORMAT_SIZE_IEC_UNITS);
+        if (virDomainBlockResize(move->domain, disk->target, to->size,
+                                 VIR_DOMAIN_BLOCK_RESIZE_BYTES) != 0) {
+            kvm_error_set(error,
+                          "disk %s cannot migrate live, since its new storage makes it %s. "
+                          "Resize it to that first, or migrate with a restart",
+                          disk->target, text);
+            return FALSE;
+        }
+        job_warn(move->job, "disk %s has grown to %s, as its new storage rounds it up",
+                 disk->target, text);
+    }
+    return TRUE;
 }
 
 /* Until the migration has ended. TRUE: somebody wished that it stops. */
@@ -164,10 +184,10 @@ static gboolean follow(Work *work)
     return cancelled;
 }
 
-gboolean kvm_move_live(const KvmLiveMove *move, json_t **figures, GError **error)
+gboolean kvm_move_live(const KvmLiveMove *move, MigrationStatistics *statistics, GError **error)
 {
     Work work = {.move = move};
-    if (!fill(&work, error)) {
+    if (!grow_disks(move, error) || !fill(&work, error)) {
         virTypedParamsFree(work.params, work.count);
         return FALSE;
     }
@@ -180,8 +200,7 @@ gboolean kvm_move_live(const KvmLiveMove *move, json_t **figures, GError **error
     g_cond_clear(&work.ended);
     virTypedParamsFree(work.params, work.count);
     if (work.good) {
-        if (figures)
-            *figures = read_figures(move);
+        read_statistics(move, statistics);
         return TRUE;
     }
     if (cancelled) {

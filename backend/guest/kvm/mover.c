@@ -3,29 +3,28 @@
 #include "backend/guest/kvm/files.h"
 #include "backend/guest/kvm/move.h"
 #include "backend/guest/kvm/xml.h"
-#include "backend/guest/needs.h"
 #include "backend/wire/error.h"
 
-#include <net/if.h>
 #include <string.h>
 
 /* libvirt gives up a connection that is silent for so long: a busy host is, for a while. */
 enum { KEEPALIVE_INTERVAL = 5, KEEPALIVE_COUNT = 24 };
 
-static MoveOffer *offer(const GuestSettings *settings, const char *native, const MoveWish *wish,
-                        MoveVerdict *verdict, GError **error)
+static MigrationOffer *offer(const GuestSettings *settings, const char *native,
+                             const MigrationOptions *options, MigrationVerdict *verdict,
+                             GError **error)
 {
     g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
     g_autoptr(KvmDomain) domain =
         connection ? kvm_domain_find(connection, native, error) : NULL;
-    return domain ? kvm_move_offer(connection, domain, wish, verdict, error) : NULL;
+    return domain ? kvm_move_offer(connection, domain, options, verdict, error) : NULL;
 }
 
-static gboolean check(const GuestSettings *settings, const MoveOffer *offered,
-                      const char *storage, MoveVerdict *verdict, GError **error)
+static gboolean check(const GuestSettings *settings, const MigrationOffer *offered,
+                      MigrationVerdict *verdict, GError **error)
 {
     g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
-    return connection && kvm_move_check(connection, offered, storage, verdict, error);
+    return connection && kvm_move_check(connection, offered, verdict, error);
 }
 
 static gboolean owner(const GuestSettings *settings, uid_t *uid, gid_t *gid, GError **error)
@@ -34,8 +33,8 @@ static gboolean owner(const GuestSettings *settings, uid_t *uid, gid_t *gid, GEr
     return connection && kvm_move_owner(connection, uid, gid, error);
 }
 
-static gboolean live(const GuestSettings *settings, const GuestLiveMove *move, json_t **figures,
-                     GError **error)
+static gboolean live(const GuestSettings *settings, const GuestLiveMigration *move,
+                     MigrationStatistics *statistics, GError **error)
 {
     if (!kvm_events_start())
         return wire_fail(error, WIRE_ERROR_LIMIT, "libvirt's event loop can't be started");
@@ -57,14 +56,14 @@ static gboolean live(const GuestSettings *settings, const GuestLiveMove *move, j
                              .disk_socket = move->disk_socket,
                              .bandwidth = move->bandwidth,
                              .job = move->job};
-    if (!kvm_move_live(&all, figures, error))
+    if (!kvm_move_live(&all, statistics, error))
         return FALSE;
     kvm_files_sync(settings->libvirt_uri);
     return TRUE;
 }
 
 /* libvirt makes its definition there, but whether it starts with the node is not part of it. */
-static void complete(const GuestSettings *settings, const MoveOffer *offered)
+static void complete(const GuestSettings *settings, const MigrationOffer *offered)
 {
     g_autoptr(KvmConnection) connection = offered->autostart && offered->persistent
                                               ? kvm_connect(settings->libvirt_uri, NULL)
@@ -75,9 +74,10 @@ static void complete(const GuestSettings *settings, const MoveOffer *offered)
         (void)virDomainSetAutostart(domain, 1);
 }
 
-static char *placed(const MoveOffer *offered, const MoveVerdict *verdict, GError **error)
+static char *placed(const GuestSettings *settings, const MigrationOffer *offered,
+                    const MigrationVerdict *verdict, GError **error)
 {
-    return kvm_move_xml(offered->definition, verdict, error);
+    return kvm_move_xml(offered->definition, offered, verdict, error);
 }
 
 static gboolean define(const GuestSettings *settings, const char *native,
@@ -87,26 +87,6 @@ static gboolean define(const GuestSettings *settings, const char *native,
     g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
     return connection && kvm_move_state(connection, native, &presence, error) &&
            (presence.defined || kvm_move_define(connection, definition, autostart, error));
-}
-
-static void lacks(const char *definition, GPtrArray *missing)
-{
-    g_autoptr(KvmXml) xml = kvm_xml_parse(definition, strlen(definition), NULL);
-    const xmlNode *devices = xml ? kvm_xml_child(kvm_xml_root(xml), "devices") : NULL;
-    for (const xmlNode *disk = kvm_xml_child(devices, "disk"); disk;
-         disk = kvm_xml_next(disk)) {
-        const xmlNode *source = kvm_xml_child(disk, "source");
-        const char *file = kvm_xml_attribute(source, "file");
-        const char *policy = kvm_xml_attribute(source, "startupPolicy");
-        if (file && g_strcmp0(policy, "optional") != 0 && !guest_needs_reaches(NULL, file))
-            g_ptr_array_add(missing, g_strdup(file));
-    }
-    for (const xmlNode *nic = kvm_xml_child(devices, "interface"); nic;
-         nic = kvm_xml_next(nic)) {
-        const char *bridge = kvm_xml_attribute(kvm_xml_child(nic, "source"), "bridge");
-        if (bridge && !if_nametoindex(bridge))
-            g_ptr_array_add(missing, g_strconcat("the bridge ", bridge, NULL));
-    }
 }
 
 static void state_files(const char *definition, GPtrArray *paths)
@@ -160,7 +140,6 @@ const GuestMover guest_mover_kvm = {
     .complete = complete,
     .placed = placed,
     .define = define,
-    .lacks = lacks,
     .state_files = state_files,
     .look = look,
     .abort = give_up,

@@ -8,20 +8,24 @@
 #pragma once
 
 #include "backend/guest/driver.h"
-#include "backend/guest/mover.h"
+#include "backend/guest/migration.h"
 
 #define LXC_MOVED "config.gantry-moved"
 
 /* What there is of it; what stands in the way here goes into verdict. */
-MoveOffer *lxc_move_offer(const GuestSettings *settings, const char *native,
-                          const MoveWish *wish, MoveVerdict *verdict, GError **error);
-gboolean lxc_move_check(const GuestSettings *settings, const MoveOffer *offer,
-                        MoveVerdict *verdict, GError **error);
+MigrationOffer *lxc_move_offer(const GuestSettings *settings, const char *native,
+                               const MigrationOptions *options, MigrationVerdict *verdict,
+                               GError **error);
+gboolean lxc_move_check(const GuestSettings *settings, const MigrationOffer *offer,
+                        MigrationVerdict *verdict, GError **error);
 
 /* Whether it is a container here; *running (may be NULL): and runs. */
 gboolean lxc_move_exists(const GuestSettings *settings, const char *native, gboolean *running);
 /* The empty directory of one that comes. */
 gboolean lxc_move_make(const char *native, GError **error);
+/* GuestMover.placed */
+char *lxc_move_placed(const GuestSettings *settings, const MigrationOffer *offer,
+                      const MigrationVerdict *verdict, GError **error);
 /* Writes its configuration: from now on it is here. */
 gboolean lxc_move_define(const char *native, const char *config, GError **error);
 /* Puts its configuration aside, and back. Either is no error when it was done already. */

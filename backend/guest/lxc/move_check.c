@@ -5,13 +5,11 @@
 #include "backend/guest/lxc/cgroup.h"
 #include "backend/guest/lxc/cpuset.h"
 #include "backend/guest/lxc/inspect.h"
-#include "backend/guest/lxc/mounts.h"
 #include "backend/guest/lxc/move.h"
 #include "backend/guest/lxc/root.h"
 
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 
 #define APPARMOR_PROFILES "/sys/kernel/security/apparmor/profiles"
 
@@ -46,20 +44,20 @@ static gboolean read_map(const char *line, char *kind, guint64 *first, guint64 *
 }
 
 static void check_map(const char *file, const char *whose, const char *subids, guint64 first,
-                      guint64 count, MoveVerdict *verdict)
+                      guint64 count, MigrationVerdict *verdict)
 {
     if (!subids || lxc_subids_hold(subids, first, count))
         return;
     g_autofree char *fix = g_strdup_printf(
         "add root:%" G_GUINT64_FORMAT ":%" G_GUINT64_FORMAT " to that file", first, count);
-    move_verdict_add(verdict, fix,
-                     "its %s are mapped to %" G_GUINT64_FORMAT " to %" G_GUINT64_FORMAT
-                     ", which %s there does not give to root",
-                     whose, first, first + count - 1, file);
+    migration_verdict_add(verdict, fix,
+                          "its %s are mapped to %" G_GUINT64_FORMAT " to %" G_GUINT64_FORMAT
+                          ", which %s there does not give to root",
+                          whose, first, first + count - 1, file);
 }
 
 void lxc_check_idmap(const char *lines, const char *subuid, const char *subgid,
-                     MoveVerdict *verdict)
+                     MigrationVerdict *verdict)
 {
     g_auto(GStrv) maps = g_strsplit(lines ? lines : "", "\n", -1);
     for (char **line = maps; *line; line++) {
@@ -87,15 +85,16 @@ static char *subids(const char *program, const char *path)
     return g_steal_pointer(&text);
 }
 
-static void check_idmap(LxcHandle *handle, MoveVerdict *verdict)
+static void check_idmap(LxcHandle *handle, MigrationVerdict *verdict)
 {
     g_autofree char *lines = lxc_handle_item(handle, "lxc.idmap");
     g_autofree char *subuid = subids("newuidmap", "/etc/subuid");
     g_autofree char *subgid = subids("newgidmap", "/etc/subgid");
     lxc_check_idmap(lines, subuid, subgid, verdict);
     if (lines && !g_file_test("/proc/self/ns/user", G_FILE_TEST_EXISTS))
-        move_verdict_add(verdict, "run a kernel that has them there",
-                         "its ids are mapped, and the kernel there has no user namespaces");
+        migration_verdict_add(
+            verdict, "run a kernel that has them there",
+            "its ids are mapped, and the kernel there has no user namespaces");
 }
 
 /* ---- what liblxc and the kernel do with it ---- */
@@ -109,20 +108,20 @@ static gboolean sets_any(const char *config, const char *prefix)
     return FALSE;
 }
 
-void lxc_check_cgroup(const MoveOffer *offer, gboolean v2, MoveVerdict *verdict)
+void lxc_check_cgroup(const MigrationOffer *offer, gboolean v2, MigrationVerdict *verdict)
 {
     const char *needed = v2 ? "lxc.cgroup2." : "lxc.cgroup.";
     const char *other = v2 ? "lxc.cgroup." : "lxc.cgroup2.";
     if (offer->cgroup_v2 != v2 && sets_any(offer->definition, other) &&
         !sets_any(offer->definition, needed))
-        move_verdict_add(verdict,
-                         v2 ? "set its limits as lxc.cgroup2.* too"
-                            : "set its limits as lxc.cgroup.* too",
-                         "its limits (%s*) would not hold: control groups there are version %d",
-                         other, v2 ? 2 : 1);
+        migration_verdict_add(
+            verdict,
+            v2 ? "set its limits as lxc.cgroup2.* too" : "set its limits as lxc.cgroup.* too",
+            "its limits (%s*) would not hold: control groups there are version %d", other,
+            v2 ? 2 : 1);
 }
 
-void lxc_check_apparmor(const char *profile, const char *profiles, MoveVerdict *verdict)
+void lxc_check_apparmor(const char *profile, const char *profiles, MigrationVerdict *verdict)
 {
     static const char *const free_words[] = {"unconfined", "unchanged", "generated", NULL};
     if (!profile || !profiles || g_strv_contains(free_words, profile))
@@ -135,42 +134,43 @@ void lxc_check_apparmor(const char *profile, const char *profiles, MoveVerdict *
         if (strcmp(*line, profile) == 0)
             return;
     }
-    move_verdict_add(verdict, "load it there: apparmor_parser -r its file in /etc/apparmor.d",
-                     "its AppArmor profile %s is not loaded there", profile);
+    migration_verdict_add(verdict,
+                          "load it there: apparmor_parser -r its file in /etc/apparmor.d",
+                          "its AppArmor profile %s is not loaded there", profile);
 }
 
-static void check_links(LxcHandle *handle, MoveVerdict *verdict)
+static void check_links(LxcHandle *handle, MigrationVerdict *verdict)
 {
     for (int i = 0; i < LXC_INTERFACES_MAX; i++) {
         g_autofree char *key = g_strdup_printf("lxc.net.%d.link", i);
         g_autofree char *link = lxc_handle_item(handle, key);
         g_autofree char *path = g_build_filename("/sys/class/net", link ? link : "", NULL);
         if (link && (strchr(link, '/') || !g_file_test(path, G_FILE_TEST_EXISTS)))
-            move_verdict_add(verdict, "make it there, or connect it to another",
-                             "there is no bridge or link %s there", link);
+            migration_verdict_add(verdict, "make it there, or connect it to another",
+                                  "there is no bridge or link %s there", link);
     }
 }
 
-static void check_cpus(const char *config, MoveVerdict *verdict)
+static void check_cpus(const char *config, MigrationVerdict *verdict)
 {
     LxcCpus cpus;
     lxc_cpus_read(&cpus, "");
     int missing = lxc_cpuset_find_missing(config, &cpus);
     if (missing >= 0)
-        move_verdict_add(
+        migration_verdict_add(
             verdict,
             "change its cpuset.cpus, or let Gantry choose: 'gantry guest set GUEST cores=N'",
             "it is pinned to CPU %d, which is not there", missing);
 }
 
 /* As liblxc here reads it, with the files here that it includes. */
-static void check_config(const MoveOffer *offer, MoveVerdict *verdict)
+static void check_config(const MigrationOffer *offer, MigrationVerdict *verdict)
 {
     g_autoptr(LxcHandle) handle = lxc_handle_try(offer->definition, NULL);
     g_autofree char *profiles = NULL;
     lxc_check_cgroup(offer, !lxc_cgroup_is_v1("memory"), verdict);
     if (!handle) {
-        move_verdict_add(
+        migration_verdict_add(
             verdict,
             "update liblxc there, or take out the keys that it does not know; files that it "
             "includes must be there too",
@@ -185,76 +185,33 @@ static void check_config(const MoveOffer *offer, MoveVerdict *verdict)
     check_links(handle, verdict);
 }
 
-/* ---- room ---- */
-
-static void check_room(guint64 need, const char *path, MoveVerdict *verdict)
-{
-    struct statvfs room;
-    if (statvfs(path, &room) < 0 || (guint64)room.f_bavail * room.f_frsize >= need)
-        return;
-    g_autofree char *want = g_format_size_full(need, G_FORMAT_SIZE_IEC_UNITS);
-    g_autofree char *have =
-        g_format_size_full((guint64)room.f_bavail * room.f_frsize, G_FORMAT_SIZE_IEC_UNITS);
-    move_verdict_add(verdict, "make room there", "it needs %s in %s, which has %s free", want,
-                     path, have);
-}
-
-/* A tree keeps its path. containers: the directory of lxc.paths. */
-static void check_tree(const MoveOffer *offer, const MoveDisk *disk, const char *containers,
-                       MoveVerdict *verdict)
-{
-    struct stat status;
-    gboolean shared = move_disk_is_shared(disk);
-    g_autofree char *folder = g_path_get_dirname(disk->path),
-                    *storage = g_path_get_dirname(folder);
-    const char *home = g_str_has_suffix(folder, "/rootdir") ? storage : folder;
-    move_verdict_place(verdict, disk->target, !shared, disk->path);
-    if (shared)
-        return;
-    if (move_disk_is_within(offer, disk))
-        check_room(disk->allocation, containers, verdict);
-    else if (!lxc_mounts_is_volume(disk->path) || stat(home, &status) < 0)
-        move_verdict_add(verdict,
-                         "move it to one that both nodes have, with 'gantry guest disk-move'",
-                         "%s is in no storage that is there, too", disk->path);
-    else if (lstat(disk->path, &status) == 0)
-        move_verdict_add(verdict, "delete that volume there, if nobody needs it",
-                         "there is a %s there already", disk->path);
-    else
-        check_room(disk->allocation, home, verdict);
-}
-
-static void check_programs(MoveVerdict *verdict)
+static void check_programs(MigrationVerdict *verdict)
 {
     static const char *const needed[][2] = {{"rsync", "rsync"}, {"bwrap", "bubblewrap"}};
     for (size_t i = 0; i < G_N_ELEMENTS(needed); i++) {
         g_autofree char *found = g_find_program_in_path(needed[i][0]);
         g_autofree char *remedy = g_strconcat("apt install ", needed[i][1], NULL);
         if (!found)
-            move_verdict_add(verdict, remedy, "there is no %s there", needed[i][0]);
+            migration_verdict_add(verdict, remedy, "there is no %s there", needed[i][0]);
     }
 }
 
-gboolean lxc_move_check(const GuestSettings *settings, const MoveOffer *offer,
-                        MoveVerdict *verdict, GError **error)
+gboolean lxc_move_check(const GuestSettings *settings, const MigrationOffer *offer,
+                        MigrationVerdict *verdict, GError **error)
 {
     const char *path = NULL;
     g_autofree char *name = NULL;
     struct stat status;
     if (!lxc_native_split(settings, offer->native, &path, &name, NULL)) {
-        move_verdict_add(verdict, "add it to lxc.paths in gantryd.yaml there",
-                         "the directory of %s is no path of containers there", offer->native);
+        migration_verdict_add(verdict, "add it to lxc.paths in gantryd.yaml there",
+                              "the directory of %s is no path of containers there",
+                              offer->native);
         return TRUE;
     }
     if (lstat(offer->native, &status) == 0)
-        move_verdict_add(verdict, "rename one of the two, or remove what is left there",
-                         "there is a %s there already", offer->native);
+        migration_verdict_add(verdict, "rename one of the two, or remove what is left there",
+                              "there is a %s there already", offer->native);
     check_programs(verdict);
-    if (offer->storage)
-        move_verdict_add(verdict, "leave --storage out",
-                         "a container's files keep their paths");
-    for (guint i = 0; i < offer->disks->len; i++)
-        check_tree(offer, offer->disks->pdata[i], path, verdict);
     check_config(offer, verdict);
     check_cpus(offer->definition, verdict);
     return TRUE;

@@ -1,6 +1,7 @@
 /* A file with a random word beside each disk: whoever reads the word has the same storage. */
+#include "agent/move/outgoing_private.h"
 #include "agent/move/place.h"
-#include "agent/move/source_private.h"
+#include "backend/wire/io.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>
@@ -15,30 +16,29 @@ static gboolean write_one(const char *path, const char *token)
     int file = open(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (file < 0)
         return FALSE;
-    gboolean good =
-        write(file, token, strlen(token)) == (ssize_t)strlen(token) && fsync(file) == 0;
+    gboolean good = io_write_text(file, token) && fsync(file) == 0;
     (void)close(file);
     return good;
 }
 
 /* One file a directory, whatever number of disks is in it. */
-void move_probe_write(MoveSource *source)
+void outgoing_write_probes(Outgoing *outgoing)
 {
-    json_t *probes = json_object_get(source->note, "probes");
     g_autoptr(GHashTable) tokens =
         g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
-    for (guint i = 0; i < source->offer->disks->len; i++) {
-        MoveDisk *disk = source->offer->disks->pdata[i];
+    for (guint i = 0; i < outgoing->offer->disks->len; i++) {
+        MigrationDisk *disk = outgoing->offer->disks->pdata[i];
         g_autofree char *directory = g_path_get_dirname(disk->path);
-        g_autofree char *name = g_strconcat(PROBE, source->id, NULL);
+        g_autofree char *name = g_strconcat(PROBE, outgoing->id, NULL);
         g_autofree char *path = g_build_filename(directory, name, NULL);
-        if (move_disk_is_within(source->offer, disk) || disk->readonly)
+        if (migration_disk_is_within(outgoing->offer, disk) || disk->readonly ||
+            disk->address.kind != STORAGE_AT_FILE)
             continue;
         if (!g_hash_table_contains(tokens, path)) {
             g_autofree char *one = peer_id_new(), *two = peer_id_new();
             char *token = g_strconcat(one, two, NULL);
-            json_array_append_new(probes, wire_string(path));
-            if (!move_note(source, NULL) || !write_one(path, token))
+            json_array_append_new(outgoing->probes, wire_string(path));
+            if (!outgoing_write_journal(outgoing, NULL) || !write_one(path, token))
                 g_clear_pointer(&token, g_free);
             g_hash_table_insert(tokens, g_strdup(path), token);
         }
@@ -48,9 +48,8 @@ void move_probe_write(MoveSource *source)
     }
 }
 
-void move_probe_remove(const json_t *note)
+void outgoing_remove_probes(const json_t *probes)
 {
-    const json_t *probes = json_object_get(note, "probes");
     for (size_t i = 0; i < json_array_size(probes); i++) {
         const char *path = json_string_value(json_array_get(probes, i));
         g_autofree char *name = path ? g_path_get_basename(path) : NULL;
