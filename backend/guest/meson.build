@@ -11,7 +11,7 @@ guest_sources = files(
   'file.c',
   'guard.c',
   'lacks.c',
-  'move_offer.c',
+  'migration.c',
   'needs.c',
   'report.c',
   'restore.c',
