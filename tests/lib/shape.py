@@ -44,12 +44,17 @@ RULES = [
          ("agent/local/", "agent/core/", "agent/store/", "agent/rpc/", "agent/task/")),
     Rule("methods are defined in backend/wire/methods",
          r"\bWireMethod \w+(\[\w*\])? *=|\(WireMethod\) *\{", ("agent/", "tui/")),
+    Rule("whole reads and writes are backend/wire/io.h's, and removing a tree is tree_remove()",
+         r"^\w[^;(=\n]*\b\w*((write|read|send)_(all|exactly)\(int |remove_(tree|directory)\((int|const char) )",
+         but=("backend/wire/io.",)),
     Rule("errors are told apart by their code and field, not by their text",
          rf'{TEXT_TEST}\((?={ARGUMENTS}?(->message\b|->error\b(?!->)|\(\w+, "(error|message)"))',
          # The first two read a tool's output, which has no other signal. The third only skips a repeated error.
          but=("backend/storage/tool.c", "backend/guest/kvm/start.c", "backend/store/database.c")),
     Rule("fail in one expression: return wire_fail(...)",
          rf"^( +)wire_error_set(_field)?\({ARGUMENTS}\);\n\1return (FALSE|false|NULL);"),
+    Rule("disks are copied and changed by backend/storage",
+         r'"(qemu-img|cp|btrfs)",\s*("[^"]*"|\w+),', ("agent/", "backend/"), but=("backend/storage/", "backend/wire/")),
 ]
 
 
