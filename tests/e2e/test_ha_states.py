@@ -69,6 +69,9 @@ def suggestions(lab, site, home, full, roomy):
         console.go("Enter", f"Migrate to {roomy}")
         console.escape()
         console.go("+", f"Create a guest: {roomy}", f"{roomy} has the most free memory")
+    made = site.attempt(home, f"guest create ct anywhere {site.container} --any-node")
+    holds("so does the command line", f"{roomy} has the most free memory", made.stderr)
+    same("where the guest then is", "STOPPED", lab.lxc_state("anywhere", node=roomy))
     site.run(full, f"storage add scarce dir --path /srv/local/scarce --nodes {full}")
     becomes("a new guest goes where its storage is", full,
             lambda: site.call(home, "guest.place_new", storage="scarce").get("node"))
