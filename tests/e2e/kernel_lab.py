@@ -42,6 +42,19 @@ class KernelLab(lib.Lab):
             raise lib.Failed(f"gantryd has ended: {self.run('tail', LOG)}")
         return self.agent_session()
 
+    def start_libvirt(self):
+        """For VMs without a system. Their QEMU runs as root, since this kernel has no udev to say otherwise."""
+        with open("/etc/libvirt/qemu.conf", "w") as file:
+            file.write('security_driver = "none"\nnamespaces = []\ncgroup_controllers = []\nseccomp_sandbox = 0\n'
+                       'stdio_handler = "file"\nuser = "root"\ngroup = "root"\n')
+        self.sh("rm -rf /etc/libvirt/qemu/*.xml /etc/libvirt/qemu/networks /etc/libvirt/nwfilter; libvirtd --daemon")
+        lib.until(lambda: self.try_run("virsh", "version").returncode == 0, "libvirt answers")
+
+    def thin_pool(self):
+        """Makes fast/pool."""
+        self.sh('modprobe dm-thin-pool && vgcreate -q fast "$1" && lvcreate -q --size 256M --thinpool pool fast',
+                self.disk("512M"))
+
     def stop_agent(self):
         if self.agent:
             self.agent.terminate()

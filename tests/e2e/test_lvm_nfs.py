@@ -35,8 +35,7 @@ def read(path):
 
 def lvm_thin(lab, rpc):
     device, volume = "/dev/fast/vm-900-disk-0", "lvm:vm-900-disk-0"
-    lab.sh('modprobe dm-thin-pool && vgcreate -q fast "$1" && lvcreate -q --size 256M --thinpool pool fast',
-           lab.disk("512M"))
+    lab.thin_pool()
     rpc.call("storage.add", storage="lvm", kind="lvmthin", group="fast", pool="pool")
     becomes("a thin pool is available", "available", lambda: storage(rpc, "lvm").get("state"))
     done("a volume is made", rpc, "volume.create", storage="lvm", name="vm-900-disk-0", size=16 * MIB)

@@ -6,8 +6,10 @@ stands for their memory."""
 import collections
 import itertools
 import json
+import os
 import random
 import re
+import xml.etree.ElementTree
 
 import lib
 from killing import kill_rounds
@@ -60,14 +62,38 @@ class Site:
                           for one in json.loads(self.lab.run("rbd", "ls", "-l", "--format", "json")))
         return sorted(self.lab.run("find", self.path(storage), "-mindepth", "2", "-maxdepth", "2").split())
 
-    def io(self, where, form, *commands):
+    def io(self, where, form, *commands, options=()):
         image = where if where.startswith("/") else f"rbd:{where}"
-        return self.lab.run("qemu-io", "-f", form, *(word for one in commands for word in ("-c", one)), image)
+        return self.lab.run("qemu-io", *options, "-f", form, *(f"--cmd={one}" for one in commands), image)
+
+    def write(self, disk, mark):
+        self.io(disk["where"], disk["format"], f"write -P {mark} 5M 4k")
+
+    def read(self, disk):
+        """Also while a VM has it."""
+        return first_bytes(self.io(disk["where"], disk["format"], "read -v 5M 1", options=["-rU"]))[0]
 
     def volume_io(self, storage, volume, *commands):
         where = {"lvmthin": f"/dev/fast/{volume}", "rbd": f"rbd/{volume}",
                  "btrfs": f"{self.path(storage)}/{volume}/disk.raw"}.get(storage, f"{self.path(storage)}/{volume}")
         return self.io(where, FORMATS.get(storage, "raw"), *commands)
+
+
+class ThinSite(Site):
+    """The kernel lab with its thin pool, where the test is in the node and starts no program that it can spare."""
+
+    def __init__(self, lab, rpc):
+        super().__init__(lab, rpc, lvmthin={"group": "fast", "pool": "pool"})
+
+    def write(self, disk, mark):
+        with open(disk["where"], "r+b", buffering=0) as device:
+            os.pwrite(device.fileno(), bytes([mark]) * 4096, 5 * MIB)
+            os.fsync(device.fileno())
+
+    def read(self, disk):
+        with open(disk["where"], "rb", buffering=0) as device:
+            os.posix_fadvise(device.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+            return os.pread(device.fileno(), 1, 5 * MIB)[0]
 
 
 def first_bytes(dump):
@@ -81,32 +107,43 @@ class Guest:
         self.site, self.lab, self.name = site, site.lab, name
 
     def disks(self):
-        return [disk for disk in self.site.rpc.call("guest.disks", guest=self.name)["disks"] if disk["kind"] == "disk"]
+        """A VM's by its definition: in the kernel lab, guest.disks takes longer than the agent waits for it."""
+        text = self.site.rpc.call("guest.definition", guest=self.name)["text"]
+        if not text.startswith("<"):
+            return self.site.rpc.call("guest.disks", guest=self.name)["disks"]
+        return [dict(disk=disk.find("target").get("dev"), format=disk.find("driver").get("type"),
+                     where=next(filter(None, map(disk.find("source").get, ("file", "dev", "name")))))
+                for disk in xml.etree.ElementTree.fromstring(text).findall("devices/disk[@device='disk']")]
 
-    def monitor(self, command):
-        return self.lab.run("virsh", "qemu-monitor-command", "--hmp", self.name, command)
+    def size(self):
+        """Of the first disk, as the guest sees it."""
+        disk = self.disks()[0]
+        return disk["size"] if disk["format"] == "tree" else \
+            int(re.search(r"Capacity: *(\d+)", self.lab.run("virsh", "domblkinfo", self.name, disk["disk"]))[1])
+
+    def monitor(self, *commands):
+        return self.lab.run("virsh", ";".join(f"qemu-monitor-command --hmp {self.name} '{one}'" for one in commands))
 
     def write(self, running):
-        mark = next(MARKS)
-        for number, disk in enumerate(self.disks()):
+        """Nothing is flushed: a snapshot has to see to that."""
+        mark, disks = next(MARKS), self.disks()
+        if running and disks[0]["format"] != "tree":
+            self.monitor(*(f'qemu-io -d scsi0-0-0-{number} "write -P {mark} 5M 4k"' for number in range(len(disks))))
+        for disk in disks:
             if disk["format"] == "tree":
                 self.lab.sh('echo "$1" >"$2/mark"', str(mark), disk["where"])
-            elif running:
-                self.monitor(f'qemu-io -d scsi0-0-0-{number} "write -P {mark} 5M 4k"')
-            else:
-                self.site.io(disk["where"], disk["format"], f"write -P {mark} 5M 4k")
-        return [mark] * len(self.disks())
+            elif not running:
+                self.site.write(disk, mark)
+        return [mark] * len(disks)
 
     def read(self, running):
         disks = self.disks()
         if disks[0]["format"] == "tree":
             return [int(self.lab.run("gantry", "guest", "exec", self.name, "--", "/bin/cat", f"{disk['disk']}/mark")
                         if running else self.lab.run("cat", f"{disk['where']}/mark")) for disk in disks]
-        for number in range(len(disks) * running):
-            self.monitor(f'qemu-io -d scsi0-0-0-{number} "flush"')
-        return [first_bytes(self.lab.run("qemu-io", "-rU", "-f", disk["format"], "-c", "read -v 5M 1",
-                                         disk["where"] if disk["where"][0] == "/" else f"rbd:{disk['where']}"))[0]
-                for disk in disks]
+        if running:
+            self.monitor(*(f'qemu-io -d scsi0-0-0-{number} "flush"' for number in range(len(disks))))
+        return [self.site.read(disk) for disk in disks]
 
     def snapshots(self):
         return [one["name"] for one in self.site.rpc.call("guest.snapshots", guest=self.name)["snapshots"]]
@@ -160,7 +197,7 @@ def others(site, guest, row, running, what):
                 disk=disk["disk"], size=size)
     else:
         done(f"{what}: a disk grows", rpc, "guest.disk_resize", guest="web", disk=disk["disk"], size=size)
-        same(f"{what}: to that size", size, guest.disks()[0]["size"])
+        same(f"{what}: to that size", size, guest.size())
     if running:
         refused(f"{what}: a clone is refused", "state", "run", rpc, "guest.clone", guest="web", name="twin")
     else:
@@ -177,8 +214,8 @@ def others(site, guest, row, running, what):
     same(f"{what}: with its data", data, guest.read(running))
 
 
-def walk(site, kinds, types=("vm", "ct"), start=("vm", "ct")):
-    for row in (row for row in TABLE if row.kind in kinds and row.type in types):
+def walk(site, kinds, start=("vm", "ct")):
+    for row in (row for row in TABLE if row.kind in kinds):
         guest = make(site, row)
         clean = len(site.leftovers(row.kind))
         for running in (False, True)[:1 + (row.type in start)]:

@@ -1,0 +1,19 @@
+#!/usr/bin/env python3
+# plain: AddressSanitizer does not run under User-mode Linux
+# long: every program is slow to start in the kernel lab
+"""test_lvm_kills.py - tasks die while they take or roll back a VM's snapshot on LVM thin, and streams break off on
+their way into a thin pool that does not zero its blocks."""
+import kernel_lab
+import volume_matrix
+
+
+def test(lab):
+    lab.thin_pool()
+    lab.start_libvirt()
+    site = volume_matrix.ThinSite(lab, lab.start_agent())
+    volume_matrix.kills(site, "lvmthin", 3)
+    lab.run("lvchange", "--zero", "n", "fast/pool")
+    volume_matrix.transfer_disks(site, "lvmthin", ("lvmthin",))
+
+
+kernel_lab.run(test)
