@@ -132,7 +132,7 @@ static const JobEvents driver_events = {pass_progress, pass_log, pass_cancelled,
 gboolean guest_delete_run(const TaskRequest *request, const Job *job, json_t **result,
                           GError **error)
 {
-    const char *left = wire_get_string(request->params, GUEST_LEFT, NULL);
+    const char *left = guest_left_params(request->params).left;
     if (left) {
         job_log(job, "%s was a guest of %s, which has left: its disks stay where they are",
                 request->object, left);
@@ -188,7 +188,7 @@ void guest_delete_ended(Agent *agent, const TaskInfo *info)
     if (info->state != TASK_DONE &&
         !g_str_equal(wire_get_string(info->result, "outcome", ""), GONE))
         return;
-    if (json_object_get(info->params, GUEST_LEFT))
+    if (guest_left_params(info->params).left)
         guest_table_forget_other(agent->guests, info->object);
     else
         guest_table_forget(agent->guests, info->object);

@@ -7,6 +7,7 @@
 #include "agent/guest/volumes.h"
 #include "agent/storage/catalog.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
 
 #include <string.h>
 
@@ -44,18 +45,22 @@ static json_t *names_of(const json_t *disks, gboolean drives)
     return names;
 }
 
-/* The size of a container's volume is its storage's to know. */
-static void add_limits(const json_t *catalog, json_t *disks)
+/* The size of a container's volume is its storage's to know, and so is that of a Ceph image
+ * that no QEMU has open. */
+static void add_sizes(const json_t *catalog, json_t *disks)
 {
     size_t index;
     json_t *disk;
     json_array_foreach(disks, index, disk)
     {
-        guint64 limit = strcmp(wire_get_string(disk, "format", ""), "tree") == 0
-                            ? guest_volumes_limit(catalog, wire_get_string(disk, "where", ""))
-                            : 0;
-        if (limit)
-            json_object_set_new(disk, "size", json_integer((json_int_t)limit));
+        const char *volume = wire_get_string(disk, "volume", NULL);
+        if (!volume || wire_get_integer(disk, "size", 0))
+            continue;
+        guint64 size = strcmp(wire_get_string(disk, "format", ""), "tree") == 0
+                           ? guest_volumes_limit(catalog, wire_get_string(disk, "where", ""))
+                           : guest_volumes_size(catalog, volume);
+        if (size)
+            json_object_set_new(disk, "size", json_integer((json_int_t)size));
     }
 }
 
@@ -80,7 +85,7 @@ static gpointer run_list(gpointer data, GError **error)
     json_object_set_new(offers, "disk", names_of(disks, FALSE));
     json_object_set_new(offers, "drive", names_of(disks, TRUE));
     json_object_set_new(offers, "volume", volumes);
-    add_limits(guest.catalog, disks);
+    add_sizes(guest.catalog, disks);
     json_array_extend(disks, unused);
     return json_pack("{s:o,s:o}", "disks", disks, "offers", offers);
 }
@@ -102,8 +107,8 @@ static void serve(Request *request, WorkerFunction run)
 {
     const Agent *agent = request->agent;
     GError *error = NULL;
-    const Guest *guest = guest_table_resolve(
-        agent->guests, wire_get_string(request->params, "guest", ""), &error);
+    const Guest *guest =
+        guest_table_resolve(agent->guests, guest_disks_params(request->params).guest, &error);
     if (!guest || !guest_answers(guest, &error)) {
         request_fail(request, error);
         return;

@@ -10,6 +10,7 @@
 #include "backend/guest/needs.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
 
 #include <string.h>
 
@@ -91,7 +92,7 @@ static gboolean may_take(const TaskStart *start, const json_t *other, GError **e
     const GuestTable *table = start->agent->guests;
     const char *node = wire_get_string(other, "node", ""),
                *id = wire_get_string(other, "id", "");
-    const char *confirm = wire_get_string(start->params, "confirm", "");
+    const char *confirm = guest_take_params(start->params).confirm;
     const Guest *here = guest_table_find_native(table, wire_get_string(other, "native", ""));
     if (!cluster_part_has_left(table->agent->cluster, node) && !is_lost(table, node))
         wire_error_set(error, WIRE_ERROR_STATE,
@@ -106,7 +107,7 @@ static gboolean may_take(const TaskStart *start, const json_t *other, GError **e
     else if (here)
         wire_error_set(error, WIRE_ERROR_STATE, "%s is on %s already, as %s", id,
                        table->agent->node, here->id);
-    else if (!g_str_equal(confirm, node))
+    else if (g_strcmp0(confirm, node) != 0)
         wire_error_set_field(
             error, WIRE_ERROR_PARAMS, "confirm",
             "two that run would destroy its disks: to be sure that %s is off or "
@@ -120,7 +121,7 @@ static gboolean may_take(const TaskStart *start, const json_t *other, GError **e
 gboolean guest_take_check(TaskStart *start, GError **error)
 {
     const GuestTable *table = start->agent->guests;
-    const char *text = wire_get_string(start->params, "guest", "");
+    const char *text = guest_take_params(start->params).guest;
     g_autoptr(json_t) other = guest_of_task(start) ? NULL : find_other(table, text);
     if (guest_of_task(start))
         return wire_fail(error, WIRE_ERROR_STATE, "%s %s is a guest of %s already",
@@ -140,7 +141,8 @@ gboolean guest_take_check(TaskStart *start, GError **error)
             "the cluster has no definition of %s, so it can't be made here: restore a "
             "backup of it",
             text);
-    json_object_set_new(start->params, "definition", wire_string(definition));
+    json_object_update_new(
+        start->params, guest_left_params_json(&(GuestLeftParams){.definition = definition}));
     set_object(start, other);
     return TRUE;
 }
@@ -152,7 +154,7 @@ static gboolean has_disks(const TaskRequest *request, const GuestSettings *setti
     GuestKind kind;
     int number;
     g_autoptr(GPtrArray) disks = g_ptr_array_new_with_free_func(g_free);
-    const char *definition = wire_get_string(request->params, "definition", "");
+    const char *definition = guest_left_params(request->params).definition;
     if (!guest_id_parse(request->object, &kind, &number))
         return FALSE;
     g_autoptr(GuestNeeds) here = guest_needs_here(settings, NULL, kind, request->native, error);
@@ -224,7 +226,7 @@ static gboolean may_recover(const TaskStart *start, const char *node, GError **e
         wire_error_set(error, WIRE_ERROR_STATE,
                        "%s is there: move its guests away with gantry node drain %s", node,
                        node);
-    else if (!g_str_equal(wire_get_string(start->params, "confirm", ""), node))
+    else if (g_strcmp0(guest_recover_params(start->params).confirm, node) != 0)
         wire_error_set_field(error, WIRE_ERROR_PARAMS, "confirm",
                              "guests that run twice destroy their disks: when you have made "
                              "sure that the machine %s is off, name it: --confirm %s",
@@ -236,7 +238,7 @@ static gboolean may_recover(const TaskStart *start, const char *node, GError **e
 
 gboolean guest_recover_check(TaskStart *start, GError **error)
 {
-    const char *node = wire_get_string(start->params, "node", "");
+    const char *node = guest_recover_params(start->params).node;
     if (!may_recover(start, node, error))
         return FALSE;
     put(&start->object, node);
@@ -249,7 +251,7 @@ gboolean guest_recover_check(TaskStart *start, GError **error)
 gboolean guest_left_check_delete(TaskStart *start, GError **error)
 {
     const GuestTable *table = start->agent->guests;
-    const char *text = wire_get_string(start->params, "guest", "");
+    const char *text = guest_delete_params(start->params).guest;
     g_autoptr(json_t) other = find_other(table, text);
     const char *node = wire_get_string(other, "node", "");
     const char *name = wire_get_string(other, "name", "");
@@ -257,10 +259,11 @@ gboolean guest_left_check_delete(TaskStart *start, GError **error)
         (void)guest_table_resolve(table, text, error);
         return FALSE;
     }
-    if (!g_str_equal(wire_get_string(start->params, "confirm", ""), name))
+    if (g_strcmp0(guest_delete_params(start->params).confirm, name) != 0)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "confirm",
                                "to be sure, repeat the guest's name: --confirm %s", name);
-    json_object_set_new(start->params, GUEST_LEFT, wire_string(node));
+    json_object_update_new(start->params,
+                           guest_left_params_json(&(GuestLeftParams){.left = node}));
     set_object(start, other);
     return TRUE;
 }

@@ -11,6 +11,7 @@
 #include "agent/guest/guests.h"
 #include "agent/task/kind.h"
 #include "agent/task/start.h"
+#include "backend/wire/struct.h"
 
 /* What can be done with the guest of another node, for who asks for it here:
  * WIRE_ERROR_NOT_FOUND. FALSE when there is none. */
@@ -33,5 +34,8 @@ char *guest_left_join(GPtrArray *disks);
 gboolean guest_recover_check(TaskStart *start, GError **error);
 
 /* guest.delete of a guest whose node has left for good: only what the store has is deleted. */
-#define GUEST_LEFT "left" /* the parameter of the task that says so: the node */
+/* What the checks add to a task's parameters. left: the node whose guest is deleted, which has
+ * left the cluster. definition: of the guest that is taken. */
+#define GUEST_LEFT_PARAMS(X) X(STRING, left) X(STRING, definition)
+WIRE_STRUCT(GuestLeftParams, guest_left_params, GUEST_LEFT_PARAMS)
 gboolean guest_left_check_delete(TaskStart *start, GError **error);

@@ -9,6 +9,7 @@
 #include "backend/guest/needs.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/recovery.h"
 
 #include <string.h>
 
@@ -81,12 +82,12 @@ static gboolean is_managed(const Agent *agent, const char *id)
  * reaches; or NULL. */
 static gboolean is_meant(const Request *request, const char *id, const char **obstacle)
 {
-    const char *one = wire_get_string(request->params, "guest", NULL);
+    const char *one = recovery_look_params(request->params).guest;
     gboolean managed = is_managed(request->agent, id);
     *obstacle = NULL;
     if (one)
         return strcmp(one, id) == 0;
-    if (wire_get_boolean(request->params, "managed", FALSE))
+    if (recovery_look_params(request->params).managed)
         return managed;
     if (managed)
         *obstacle = "it is under high availability, which starts it elsewhere by itself; to "
@@ -97,8 +98,8 @@ static gboolean is_meant(const Request *request, const char *id, const char **ob
 static void serve_look(Request *request)
 {
     const Agent *agent = request->agent;
-    g_autoptr(json_t) all =
-        guest_table_all(agent->guests, wire_get_string(request->params, "node", ""));
+    const RecoveryLookParams params = recovery_look_params(request->params);
+    g_autoptr(json_t) all = guest_table_all(agent->guests, WIRE_OR(params, node, ""));
     Look *look = g_new0(Look, 1);
     size_t index;
     json_t *guest;
@@ -142,7 +143,7 @@ static void serve_start(Request *request)
 {
     GError *error = NULL;
     const GuestTable *table = request->agent->guests;
-    const char *id = wire_get_string(request->params, "guest", "");
+    const char *id = recovery_start_params(request->params).guest;
     const Guest *guest = guest_table_find(table, id);
     if (guest && guest_documents_is_claimed(table->documents, guest->number)) {
         task_start_serve_as(request, "guest.start");

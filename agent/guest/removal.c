@@ -3,12 +3,13 @@
 #include "agent/guest/volumes.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
 
 #include <string.h>
 
 typedef struct {
     const GuestOwner *guest;
-    const json_t *params;
+    GuestDeleteParams params;
     json_t *files, *kept, *volumes;
 } Plan;
 
@@ -36,7 +37,7 @@ static gboolean has_name(const json_t *disk, const json_t *name)
 
 static gboolean is_named(const Plan *plan, const json_t *disk)
 {
-    const json_t *names = json_object_get(plan->params, "disks");
+    const json_t *names = plan->params.disks.items;
     for (size_t i = 0; i < json_array_size(names); i++)
         if (has_name(disk, json_array_get(names, i)))
             return TRUE;
@@ -63,8 +64,7 @@ static char *why_not_own(const Plan *plan, const json_t *disk)
     if (owner)
         return g_strdup_printf("it belongs to guest %d; it goes only if named, with --disks %s",
                                owner, text_of(disk, "disk"));
-    return wire_get_boolean(plan->params, "owned_only", FALSE) && is_kind(disk, "disk") &&
-                   !is_tree(disk)
+    return plan->params.owned_only && is_kind(disk, "disk") && !is_tree(disk)
                ? g_strdup("it is no volume of this guest")
                : NULL;
 }
@@ -73,8 +73,9 @@ static char *why_not_own(const Plan *plan, const json_t *disk)
  */
 static json_t *driver_params(const Plan *plan, const json_t *disks)
 {
-    json_t *params = json_deep_copy(plan->params), *leave = json_array();
-    json_t *names = json_object_get(params, "disks"), *disk;
+    g_autoptr(json_t) names = json_deep_copy(plan->params.disks.items);
+    GuestDeleteParams own = plan->params;
+    json_t *leave = json_array(), *disk;
     size_t index;
     json_array_foreach(disks, index, disk)
     {
@@ -85,6 +86,8 @@ static json_t *driver_params(const Plan *plan, const json_t *disks)
             if (has_name(disk, json_array_get(names, i)))
                 json_array_remove(names, i);
     }
+    own.disks = wire_strings(names);
+    json_t *params = guest_delete_params_json(&own);
     json_object_set_new(params, "leave", leave);
     return params;
 }
@@ -154,7 +157,7 @@ static void plan_release(const Plan *plan, const json_t *disk)
 static gboolean plan_disk(const Plan *plan, const json_t *disk, GError **error)
 {
     gboolean unused = is_kind(disk, "unused"), named = is_named(plan, disk);
-    gboolean all = wire_get_boolean(plan->params, unused ? "unused" : "all_disks", FALSE);
+    gboolean all = unused ? plan->params.unused : plan->params.all_disks;
     g_autofree char *why = all ? why_not_own(plan, disk) : NULL;
     gssize kept = find_entry(plan, plan->kept, disk);
     if (is_kind(disk, "cd") || !*text_of(disk, "where"))
@@ -184,7 +187,7 @@ json_t *guest_removal_plan(const GuestOwner *guest, const json_t *params, GError
         return NULL;
     g_autoptr(json_t) unused = guest_unused_list(guest, disks);
     json_array_extend(disks, unused);
-    Plan plan = {.guest = guest, .params = params, .volumes = volumes};
+    Plan plan = {.guest = guest, .params = guest_delete_params(params), .volumes = volumes};
     g_autoptr(json_t) own = driver_params(&plan, disks);
     g_autoptr(json_t) made = guest->driver->removal(guest->settings, guest->native, own, error);
     if (!made)

@@ -5,49 +5,15 @@
 #include "agent/storage/catalog.h"
 #include "backend/storage/files.h"
 #include "backend/storage/handle.h"
-#include "backend/storage/image.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
-#include <errno.h>
-#include <fcntl.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
-enum { VOLUMES_MAX = 1000 /* of one use, of one guest */, LAYERS_MAX = 64 };
+enum { VOLUMES_MAX = 1000 /* of one use, of one guest */ };
 
 /* ---- storages ---- */
-
-const StorageDriver *guest_volumes_place(const json_t *catalog, const char *name,
-                                         StorageContent content, StoragePlace *place,
-                                         GError **error)
-{
-    if (name) {
-        const StorageDriver *driver = storage_place_find(catalog, name, place, error);
-        if (!driver || storage_holds(json_object_get(catalog, name), driver, content))
-            return driver;
-        return wire_fail_field_null(
-            error, WIRE_ERROR_PARAMS, "storage",
-            "storage %s is not for %s: take another, or let it hold them with "
-            "storage add",
-            name, storage_content_name(content));
-    }
-    g_autoptr(GPtrArray) names = storage_names(catalog);
-    for (guint i = 0; i < names->len; i++) {
-        const StorageDriver *driver = storage_place_find(catalog, names->pdata[i], place, NULL);
-        if (driver &&
-            storage_holds(json_object_get(catalog, names->pdata[i]), driver, content) &&
-            driver->activate(place, NULL))
-            return driver;
-    }
-    return wire_fail_field_null(
-        error, WIRE_ERROR_NOT_FOUND, "storage",
-        "no storage of this node is there that may hold %s: add one with "
-        "'gantry storage add', or a directory under storages in gantryd.yaml",
-        storage_content_name(content));
-}
 
 const char *guest_volumes_home(const json_t *catalog, const StorageAddress *address)
 {
@@ -61,6 +27,24 @@ guint64 guest_volumes_limit(const json_t *catalog, const char *path)
 {
     g_auto(StorageHandle) volume = {0};
     return storage_handle_at_tree(catalog, path, &volume, NULL) ? volume.size : 0;
+}
+
+guint64 guest_volumes_size(const json_t *catalog, const char *name)
+{
+    g_auto(GStrv) names = g_strsplit(name, ":", 2);
+    StoragePlace place;
+    StorageListing listing = {0};
+    guint64 size = 0;
+    const StorageDriver *driver = storage_place_find(catalog, names[0], &place, NULL);
+    if (!driver || !driver->list(&place, &listing, NULL))
+        return 0;
+    for (guint i = 0; i < listing.volumes->len; i++) {
+        const StorageVolume *volume = listing.volumes->pdata[i];
+        if (g_strcmp0(volume->name, names[1]) == 0)
+            size = volume->size;
+    }
+    storage_listing_clear(&listing);
+    return size;
 }
 
 char *guest_volumes_name(const json_t *catalog, const StorageAddress *address, json_t *note)
@@ -338,265 +322,4 @@ gboolean guest_volumes_remove_at(const TaskRequest *request, const char *path, G
         return guest_file_remove(path, meant, error);
     const StorageDriver *driver = storage_at(request, path, &place, &volume, error);
     return driver && driver->release(&place, volume, error);
-}
-
-/* ---- what a guest is made from ---- */
-
-static const char refusal[] = "%s can't be used: %s";
-
-/* What the file is, from its first bytes. */
-static gboolean read_image(const char *path, StorageImage *image, GError **error)
-{
-    guint8 head[STORAGE_IMAGE_HEAD];
-    int descriptor = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-    struct stat status;
-    ssize_t length =
-        descriptor < 0 || fstat(descriptor, &status) < 0 || !S_ISREG(status.st_mode)
-            ? -1
-            : pread(descriptor, head, sizeof head, 0);
-    int reason = errno;
-    if (descriptor >= 0)
-        (void)close(descriptor);
-    if (length < 0)
-        return wire_fail(error, reason == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_PARAMS,
-                         refusal, path,
-                         descriptor < 0 ? g_strerror(reason) : "it is no plain file");
-    storage_image_probe(head, (size_t)length, image);
-    return TRUE;
-}
-
-static gboolean probe(StorageAddress *address, StorageContent content, GError **error)
-{
-    StorageImage image = {0};
-    if (!read_image(address->path, &image, error))
-        return FALSE;
-    const char *format = image.format;
-    gboolean iso = strcmp(format, "iso") == 0;
-    address->format = strcmp(format, "qcow2") == 0 ? STORAGE_QCOW2 : STORAGE_RAW;
-    const char *why = NULL;
-    if (image.damaged)
-        why = "its header is damaged";
-    else if (image.dependent)
-        why = "it stands on another file; make it whole with 'qemu-img convert'";
-    else if (content == STORAGE_IMPORT && address->format == STORAGE_RAW && !iso &&
-             strcmp(format, "raw") != 0)
-        why = "it is neither qcow2 nor raw; turn it into one with 'qemu-img convert'";
-    if (why)
-        wire_error_set(error, WIRE_ERROR_PARAMS, refusal, address->path, why);
-    return !why;
-}
-
-static const struct {
-    StorageContent content;
-    const char *parameter; /* of guest.create */
-    const char *endings[6];
-} kinds[] = {
-    {STORAGE_IMPORT, "image", {".qcow2", ".raw", ".img"}},
-    {STORAGE_ISO, "iso", {".iso"}},
-    {STORAGE_TEMPLATE, "template", {".tar", ".tar.gz", ".tar.xz", ".tar.zst", ".tgz"}},
-};
-
-/* vm-101-disk-0 is somebody's disk, and nothing to make others from. */
-static gboolean has_owner(const char *name)
-{
-    return (g_str_has_prefix(name, "vm-") || g_str_has_prefix(name, "ct-")) &&
-           g_ascii_isdigit(name[3]);
-}
-
-/* "import/debian-13.qcow2" is meant by itself, by its last part, and by that without ending. */
-static gboolean is_meant(const char *volume, const char *text, StorageContent content)
-{
-    const char *slash = strrchr(volume, '/'), *last = slash ? slash + 1 : volume;
-    size_t length = strlen(text), kind = 0;
-    /* An operator may change CDs, and must not read another guest's disk as one. */
-    if (content == STORAGE_ISO &&
-        (has_owner(last) || !g_regex_match_simple("\\.iso$|^(template/)?iso/", volume,
-                                                  G_REGEX_CASELESS | G_REGEX_RAW, 0)))
-        return FALSE;
-    if (strcmp(volume, text) == 0 || strcmp(last, text) == 0)
-        return TRUE;
-    while (kinds[kind].content != content)
-        kind++;
-    for (const char *const *ending = kinds[kind].endings; *ending; ending++)
-        if (strncmp(last, text, length) == 0 && strcmp(last + length, *ending) == 0)
-            return TRUE;
-    return FALSE;
-}
-
-typedef struct {
-    const char *text;
-    StorageContent content;
-    char *found; /* "local:import/debian-13.qcow2" */
-    gboolean several;
-} Search;
-
-static void search_storage(Search *search, const StorageDriver *driver,
-                           const StoragePlace *place, StorageAddress *address)
-{
-    StorageListing listing = {0};
-    if (!driver->activate(place, NULL) || !driver->list(place, &listing, NULL))
-        return;
-    for (guint i = 0; i < listing.volumes->len; i++) {
-        const StorageVolume *volume = listing.volumes->pdata[i];
-        g_auto(StorageAddress) at = {0};
-        if (!is_meant(volume->name, search->text, search->content) ||
-            !driver->locate(place, volume->name, &at, NULL) || at.format == STORAGE_TREE)
-            continue;
-        search->several |= search->found != NULL;
-        g_free(search->found);
-        search->found = g_strdup_printf("%s:%s", place->name, volume->name);
-        storage_address_clear(address);
-        *address = at;
-        at = (StorageAddress){0};
-    }
-    storage_listing_clear(&listing);
-}
-
-static gboolean search_all(const json_t *catalog, Search *search, const char *storage,
-                           StorageAddress *address, GError **error)
-{
-    g_autoptr(GPtrArray) names = storage_names(catalog);
-    StoragePlace place;
-    if (storage && !storage_place_find(catalog, storage, &place, error))
-        return FALSE;
-    for (guint i = 0; i < names->len; i++) {
-        const StorageDriver *driver =
-            storage_place_find(catalog, names->pdata[i], &place, NULL);
-        if (driver && (storage ? strcmp(storage, names->pdata[i]) == 0
-                               : storage_holds(json_object_get(catalog, names->pdata[i]),
-                                               driver, search->content)))
-            search_storage(search, driver, &place, address);
-    }
-    if (search->found && !search->several)
-        return TRUE;
-    if (search->several)
-        wire_error_set(error, WIRE_ERROR_AMBIGUOUS,
-                       "several volumes are meant by '%s', one is %s: name it whole",
-                       search->text, search->found);
-    else
-        wire_error_set(
-            error, WIRE_ERROR_NOT_FOUND,
-            "there is no volume '%s' in %s%s; 'gantry guest media' lists what guests "
-            "can be made from, 'gantry image ls' what can be downloaded",
-            search->text, storage ? "storage " : "any storage of this node",
-            storage ? storage : "");
-    return FALSE;
-}
-
-gboolean guest_volumes_find(const json_t *catalog, const char *text, StorageContent content,
-                            gboolean root, StorageAddress *address, GError **error)
-{
-    g_auto(StorageAddress) found = {.kind = STORAGE_AT_FILE};
-    const char *colon = strchr(text, ':');
-    if (*text == '/' && !root)
-        return wire_fail(
-            error, WIRE_ERROR_NOT_ALLOWED,
-            "only root may name a file of the node: put %s into a storage, and name "
-            "it as STORAGE:VOLUME",
-            text);
-    if (*text == '/') {
-        found.path = g_strdup(text);
-    } else {
-        g_autofree char *storage = colon ? g_strndup(text, (gsize)(colon - text)) : NULL;
-        Search search = {.text = colon ? colon + 1 : text, .content = content};
-        gboolean good = search_all(catalog, &search, storage, &found, error);
-        g_free(search.found);
-        if (!good)
-            return FALSE;
-    }
-    if (found.kind == STORAGE_AT_FILE && !probe(&found, content, error))
-        return FALSE;
-    *address = found;
-    found = (StorageAddress){0};
-    return TRUE;
-}
-
-/* ---- disks that no guest has ---- */
-
-static gboolean is_volume(const json_t *catalog, const char *path)
-{
-    g_autofree char *volume = NULL;
-    return storage_name_at(catalog, path, &volume) != NULL;
-}
-
-/* Whoever makes an image may write any file of the node into its header. */
-static gboolean check_layers(const json_t *catalog, const char *path, GError **error)
-{
-    g_autofree char *at = g_strdup(path);
-    for (int depth = 0; depth < LAYERS_MAX; depth++) {
-        StorageImage image = {0};
-        char *real = realpath(at, NULL);
-        gboolean good = real && is_volume(catalog, real) && read_image(real, &image, error);
-        free(real);
-        if (good && !image.dependent && !image.damaged)
-            return TRUE;
-        if (!good || image.damaged || !*image.backing || strchr(image.backing, ':'))
-            break;
-        g_autofree char *directory = g_path_get_dirname(at);
-        char *below = g_canonicalize_filename(image.backing, directory);
-        g_free(at);
-        at = below;
-    }
-    if (error && !*error)
-        wire_error_set(error, WIRE_ERROR_PARAMS, refusal, path,
-                       "it is damaged, or stands on a file that no storage has");
-    return FALSE;
-}
-
-gboolean guest_volumes_find_disk(const json_t *catalog, const char *text,
-                                 StorageAddress *address, GError **error)
-{
-    const char *colon = strchr(text, ':');
-    g_autofree char *storage = g_strndup(text, colon ? (gsize)(colon - text) : 0);
-    g_auto(StorageAddress) found = {0};
-    StoragePlace place;
-    if (!colon)
-        return wire_fail_field(error, WIRE_ERROR_PARAMS, "volume",
-                               "'%s' names no storage: say STORAGE:VOLUME, as 'gantry storage "
-                               "show' lists them",
-                               text);
-    const StorageDriver *driver = storage_place_find(catalog, storage, &place, error);
-    if (!driver || !driver->activate(&place, error) ||
-        !driver->locate(&place, colon + 1, &found, error) ||
-        (found.kind == STORAGE_AT_FILE && found.format != STORAGE_TREE &&
-         !check_layers(catalog, found.path, error)))
-        return FALSE;
-    *address = found;
-    found = (StorageAddress){0};
-    return TRUE;
-}
-
-static void add_media(json_t *media, const json_t *storage, const StorageDriver *driver,
-                      const StoragePlace *place)
-{
-    StorageListing listing = {0};
-    if (!driver->activate(place, NULL) || !driver->list(place, &listing, NULL))
-        return;
-    for (guint i = 0; i < listing.volumes->len; i++) {
-        const char *name = ((const StorageVolume *)listing.volumes->pdata[i])->name;
-        const char *slash = strrchr(name, '/'), *last = slash ? slash + 1 : name;
-        for (size_t k = 0; k < G_N_ELEMENTS(kinds) && !has_owner(last); k++)
-            for (const char *const *ending = kinds[k].endings; *ending; ending++)
-                if (g_str_has_suffix(last, *ending) &&
-                    storage_holds(storage, driver, kinds[k].content)) {
-                    g_autofree char *word = g_strdup_printf("%s:%s", place->name, last);
-                    json_array_append_new(json_object_get(media, kinds[k].parameter),
-                                          wire_string(word));
-                }
-    }
-    storage_listing_clear(&listing);
-}
-
-json_t *guest_volumes_media(const json_t *catalog)
-{
-    json_t *media = json_pack("{s:[],s:[],s:[]}", "image", "iso", "template");
-    g_autoptr(GPtrArray) names = storage_names(catalog);
-    for (guint i = 0; i < names->len; i++) {
-        StoragePlace place;
-        const StorageDriver *driver =
-            storage_place_find(catalog, names->pdata[i], &place, NULL);
-        if (driver)
-            add_media(media, json_object_get(catalog, names->pdata[i]), driver, &place);
-    }
-    return media;
 }

@@ -6,6 +6,7 @@
  */
 #pragma once
 
+#include "agent/storage/media.h"
 #include "agent/task/kind.h"
 #include "backend/guest/driver.h"
 #include "backend/guest/file.h"
@@ -17,17 +18,14 @@ typedef struct {
     json_t *note;      /* an object that has "volumes"; others may keep more in it */
 } GuestVolumes;
 
-/* The storage of that name, or the oldest that may hold such things and is there. place borrows
- * from the catalog. */
-const StorageDriver *guest_volumes_place(const json_t *catalog, const char *name,
-                                         StorageContent content, StoragePlace *place,
-                                         GError **error);
-
 /* The name of the storage that has a volume at that address; NULL: none of this node. */
 const char *guest_volumes_home(const json_t *catalog, const StorageAddress *address);
 
 /* The size limit of the container's volume at that path, in bytes; 0: none. */
 guint64 guest_volumes_limit(const json_t *catalog, const char *path);
+
+/* The size that its storage lists for STORAGE:VOLUME; 0: not known. */
+guint64 guest_volumes_size(const json_t *catalog, const char *name);
 
 /* The volume as people name it, STORAGE:VOLUME, or its path when no storage has it; the caller
  * frees that. The volume is added to note, the "volumes" of one, unless that is NULL. */
@@ -80,24 +78,3 @@ gboolean guest_volumes_allow(const TaskRequest *request, const StorageAddress *a
 /* The same, but the task's own guest does not count. */
 gboolean guest_volumes_allow_own(const TaskRequest *request, const StorageAddress *address,
                                  GError **error);
-
-/* A volume that is to be a guest's disk again: STORAGE:VOLUME, one that may hold disks. An
- * image that stands on another is taken only if that is a storage's, too. */
-gboolean guest_volumes_find_disk(const json_t *catalog, const char *text,
-                                 StorageAddress *address, GError **error);
-
-/* What there is to be named so: {"image": ["STORAGE:VOLUME", ..], "iso": .., "template": ..}.
- */
-json_t *guest_volumes_media(const json_t *catalog);
-
-/* What somebody names as the source of a guest's disk, CD or root file system:
- *
- *   STORAGE:VOLUME   a volume; the end of its path is enough: local:debian-13.qcow2
- *   NAME             the only file of that name, with or without its ending, in any storage
- *                    that may hold such things
- *   /PATH            a file of the node, for root only: an administrator is not everybody
- *
- * An image that stands on another file is refused: it would show the node's files to a guest.
- */
-gboolean guest_volumes_find(const json_t *catalog, const char *text, StorageContent content,
-                            gboolean root, StorageAddress *address, GError **error);

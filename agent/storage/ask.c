@@ -2,7 +2,7 @@
 
 #include "agent/core/figure.h"
 #include "agent/core/launch.h"
-#include "agent/guest/volumes.h"
+#include "agent/storage/media.h"
 #include "backend/storage/driver.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"

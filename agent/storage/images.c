@@ -1,12 +1,12 @@
 #include "agent/storage/images.h"
 
-#include "agent/guest/volumes.h"
-#include "agent/storage/tasks.h"
+#include "agent/storage/media.h"
 #include "agent/task/start.h"
 #include "backend/storage/download.h"
 #include "backend/storage/files.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/image.h"
 #include "conf/schema.h"
 #include "config.h"
 
@@ -176,13 +176,13 @@ static const char *field(const json_t *object, const char *name)
 }
 
 /* What is to come from where: the parameters', or the lists'. A new object. */
-static json_t *find_image(const json_t *params, GError **error)
+static json_t *find_image(const ImageGetParams *params, GError **error)
 {
-    const char *name = wire_get_string(params, "image", "");
+    const char *name = params->image;
     size_t index;
     json_t *image;
-    if (field(params, "url"))
-        return json_incref((json_t *)(gintptr)params);
+    if (params->url)
+        return image_get_params_json(params);
     g_autoptr(json_t) images = images_read(error);
     json_array_foreach(images, index, image)
     {
@@ -198,19 +198,18 @@ static json_t *find_image(const json_t *params, GError **error)
     return NULL;
 }
 
-static gboolean check_image(const json_t *params, const json_t *image, GError **error)
+static gboolean check_image(const ImageGetParams *params, const json_t *image, GError **error)
 {
     const char *url = wire_get_string(image, "url", "");
-    if (!is_address(url) || (kind_of(url) < 0 && kind_of(field(params, "image")) < 0))
+    if (!is_address(url) || (kind_of(url) < 0 && kind_of(params->image) < 0))
         wire_error_set_field(
             error, WIRE_ERROR_PARAMS, "url",
             "an address begins with https:// or http://, and ends in what it is: "
             ".qcow2, .img, .raw, .iso, .tar.xz, .tar.gz or .tar.zst");
-    else if (!field(image, "checksum") && !field(image, "checksums") &&
-             !wire_get_boolean(params, "unchecked", FALSE))
+    else if (!field(image, "checksum") && !field(image, "checksums") && !params->unchecked)
         wire_error_set_field(error, WIRE_ERROR_PARAMS, "checksum",
                              "say the image's --checksum, as its publisher tells it");
-    else if (!conf_check_name(wire_get_string(params, "image", "")))
+    else if (!conf_check_name(params->image))
         wire_error_set_field(error, WIRE_ERROR_PARAMS, "image",
                              "an image's name has letters, digits, dot, dash and underscore");
     else
@@ -246,20 +245,20 @@ gboolean images_place(const json_t *catalog, const char *storage, const char *na
     return TRUE;
 }
 
-gboolean image_get_run(const TaskRequest *request, const Job *job, json_t **result,
-                       GError **error)
+static gboolean get_image(const TaskRequest *request, const ImageGetParams *params,
+                          const Job *job, json_t **result, GError **error)
 {
     StoragePlace place;
-    g_autoptr(json_t) image = find_image(request->params, error);
-    if (!image || !check_image(request->params, image, error))
+    g_autoptr(json_t) image = find_image(params, error);
+    if (!image || !check_image(params, image, error))
         return FALSE;
     const char *url = field(image, "url");
     g_autofree char *volume = NULL, *path = NULL;
-    const char *given = field(request->params, "image");
+    const char *given = params->image;
     g_autofree char *name =
         g_strconcat(given, kind_of(given) < 0 ? kinds[kind_of(url)].ending : NULL, NULL);
-    if (!images_place(json_object_get(request->settings, "storages"),
-                      field(request->params, "storage"), name, &place, &volume, &path, error))
+    if (!images_place(json_object_get(request->settings, "storages"), params->storage, name,
+                      &place, &volume, &path, error))
         return FALSE;
     job_log(job, "getting %s", url);
     if (!storage_download(&place, url, field(image, "checksum"), field(image, "checksums"),
@@ -272,11 +271,8 @@ gboolean image_get_run(const TaskRequest *request, const Job *job, json_t **resu
 gboolean images_fetch(const TaskRequest *request, const char *name, const Job *job,
                       GError **error)
 {
-    g_autoptr(json_t) params = json_pack("{s:s}", "image", name);
-    TaskRequest get = *request;
     json_t *result = NULL;
-    get.params = params;
-    gboolean got = image_get_run(&get, job, &result, error);
+    gboolean got = get_image(request, &(ImageGetParams){.image = name}, job, &result, error);
     json_decref(result);
     return got;
 }
@@ -293,23 +289,80 @@ static char *listed_name(const char *source)
     return name;
 }
 
+#define VM_FIELDS(X) X(STRING, image) X(STRING, cpu) X(STRING, shell)
+WIRE_STRUCT(VmFields, vm_fields, VM_FIELDS)
+
 void images_fit_vm(json_t *params, const Job *job)
 {
-    if (!field(params, "image"))
+    const VmFields vm = vm_fields(params);
+    if (!vm.image)
         return;
     g_autoptr(GError) failure = NULL;
-    g_autofree char *name = listed_name(field(params, "image"));
-    g_autoptr(json_t) query = json_pack("{s:s}", "image", name);
-    g_autoptr(json_t) image = find_image(query, &failure);
+    g_autofree char *name = listed_name(vm.image);
+    g_autoptr(json_t) image = find_image(&(ImageGetParams){.image = name}, &failure);
     if (failure && wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
         job_warn(job, "what %s needs of a VM is not known: %s", name, failure->message);
-    const char *needed = field(image, "cpu"), *given = wire_get_string(params, "cpu", "");
+    const char *needed = field(image, "cpu"), *given = WIRE_OR(vm, cpu, "");
     /* The names of the levels sort as the levels do. */
     if (needed && is_cpu_level(given) && strcmp(given, needed) < 0) {
         job_warn(job, "%s does not boot on %s, so the VM's CPU type is %s", name, given,
                  needed);
         json_object_set_new(params, "cpu", json_string(needed));
     }
-    if (field(image, "shell") && !field(params, "shell"))
+    if (field(image, "shell") && !vm.shell)
         json_object_set_new(params, "shell", json_string(field(image, "shell")));
 }
+
+/* ---- the tasks ---- */
+
+static const char *image_name(const json_t *json)
+{
+    const ImageGetParams params = image_get_params(json);
+    return WIRE_OR(params, image, "");
+}
+
+/* Two that write to one file would spoil it. */
+static gboolean check_task(TaskStart *start, GError **error)
+{
+    g_free(start->object);
+    start->object = g_strdup("");
+    g_free(start->name);
+    start->name = g_strdup(image_name(start->params));
+    return TRUE;
+}
+
+static gboolean run_get(const TaskRequest *request, const Job *job, json_t **result,
+                        GError **error)
+{
+    const ImageGetParams params = image_get_params(request->params);
+    return get_image(request, &params, job, result, error);
+}
+
+static gboolean run_probe(const TaskRequest *request, const Job *job, json_t **result,
+                          GError **error)
+{
+    *result = storage_download_probe(image_probe_params(request->params).url, error);
+    if (!*result)
+        return FALSE;
+    guint64 bytes = (guint64)wire_get_integer(*result, "size", 0);
+    g_autofree char *size = g_format_size_full(bytes, G_FORMAT_SIZE_IEC_UNITS);
+    json_object_set_new(
+        *result, "remarks",
+        json_pack("[s]", bytes ? size : "the server has the file, and does not tell its size"));
+    return TRUE;
+}
+
+static void lock_image(const TaskInfo *info, GPtrArray *objects)
+{
+    g_ptr_array_add(objects, g_strdup_printf("image %s", image_name(info->params)));
+}
+
+const TaskKind image_task_kinds[] = {
+    {.method = "image.get",
+     .lane = TASK_LANE_BULK,
+     .check = check_task,
+     .locks = lock_image,
+     .run = run_get},
+    {.method = "image.probe", .lane = TASK_LANE_PATIENT, .check = check_task, .run = run_probe},
+    {.method = NULL},
+};

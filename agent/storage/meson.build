@@ -4,10 +4,10 @@ agent_sources += files(
   'change.c',
   'fill.c',
   'images.c',
+  'media.c',
   'methods.c',
+  'owner.c',
   'secrets.c',
   'storages.c',
-  'tasks.c',
   'upload.c',
-  'volumes.c',
 )

@@ -10,17 +10,17 @@
 #include "agent/storage/secrets.h"
 #include "agent/storage/storages.h"
 #include "agent/storage/upload.h"
-#include "agent/storage/volumes.h"
 #include "agent/store/document.h"
 #include "backend/storage/driver.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/storage.h"
 
 enum { SCAN_SECONDS = 20, SCAN_DEADLINE = 25000 /* ms */ };
 
 static const char *asked(const Request *request)
 {
-    return wire_get_string(request->params, "storage", "");
+    return storage_show_params(request->params).storage;
 }
 
 static void serve_list(Request *request)
@@ -44,7 +44,7 @@ static void serve_show(Request *request)
 static gpointer run_scan(gpointer data, GError **error)
 {
     const json_t *params = data;
-    const char *kind = wire_get_string(params, "kind", "");
+    const char *kind = storage_scan_params(params).kind;
     g_autofree char *name = g_strdup_printf("of the kind %s", kind);
     g_autoptr(json_t) catalog =
         json_pack("{s:{s:s,s:O}}", name, "kind", kind, "parameters", params);
@@ -59,7 +59,7 @@ static void on_scan(gpointer result, const GError *error, gpointer user)
 static void serve_scan(Request *request)
 {
     g_autofree char *key =
-        g_strdup_printf("scan for %s", wire_get_string(request->params, "kind", ""));
+        g_strdup_printf("scan for %s", storage_scan_params(request->params).kind);
     worker_submit(request->agent->workers, &(WorkerJob){.key = key,
                                                         .deadline = SCAN_DEADLINE,
                                                         .run = run_scan,
@@ -94,47 +94,41 @@ static gboolean check_content(const StorageDriver *driver, const json_t *content
 }
 
 /* A storage that no node has would be in no list. */
-static gboolean check_nodes(const Request *request, GError **error)
+static gboolean check_nodes(const Request *request, WireStrings nodes, GError **error)
 {
     const CorosyncText *conf = cluster_part_conf(request->agent->cluster);
-    size_t index;
-    const json_t *name;
-    json_array_foreach(json_object_get(request->params, "nodes"), index, name)
-    {
-        g_autoptr(CorosyncNode) node =
-            conf ? corosync_conf_node(conf, json_string_value(name)) : NULL;
-        if (node || g_str_equal(json_string_value(name), request->agent->node))
+    const char *name;
+    for (gsize i = 0; (name = wire_strings_at(nodes, i)); i++) {
+        g_autoptr(CorosyncNode) node = conf ? corosync_conf_node(conf, name) : NULL;
+        if (node || g_str_equal(name, request->agent->node))
             continue;
         return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "nodes",
-                               "the cluster has no node '%s'", json_string_value(name));
+                               "the cluster has no node '%s'", name);
     }
     return TRUE;
 }
 
-static gboolean check_path(const Request *request, GError **error)
+static gboolean check_path(const char *path, GError **error)
 {
-    const char *path = wire_get_string(request->params, "path", "/");
-    if (*path != '/')
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "path",
-                             "'%s' is no absolute path: begin it with /", path);
-    return *path == '/';
+    return !path || *path == '/' ||
+           wire_fail_field(error, WIRE_ERROR_PARAMS, "path",
+                           "'%s' is no absolute path: begin it with /", path);
 }
 
 /* The storage as the request has it: a new object. */
 static json_t *read_document(const Request *request, GError **error)
 {
-    const StorageDriver *driver =
-        storage_driver_find(wire_get_string(request->params, "kind", ""));
-    const json_t *content = json_object_get(request->params, "content");
+    const StorageAddParams params = storage_add_params(request->params);
+    const StorageDriver *driver = storage_driver_find(params.kind);
+    const json_t *content = params.content.items;
     if (!name_is_good(asked(request), error) || !check_content(driver, content, error) ||
-        !check_nodes(request, error) || !check_path(request, error))
+        !check_nodes(request, params.nodes, error) || !check_path(params.path, error))
         return NULL;
     json_t *parameters = storage_driver_parameters(driver, request->params, error);
     if (parameters)
         storage_secrets_keep(request, parameters);
     return parameters ? json_pack("{s:s,s:o,s:O*,s:O*}", "kind", driver->kind, "parameters",
-                                  parameters, "content", content, "nodes",
-                                  json_object_get(request->params, "nodes"))
+                                  parameters, "content", content, "nodes", params.nodes.items)
                       : NULL;
 }
 
@@ -156,7 +150,7 @@ static StoreTransaction *build_add(const Store *store, gpointer user, GError **e
     g_autoptr(json_t) own = storage_catalog_documents(request->agent);
     const json_t *old =
         json_object_size(stored) ? stored : json_object_get(own, asked(request));
-    if (!document || (old && !wire_get_boolean(request->params, "replace", FALSE) &&
+    if (!document || (old && !storage_add_params(request->params).replace &&
                       !storage_change_check(store, asked(request), old, document, error)))
         return NULL;
     gint64 added = g_get_real_time() / G_USEC_PER_SEC;
@@ -175,7 +169,7 @@ static StoreTransaction *build_remove(const Store *store, gpointer user, GError 
     const Request *request = user;
     g_autofree char *path = g_strdup_printf(STORAGE_CATALOG_PATH "/%s", asked(request));
     const TaskInfo *task = storage_find_user(request->agent, asked(request));
-    if (!g_str_equal(asked(request), wire_get_string(request->params, "confirm", "")))
+    if (!g_str_equal(asked(request), storage_remove_params(request->params).confirm))
         wire_error_set_field(error, WIRE_ERROR_PARAMS, "confirm",
                              "the storage is named %s: it stays", asked(request));
     else if (!store_get(store, path))
@@ -230,7 +224,7 @@ static void add_sealed(Request *request)
     }
     store_transaction_free(trial);
     g_autoptr(json_t) document = read_document(request, NULL);
-    if (wire_get_boolean(request->params, "unchecked", FALSE) ||
+    if (storage_add_params(request->params).unchecked ||
         !storage_catalog_has_node(document, request->agent->node)) {
         on_prepared(NULL, NULL, request);
         return;
@@ -291,6 +285,5 @@ const HandlerRow handlers_storage[] = {
     {"storage.add", serve_add},
     {"storage.remove", serve_remove},
     {"storage.settings", serve_settings},
-    {"volume.list", volumes_serve},
     {NULL, NULL},
 };

@@ -8,6 +8,7 @@
 #include "backend/storage/credentials.h"
 #include "backend/storage/secret.h"
 #include "backend/wire/error.h"
+#include "backend/wire/params/storage.h"
 
 enum { DEADLINE = 15000 /* ms */ };
 
@@ -51,7 +52,7 @@ static const WireParameter *next_secret(const WireParameter *row, const json_t *
 static json_t *read_stored(const Request *request)
 {
     g_autofree char *path = g_strconcat(STORAGE_CATALOG_PATH "/",
-                                        wire_get_string(request->params, "storage", ""), NULL);
+                                        storage_add_params(request->params).storage, NULL);
     return document_read(request->agent->store, path, NULL);
 }
 
@@ -87,8 +88,8 @@ void storage_secrets_seal(Request *request, RequestHandler next)
 void storage_secrets_keep(const Request *request, json_t *parameters)
 {
     g_autoptr(json_t) old = read_stored(request);
-    gboolean same =
-        json_equal(json_object_get(old, "kind"), json_object_get(request->params, "kind"));
+    gboolean same = g_strcmp0(wire_get_string(old, "kind", ""),
+                              storage_add_params(request->params).kind) == 0;
     for (const WireParameter *row = request->method->parameters; row->name; row++) {
         const json_t *given = json_object_get(parameters, row->name);
         json_t *kept = json_object_get(json_object_get(old, "parameters"), row->name);

@@ -8,6 +8,7 @@
 #include "backend/wire/error.h"
 #include "backend/wire/io.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/image.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -96,20 +97,19 @@ static gboolean check_sum(const char *part, const char *expected, GError **error
 
 gboolean upload_receive(const json_t *upload, int data, GError **error)
 {
-    const json_t *params = json_object_get(upload, "params");
-    gint64 size = wire_get_integer(params, "size", 0), offset = 0;
+    const ImagePutParams params = image_put_params(json_object_get(upload, "params"));
+    gint64 size = params.size, offset = 0;
     g_autofree char *path = NULL, *volume = NULL;
     StoragePlace place;
-    if (!images_place(json_object_get(upload, "catalog"),
-                      wire_get_string(params, "storage", NULL),
-                      wire_get_string(params, "image", ""), &place, &volume, &path, error))
+    if (!images_place(json_object_get(upload, "catalog"), params.storage, params.image, &place,
+                      &volume, &path, error))
         return FALSE;
     if (g_file_test(path, G_FILE_TEST_EXISTS))
         return wire_fail(error, WIRE_ERROR_STATE,
                          "%s:%s is there already: delete that volume first to have it anew",
                          place.name, volume);
     g_autofree char *part = storage_files_temporary(path);
-    const char *sum = wire_get_string(params, "checksum", NULL);
+    const char *sum = params.checksum;
     int file = open_part(part, sum ? size : 0, &offset, error);
     if (file < 0)
         return FALSE;

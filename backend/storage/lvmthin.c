@@ -3,6 +3,7 @@
  *
  *   GROUP/vm-101-disk-0                the volume, at /dev/GROUP/vm-101-disk-0
  *   GROUP/snap_vm-101-disk-0_before    its snapshot `before`, as Proxmox VE names them
+ *   GROUP/vm-101-disk-0+next           what a rollback is about to put in the volume's place
  *   GROUP/vm-101-disk-0.part           a copy that is not whole yet
  *
  * Other volumes of the group are nobody's business here.
@@ -19,7 +20,7 @@
 #include <unistd.h>
 
 #define SNAPSHOT "snap_"
-#define SPARE    "+spare" /* no snapshot has that in its name */
+#define NEXT     "+next" /* no volume has that in its name */
 
 extern const StorageDriver storage_driver_lvmthin;
 
@@ -48,12 +49,12 @@ static const StorageToolWord known[] = {
 
 static gboolean change(const StoragePlace *place, const char *const *argv, GError **error)
 {
+    static const char *const wrapper[] = {"setsid", "-fw", "flock", "-so", LOCK, NULL};
     g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
     int lock = open(LOCK, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
     if (lock >= 0)
         (void)close(lock);
-    g_strv_builder_add_many(builder, "setsid", "--fork", "--wait", "flock", "--shared",
-                            "--close", LOCK, NULL);
+    g_strv_builder_addv(builder, (const char **)(gintptr)wrapper);
     g_strv_builder_addv(builder, (const char **)(gintptr)argv);
     g_auto(GStrv) all = g_strv_builder_end(builder);
     return storage_tool_run(place, known, (const char *const *)all, STORAGE_TOOL_CHANGE, NULL,
@@ -110,6 +111,21 @@ static json_t *read_rows(const StoragePlace *place, const char *what, GError **e
     return json_is_array(rows) ? json_incref(rows) : NULL;
 }
 
+/* When the changes that a killed task had begun have ended. */
+static json_t *read_group(const StoragePlace *place, GError **error)
+{
+    await_changes();
+    return read_rows(place, parameter(place, "group"), error);
+}
+
+static gboolean has_row(const json_t *rows, const char *name)
+{
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        if (g_str_equal(wire_get_string(json_array_get(rows, i), "lv_name", ""), name))
+            return TRUE;
+    return FALSE;
+}
+
 /* LVM writes numbers as text. */
 static double number(const json_t *row, const char *field)
 {
@@ -150,7 +166,12 @@ static gboolean lvmthin_list(const StoragePlace *place, StorageListing *listing,
     found.volumes = g_ptr_array_new_with_free_func((GDestroyNotify)storage_volume_free);
     json_array_foreach(rows, index, row)
     {
-        const char *name = wire_get_string(row, "lv_name", "");
+        g_autofree char *name = g_strdup(wire_get_string(row, "lv_name", ""));
+        if (g_str_has_suffix(name, NEXT)) {
+            name[strlen(name) - strlen(NEXT)] = '\0';
+            if (has_row(rows, name))
+                continue;
+        }
         if (strcmp(wire_get_string(row, "pool_lv", ""), parameter(place, "pool")) != 0 ||
             g_str_has_prefix(name, SNAPSHOT) || g_str_has_suffix(name, STORAGE_TOOL_PART))
             continue;
@@ -158,7 +179,7 @@ static gboolean lvmthin_list(const StoragePlace *place, StorageListing *listing,
         if (found.more)
             break;
         StorageVolume *volume = g_new0(StorageVolume, 1);
-        volume->name = g_strdup(name);
+        volume->name = g_steal_pointer(&name);
         volume->format = "raw";
         volume->size = (guint64)number(row, "lv_size");
         volume->allocation =
@@ -205,15 +226,50 @@ static gboolean read_stale_block(const StoragePlace *place, guint64 *bytes, GErr
     return rows != NULL;
 }
 
+static gboolean rename_volume(const StoragePlace *place, const char *from, const char *to,
+                              GError **error)
+{
+    return CHANGE(place, error, "lvrename", parameter(place, "group"), from, to);
+}
+
+static gboolean activate(const StoragePlace *place, const char *volume, GError **error)
+{
+    g_autofree char *full = full_name(place, volume);
+    return RUN(place, LOOK, NULL, error, "lvchange", "--activate", "y",
+               "--ignoreactivationskip", full);
+}
+
+/* A rollback has removed the volume, and its successor is whole: whoever comes first gives it
+ * the name, so the result of that is not asked for. */
+static void finish_rollback(const StoragePlace *place, const char *volume)
+{
+    g_autofree char *next = g_strconcat(volume, NEXT, NULL);
+    (void)rename_volume(place, next, volume, NULL);
+}
+
+static gboolean is_between(const json_t *rows, const char *volume)
+{
+    g_autofree char *next = g_strconcat(volume, NEXT, NULL);
+    return has_row(rows, next) && !has_row(rows, volume);
+}
+
 static gboolean lvmthin_locate(const StoragePlace *place, const char *volume,
                                StorageAddress *address, GError **error)
 {
-    g_autofree char *full = full_name(place, volume);
+    g_autoptr(GError) failure = NULL;
     guint64 stale = 0;
-    if (!storage_tool_check_name(place, volume, error) ||
-        !RUN(place, LOOK, NULL, error, "lvchange", "--activate", "y", "--ignoreactivationskip",
-             full) ||
-        !read_stale_block(place, &stale, error))
+    if (!storage_tool_check_name(place, volume, error))
+        return FALSE;
+    if (!activate(place, volume, &failure)) {
+        g_autoptr(json_t) rows = read_group(place, NULL);
+        if (is_between(rows, volume)) {
+            finish_rollback(place, volume);
+        } else if (!has_row(rows, volume)) {
+            g_propagate_error(error, g_steal_pointer(&failure));
+            return FALSE;
+        }
+    }
+    if ((failure && !activate(place, volume, error)) || !read_stale_block(place, &stale, error))
         return FALSE;
     *address =
         (StorageAddress){STORAGE_AT_BLOCK, device_of(place, volume), NULL, STORAGE_RAW, stale};
@@ -271,14 +327,6 @@ static gboolean remove_volume(const StoragePlace *place, const char *name, GErro
     return FALSE;
 }
 
-static gboolean has_row(const json_t *rows, const char *name)
-{
-    for (size_t i = 0; i < json_array_size(rows); i++)
-        if (g_str_equal(wire_get_string(json_array_get(rows, i), "lv_name", ""), name))
-            return TRUE;
-    return FALSE;
-}
-
 /* What follows snap_VOLUME_ in the names of the group; of char *. snap_a_b_c is not a's when
  * there is a volume a_b. */
 static GPtrArray *find_snapshots(const json_t *rows, const char *volume)
@@ -311,26 +359,22 @@ static gboolean remove_snapshots(const StoragePlace *place, const json_t *rows,
     return TRUE;
 }
 
-static json_t *read_group(const StoragePlace *place, GError **error)
-{
-    await_changes();
-    return read_rows(place, parameter(place, "group"), error);
-}
-
 /* Snapshots without their volume are of a commit or a release that was not finished. The volume
  * goes before its snapshots: while a guest has it open, nothing is removed. */
 static gboolean clear(const StoragePlace *place, const char *volume, gboolean whole,
                       GError **error)
 {
     g_autofree char *part = g_strconcat(volume, STORAGE_TOOL_PART, NULL);
+    g_autofree char *next = g_strconcat(volume, NEXT, NULL);
     g_autoptr(json_t) rows =
         storage_tool_check_name(place, volume, error) ? read_group(place, error) : NULL;
     if (!rows || (has_row(rows, part) && !remove_volume(place, part, error)) ||
         !remove_snapshots(place, rows, part, error))
         return FALSE;
-    if (has_row(rows, volume) && !whole)
+    if (!whole && (has_row(rows, volume) || has_row(rows, next)))
         return TRUE;
-    return (!has_row(rows, volume) || remove_volume(place, volume, error)) &&
+    return (!has_row(rows, next) || remove_volume(place, next, error)) &&
+           (!has_row(rows, volume) || remove_volume(place, volume, error)) &&
            remove_snapshots(place, rows, volume, error);
 }
 
@@ -356,74 +400,51 @@ static gboolean lvmthin_resize(const StorageHandle *volume, guint64 size, GError
 
 /* ---- snapshots ---- */
 
-static gboolean take(const StoragePlace *place, const char *from, const char *name,
-                     GError **error)
-{
-    g_autofree char *full = full_name(place, from);
-    return CHANGE(place, error, "lvcreate", "--snapshot", "--name", name, full);
-}
-
-static gboolean rename_volume(const StoragePlace *place, const char *from, const char *to,
-                              GError **error)
-{
-    return CHANGE(place, error, "lvrename", parameter(place, "group"), from, to);
-}
-
-/* A spare stands for the snapshot that a rollback has used up. */
 static GPtrArray *lvmthin_snapshots(const StorageHandle *volume, GError **error)
 {
     g_autoptr(json_t) rows = read_group(&volume->place, error);
-    g_autoptr(GPtrArray) all = find_snapshots(rows, volume->volume);
-    GPtrArray *names = rows ? g_ptr_array_new_with_free_func(g_free) : NULL;
-    for (guint i = 0; i < all->len; i++) {
-        char *name = all->pdata[i];
-        if (g_str_has_suffix(name, SPARE))
-            name[strlen(name) - strlen(SPARE)] = '\0';
-        if (!g_ptr_array_find_with_equal_func(names, name, g_str_equal, NULL))
-            g_ptr_array_add(names, g_strdup(name));
-    }
-    return names;
+    return rows ? find_snapshots(rows, volume->volume) : NULL;
 }
 
 static gboolean lvmthin_snapshot(const StorageHandle *volume, const char *snapshot,
                                  const Job *job, GError **error)
 {
     g_autofree char *name = snapshot_name(volume->volume, snapshot);
+    g_autofree char *full = full_name(&volume->place, volume->volume);
     return storage_tool_check_snapshot(snapshot, error) &&
-           take(&volume->place, volume->volume, name, error);
+           CHANGE(&volume->place, error, "lvcreate", "--snapshot", "--name", name, full);
 }
 
-/* LVM puts a snapshot in the place of its volume in one step, and it is used up by that: so the
- * snapshot that stays is a copy of it, made before. After a crash the next call goes on. */
+/* A copy of the snapshot takes the volume's place. LVM's own merge would do that in one step,
+ * but only for a snapshot of the volume as it is now, and so only until the first rollback. */
 static gboolean lvmthin_roll_back(const StorageHandle *volume, const char *snapshot,
                                   gint64 staged, GError **error)
 {
     const StoragePlace *place = &volume->place;
     g_autofree char *name = snapshot_name(volume->volume, snapshot);
-    g_autofree char *spare = g_strconcat(name, SPARE, NULL);
-    g_autofree char *full = full_name(place, volume->volume), *from = full_name(place, name);
+    g_autofree char *from = full_name(place, name);
+    g_autofree char *next = g_strconcat(volume->volume, NEXT, NULL);
     g_autoptr(json_t) rows =
         storage_tool_check_snapshot(snapshot, error) ? read_group(place, error) : NULL;
-    if (!rows || (has_row(rows, spare) &&
-                  !(has_row(rows, name) ? remove_volume(place, spare, error)
-                                        : rename_volume(place, spare, name, error))))
+    if (is_between(rows, volume->volume))
+        finish_rollback(place, volume->volume);
+    else if (!rows || (has_row(rows, next) && !remove_volume(place, next, error)))
         return FALSE;
-    return take(place, name, spare, error) &&
-           CHANGE(place, error, "lvchange", "--activate", "n", full, from) &&
-           CHANGE(place, error, "lvconvert", "--yes", "--merge", from) &&
-           CHANGE(place, error, "lvchange", "--activate", "y", full) &&
-           rename_volume(place, spare, name, error);
+    if (!CHANGE(place, error, "lvcreate", "--snapshot", "--setactivationskip", "n",
+                "--activate", "n", "--name", next, from) ||
+        !remove_volume(place, volume->volume, error))
+        return FALSE;
+    finish_rollback(place, volume->volume);
+    return activate(place, volume->volume, error) &&
+           storage_tool_await_device(volume->address.path, error);
 }
 
 static gboolean lvmthin_snapshot_release(const StorageHandle *volume, const char *snapshot,
                                          GError **error)
 {
-    const StoragePlace *place = &volume->place;
     g_autofree char *name = snapshot_name(volume->volume, snapshot);
-    g_autofree char *spare = g_strconcat(name, SPARE, NULL);
-    g_autoptr(json_t) rows = read_group(place, error);
-    return rows && (!has_row(rows, spare) || remove_volume(place, spare, error)) &&
-           (!has_row(rows, name) || remove_volume(place, name, error));
+    g_autoptr(json_t) rows = read_group(&volume->place, error);
+    return rows && (!has_row(rows, name) || remove_volume(&volume->place, name, error));
 }
 
 static gboolean lvmthin_snapshot_locate(const StorageHandle *volume, const char *snapshot,

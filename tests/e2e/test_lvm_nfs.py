@@ -44,6 +44,8 @@ def lvm_thin(lab, rpc):
     write(device, b"1")
     done("a snapshot is taken", rpc, "volume.snapshot", volume=volume, snapshot="before")
     write(device, b"2")
+    done("and another", rpc, "volume.snapshot", volume=volume, snapshot="after")
+    done("which it goes back to", rpc, "volume.rollback", volume=volume, snapshot="after")
     done("it is rolled back", rpc, "volume.rollback", volume=volume, snapshot="before")
     same("to what it was", b"1", read(device))
     same("the snapshot is no volume", ["vm-900-disk-0"], volumes(rpc, "lvm"))

@@ -69,7 +69,7 @@ def foreign_disk(site):
     guest.write(False)
     done("grows", rpc, "guest.disk_resize", guest="foreign", disk="vda", size=16 * MIB)
     done("and goes back", rpc, "guest.rollback", guest="foreign", snapshot="one")
-    same("to its data and size", (data, 8 * MIB), (guest.read(False), guest.size()))
+    same("to its data and size", (data, 8 * MIB), (guest.read(False), site.size(guest)))
 
 
 def test(lab):

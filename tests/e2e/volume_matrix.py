@@ -73,6 +73,10 @@ class Site:
         """Also while a VM has it."""
         return first_bytes(self.io(disk["where"], disk["format"], "read -v 5M 1", options=["-rU"]))[0]
 
+    def size(self, guest):
+        """Of its first disk."""
+        return self.rpc.call("guest.disks", guest=guest.name)["disks"][0]["size"]
+
     def volume_io(self, storage, volume, *commands):
         where = {"lvmthin": f"/dev/fast/{volume}", "rbd": f"rbd/{volume}",
                  "btrfs": f"{self.path(storage)}/{volume}/disk.raw"}.get(storage, f"{self.path(storage)}/{volume}")
@@ -95,6 +99,9 @@ class ThinSite(Site):
             os.posix_fadvise(device.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
             return os.pread(device.fileno(), 1, 5 * MIB)[0]
 
+    def size(self, guest):
+        return int(re.search(r"Capacity: *(\d+)", self.lab.run("virsh", "domblkinfo", guest.name, "sda"))[1])
+
 
 def first_bytes(dump):
     return [int(byte, 16) for byte in re.findall(r"^[0-9a-f]{8}:  (\w\w)", dump, re.M)]
@@ -114,12 +121,6 @@ class Guest:
         return [dict(disk=disk.find("target").get("dev"), format=disk.find("driver").get("type"),
                      where=next(filter(None, map(disk.find("source").get, ("file", "dev", "name")))))
                 for disk in xml.etree.ElementTree.fromstring(text).findall("devices/disk[@device='disk']")]
-
-    def size(self):
-        """Of the first disk, as the guest sees it."""
-        disk = self.disks()[0]
-        return disk["size"] if disk["format"] == "tree" else \
-            int(re.search(r"Capacity: *(\d+)", self.lab.run("virsh", "domblkinfo", self.name, disk["disk"]))[1])
 
     def monitor(self, *commands):
         return self.lab.run("virsh", ";".join(f"qemu-monitor-command --hmp {self.name} '{one}'" for one in commands))
@@ -197,7 +198,7 @@ def others(site, guest, row, running, what):
                 disk=disk["disk"], size=size)
     else:
         done(f"{what}: a disk grows", rpc, "guest.disk_resize", guest="web", disk=disk["disk"], size=size)
-        same(f"{what}: to that size", size, guest.size())
+        same(f"{what}: to that size", size, site.size(guest))
     if running:
         refused(f"{what}: a clone is refused", "state", "run", rpc, "guest.clone", guest="web", name="twin")
     else:

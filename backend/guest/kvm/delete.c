@@ -16,6 +16,7 @@
 #include "backend/guest/kvm/act.h"
 
 #include "backend/wire/message.h"
+#include "backend/wire/struct.h"
 
 #include <string.h>
 
@@ -23,6 +24,9 @@
 #define UNDEFINE_FLAGS                                                                         \
     (VIR_DOMAIN_UNDEFINE_MANAGED_SAVE | VIR_DOMAIN_UNDEFINE_SNAPSHOTS_METADATA |               \
      VIR_DOMAIN_UNDEFINE_KEEP_NVRAM | VIR_DOMAIN_UNDEFINE_CHECKPOINTS_METADATA)
+
+#define JOURNAL(X) X(STRING, step) X(STRING, name) X(JSON, files) X(BOOLEAN, keep_tpm)
+WIRE_STRUCT(Journal, journal_from, JOURNAL)
 
 static GuestFile file_of(const json_t *entry)
 {
@@ -95,8 +99,7 @@ static gboolean delete_files(const KvmAct *act, const json_t *files, const GPtrA
 static json_t *note_new(const char *step, const char *name, const json_t *files,
                         gboolean keep_tpm)
 {
-    return json_pack("{s:s, s:o, s:O, s:b}", "step", step, "name", wire_string(name), "files",
-                     (json_t *)(gintptr)files, "keep_tpm", keep_tpm);
+    return journal_from_json(&(Journal){step, name, files, keep_tpm, .given.keep_tpm = true});
 }
 
 /* From the removal of the definition on; the note of that is made already. */
@@ -161,15 +164,15 @@ static GPtrArray *find_users(const KvmAct *act, const json_t *files, GError **er
 
 gboolean kvm_delete_recover(const KvmAct *act, char **outcome, GError **error)
 {
-    const char *step = wire_get_string(act->params, "step", NULL);
-    const json_t *files = json_object_get(act->params, "files");
+    const Journal journal = journal_from(act->params);
+    const char *step = journal.step;
+    const json_t *files = journal.files;
     if (!step || !json_is_array(files))
         return wire_fail(error, WIRE_ERROR_INTERNAL, "no note of a deletion");
     g_autofree char *text = NULL;
     if (!act->domain || is_still_to_go(act, step, &text)) {
         g_autoptr(GPtrArray) users = find_users(act, files, error);
-        if (!users ||
-            !finish(act, files, wire_get_boolean(act->params, "keep_tpm", TRUE), users, error))
+        if (!users || !finish(act, files, WIRE_OR(journal, keep_tpm, TRUE), users, error))
             return FALSE;
         text = g_strdup_printf("the deletion of vm %s was finished", act->name);
     } else if (!job_note(act->job, NULL, error)) {

@@ -1,39 +1,20 @@
-#include "agent/storage/volumes.h"
-#include "agent/store/paths.h"
-
+/* volume.list: all storages of this node are asked, then all nodes who needs what is there.
+ *
+ * A volume is unused when no definition in the cluster needs it, whether its guest is there or
+ * not. It stays until somebody deletes it. */
 #include "agent/guest/needs.h"
+#include "agent/rpc/handlers.h"
 #include "agent/storage/ask.h"
 #include "agent/storage/catalog.h"
-#include "agent/store/document.h"
+#include "agent/storage/owner.h"
 #include "backend/storage/driver.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/volume.h"
 
 #include <string.h>
 
 enum { LIST_SECONDS = 20 };
-
-void volume_note_owner(const Agent *agent, json_t *volume)
-{
-    g_autofree char *name = g_path_get_basename(wire_get_string(volume, "name", ""));
-    g_auto(GStrv) words = g_strsplit(name, "-", 3);
-    guint64 number = 0;
-    GuestKind kind;
-    if (g_strv_length(words) < 3 || !guest_kind_from_name(words[0], &kind) ||
-        !g_ascii_string_to_unsigned(words[1], 10, 1, G_MAXINT, &number, NULL))
-        return;
-    json_object_set_new(volume, "owner", json_sprintf("%s/%s", words[0], words[1]));
-    g_autofree char *path =
-        g_strdup_printf(GUEST_DOCUMENTS_FOLDER "/%" G_GUINT64_FORMAT, number);
-    const StoreDocument *document = agent->store ? store_get(agent->store, path) : NULL;
-    g_autoptr(json_t) guest = document ? document_parse(document->content) : NULL;
-    if (agent->store)
-        json_object_set_new(
-            volume, "orphan",
-            json_boolean(strcmp(wire_get_string(guest, "kind", ""), words[0]) != 0));
-}
-
-/* ---- volume.list ---- */
 
 typedef struct {
     ClusterNeeds *needs;
@@ -156,13 +137,14 @@ static void on_listed(gpointer result, const GError *error, gpointer user)
     request_finish(request, result, error ? g_error_copy(error) : NULL);
 }
 
-void volumes_serve(Request *request)
+static void serve_list(Request *request)
 {
+    const VolumeListParams params = volume_list_params(request->params);
     Work *work = g_new0(Work, 1);
-    work->unused = wire_get_boolean(request->params, "unused", FALSE);
+    work->unused = params.unused;
     work->needs = cluster_needs_new(request->agent, request->user);
     work->catalog = storage_catalog(request->agent);
-    work->storage = g_strdup(wire_get_string(request->params, "storage", NULL));
+    work->storage = g_strdup(params.storage);
     worker_submit(request->agent->workers, &(WorkerJob){.key = "volumes of all storages",
                                                         .deadline = GUEST_NEEDS_DEADLINE,
                                                         .run = run_list,
@@ -172,3 +154,5 @@ void volumes_serve(Request *request)
                                                         .done = on_listed,
                                                         .user = request});
 }
+
+const HandlerRow handlers_volume[] = {{"volume.list", serve_list}, {NULL, NULL}};

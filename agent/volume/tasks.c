@@ -1,8 +1,9 @@
-#include "agent/storage/tasks.h"
-
+/* volume.*: making, changing and deleting volumes by themselves.
+ *
+ * Each asks first what the kind of storage can (storage_driver_permits()), and all nodes who
+ * needs the volume: one that a guest has is changed with its guest. */
 #include "agent/guest/volumes.h"
 #include "agent/task/start.h"
-#include "backend/storage/download.h"
 #include "backend/storage/handle.h"
 #include "backend/storage/snapshot.h"
 #include "backend/wire/error.h"
@@ -256,36 +257,6 @@ static void lock_volume(const TaskInfo *info, GPtrArray *objects)
         g_ptr_array_add(objects, g_strdup_printf("%s:%s", names.storage, names.name));
 }
 
-/* Two that write to one file would spoil it. */
-static gboolean check_image(TaskStart *start, GError **error)
-{
-    g_free(start->object);
-    start->object = g_strdup("");
-    g_free(start->name);
-    start->name = g_strdup(wire_get_string(start->params, "image", ""));
-    return TRUE;
-}
-
-static gboolean run_probe(const TaskRequest *request, const Job *job, json_t **result,
-                          GError **error)
-{
-    *result = storage_download_probe(wire_get_string(request->params, "url", ""), error);
-    if (!*result)
-        return FALSE;
-    guint64 bytes = (guint64)wire_get_integer(*result, "size", 0);
-    g_autofree char *size = g_format_size_full(bytes, G_FORMAT_SIZE_IEC_UNITS);
-    json_object_set_new(
-        *result, "remarks",
-        json_pack("[s]", bytes ? size : "the server has the file, and does not tell its size"));
-    return TRUE;
-}
-
-static void lock_image(const TaskInfo *info, GPtrArray *objects)
-{
-    g_ptr_array_add(objects,
-                    g_strdup_printf("image %s", wire_get_string(info->params, "image", "")));
-}
-
 #define CHANGE(name, its_lane, act, its_run, its_recovery)                                     \
     {                                                                                          \
         .method = (name), .lane = TASK_LANE_##its_lane,                                        \
@@ -293,15 +264,6 @@ static void lock_image(const TaskInfo *info, GPtrArray *objects)
         .locks = lock_volume, .run = run_change, .recover = (its_recovery)                     \
     }
 const TaskKind volume_task_kinds[] = {
-    {.method = "image.get",
-     .lane = TASK_LANE_BULK,
-     .check = check_image,
-     .locks = lock_image,
-     .run = image_get_run},
-    {.method = "image.probe",
-     .lane = TASK_LANE_PATIENT,
-     .check = check_image,
-     .run = run_probe},
     {.method = "volume.create",
      .lane = TASK_LANE_POWER,
      .check = check,

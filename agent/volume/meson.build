@@ -1,0 +1,4 @@
+agent_sources += files(
+  'list.c',
+  'tasks.c',
+)
