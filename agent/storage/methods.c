@@ -276,14 +276,9 @@ static void serve_remove(Request *request)
 }
 
 const HandlerRow handlers_storage[] = {
-    {"image.list", images_serve},
-    {"image.put", upload_serve},
-    {"storage.kinds", serve_kinds},
-    {"storage.list", serve_list},
-    {"storage.show", serve_show},
-    {"storage.scan", serve_scan},
-    {"storage.add", serve_add},
-    {"storage.remove", serve_remove},
-    {"storage.settings", serve_settings},
-    {NULL, NULL},
+    {"image.list", images_serve},         {"image.put", upload_serve},
+    {"storage.kinds", serve_kinds},       {"storage.list", serve_list},
+    {"storage.show", serve_show},         {"storage.scan", serve_scan},
+    {"storage.add", serve_add},           {"storage.remove", serve_remove},
+    {"storage.settings", serve_settings}, {NULL, NULL},
 };
