@@ -31,7 +31,8 @@
     TABLE(storage)                                                                             \
     TABLE(stream)                                                                              \
     TABLE(task)                                                                                \
-    TABLE(token)
+    TABLE(token)                                                                               \
+    TABLE(volume)
 
 /* One line for each file that defines NAME_task_kinds[]. */
 #define TASK_KINDS(TABLE)                                                                      \
@@ -45,6 +46,7 @@
     TABLE(guest)                                                                               \
     TABLE(guest_disk)                                                                          \
     TABLE(ha)                                                                                  \
+    TABLE(image)                                                                               \
     TABLE(move)                                                                                \
     TABLE(net)                                                                                 \
     TABLE(notify)                                                                              \

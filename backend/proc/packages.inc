@@ -22,7 +22,6 @@
 {"ip", "iproute2"},
 {"journalctl", "systemd"},
 {"lvchange", "lvm2"},
-{"lvconvert", "lvm2"},
 {"lvcreate", "lvm2"},
 {"lvextend", "lvm2"},
 {"lvremove", "lvm2"},
