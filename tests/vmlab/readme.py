@@ -4,7 +4,7 @@
 The lines come from the sections "Install" and "First guests". The test answers their questions, logs in at the
 guests' consoles, and reboots the machine. readme-image.sh builds the packages and the disk; --built takes those that
 are there. The images that the lines name come from a web server inside the machine, which has no way out.
-VMLAB_SUITE=bookworm makes it Debian 12. The last result is in results/SUITE/readme.txt.
+VMLAB_SUITE=bookworm makes it Debian 12.
 """
 import contextlib
 import hashlib
@@ -163,32 +163,16 @@ def reboot():
     lib.same("no unit of Gantry has failed", "", machine("systemctl --failed --no-legend --plain 'gantry*'"))
 
 
-class Tee:
-    def __init__(self, *files):
-        self.files = files
-
-    def write(self, text):
-        for file in self.files:
-            file.write(text)
-
-    def flush(self):
-        for file in self.files:
-            file.flush()
-
-
 def main():
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-    os.makedirs(f"{HERE}/results/{SUITE}", exist_ok=True)
-    with open(f"{HERE}/results/{SUITE}/readme.txt", "w") as result, contextlib.redirect_stdout(Tee(sys.stdout, result)):
-        print(time.strftime("# %F"))
-        try:
-            prepare()
-            first_day()
-            reboot()
-        except (lib.Failed, subprocess.SubprocessError, pexpect.ExceptionPexpect) as error:
-            lib.check("the test came to its end", False, error)
-        finally:
-            subprocess.run([VMLAB, "down"], env=ENVIRONMENT, check=False)
+    try:
+        prepare()
+        first_day()
+        reboot()
+    except (lib.Failed, subprocess.SubprocessError, pexpect.ExceptionPexpect) as error:
+        lib.check("the test came to its end", False, error)
+    finally:
+        subprocess.run([VMLAB, "down"], env=ENVIRONMENT, check=False)
     return 1 if lib.Results.failed else 0
 
 
