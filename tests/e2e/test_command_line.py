@@ -110,6 +110,8 @@ def test(lab):
     out("guest migrate pool:shop a node2 --with-disks --yes")
     same("a pool's guests that are there already stay, the other migrates", ["a", "b", "c"],
          names("guest ls --node node2"))
+    plan = json.loads(out("node drain node2 --with-disks --order small-first --plan --json"))
+    same("a drain takes an order", ["a", "b", "c"], sorted(guest["name"] for guest in plan))
 
 
 lib.run(test, nodes=2, cluster=True)

@@ -2,20 +2,34 @@
 #include "backend/wire/params/backup.h"
 #include "backend/wire/message.h"
 #include "tui/command/act.h"
+#include "tui/command/output.h"
 #include "tui/command/steps.h"
 
+#include <stdio.h>
+
+/* A person sees the list first. */
 gboolean act_backup_prune(const Act *act, GError **error)
 {
     BackupPruneParams params = backup_prune_params(act->params);
     if (params.preview || !act_should_ask(act))
         return act_list(act, error);
     params.preview = true;
-    g_autoptr(json_t) previewed = backup_prune_params_json(&params);
+    g_autoptr(json_t) previewed = backup_prune_params_json(&params), results = json_array();
+    CommandOptions collecting = {act->options->targets, OUTPUT_JSON, act->options->ssh_config};
     Act preview = *act;
     preview.params = previewed;
+    preview.options = &collecting;
+    preview.results = results;
     if (!act_list(&preview, error))
         return FALSE;
-    steps_say(act, "The backups that do not stay are deleted for good.\n");
+    const json_t *rows = json_array_get(results, 0);
+    size_t going = 0;
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        going += !wire_get_boolean(json_array_get(rows, i), "kept", FALSE);
+    if (going == 0)
+        return !rows || act_print(act, rows);
+    g_autofree char *table = output_table(act->command->columns, rows);
+    fprintf(stderr, "%s%zu of these backups will be deleted for good.\n", table, going);
     return steps_confirm(act, "deleted", error) && act_list(act, error);
 }
 

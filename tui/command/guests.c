@@ -243,6 +243,13 @@ static gboolean tell_failure(const Act *act, const SelectedGuest *guest, GError 
     return !error || wire_error_code(error) != WIRE_ERROR_CANCELLED;
 }
 
+static void tell_untouched(const GArray *guests, guint from)
+{
+    for (guint i = from; i < guests->len; i++)
+        fprintf(stderr, "gantry: %s: nothing was done\n",
+                g_array_index(guests, SelectedGuest, i).name);
+}
+
 static void run_in_turn(const Act *act, const GArray *guests)
 {
     gboolean going = TRUE;
@@ -254,6 +261,7 @@ static void run_in_turn(const Act *act, const GArray *guests)
             act_line(act, "%s%s %s:", i ? "\n" : "", guest->id, guest->name);
         act->command->run(&one, &failure);
         going = tell_failure(act, guest, failure);
+        tell_untouched(guests, going ? guests->len : i + 1);
         json_decref(one.params);
     }
 }
@@ -270,6 +278,7 @@ static void run_at_once(const Act *act, GArray *guests)
         json_t *answer = act_call_method(&one, &guest->connection, &failure);
         json_array_append_new(answers, answer ? answer : json_null());
         going = tell_failure(act, guest, failure);
+        tell_untouched(guests, going ? guests->len : i + 1);
         json_decref(one.params);
     }
     for (guint i = 0; i < json_array_size(answers); i++) {
