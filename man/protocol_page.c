@@ -1,7 +1,7 @@
-/* The tables of gantry-protocol(7): methods, objects and errors. */
+/* The tables of gantry-protocol(7): methods, specs, objects and errors. */
 #include "backend/wire/error.h"
-#include "backend/wire/method.h"
 #include "backend/wire/object.h"
+#include "backend/wire/spec_rows.h"
 #include "man/page.h"
 
 #include <stdio.h>
@@ -34,6 +34,21 @@ static void print_methods(void)
     puts(".El");
 }
 
+static void print_specs(void)
+{
+    static const struct {
+        const char *title;
+        const WireParameter *rows;
+    } parts[] = {{"The guest", wire_spec_guest},
+                 {"Each of disks", wire_spec_disk},
+                 {"Each of nics", wire_spec_nic},
+                 {"Each of devices", wire_spec_device}};
+    for (size_t i = 0; i < G_N_ELEMENTS(parts); i++) {
+        printf(".Ss %s\n", parts[i].title);
+        print_parameters(parts[i].rows);
+    }
+}
+
 static void print_objects(void)
 {
     for (int kind = 0; kind < OBJECT_KIND_COUNT; kind++) {
@@ -60,6 +75,7 @@ static void print_errors(void)
 int main(int argc, char **argv)
 {
     static const PageTable tables[] = {{"@METHODS@\n", print_methods},
+                                       {"@SPECS@\n", print_specs},
                                        {"@OBJECTS@\n", print_objects},
                                        {"@ERRORS@\n", print_errors},
                                        {NULL, NULL}};

@@ -1,400 +1,504 @@
 #include "agent/guest/configure.h"
 
-#include "agent/guest/creation.h"
+#include "agent/guest/bridge.h"
+#include "agent/guest/change.h"
+#include "agent/guest/marks.h"
+#include "agent/guest/provide.h"
+#include "agent/guest/subject.h"
+#include "agent/guest/supervisor.h"
 #include "agent/guest/tasks.h"
-#include "backend/guest/cloud_init.h"
-#include "backend/guest/disks.h"
 #include "backend/guest/fields.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
-#include "backend/wire/method.h"
+#include "backend/wire/params/guest.h"
 
 #include <crypt.h>
 #include <string.h>
 
-typedef GuestCreation Work;
+/* ---- parameters, in the agent ---- */
 
-/* The record has a hash only; SHA-512 is what cloud-init of every release knows. */
-static gboolean hash_password(json_t *params, GError **error)
+/* Only a hash goes to a disk; SHA-512 is what cloud-init of every release knows. Tools send
+ * back the stars that they have read, and some send a hash already. A new value, or NULL. */
+static json_t *hash_password(const char *password, GError **error)
 {
-    const char *password = wire_get_string(params, "password", NULL);
+    if (g_str_equal(password, GUEST_PASSWORD_HIDDEN) ||
+        g_regex_match_simple("^\\$[56y](\\$[./=A-Za-z0-9]+){1,2}\\$[./A-Za-z0-9]{43,86}$",
+                             password, G_REGEX_DOLLAR_ENDONLY, 0))
+        return json_string(password);
     char salt[CRYPT_GENSALT_OUTPUT_SIZE];
-    struct crypt_data *data = g_new0(struct crypt_data, 1);
-    const char *hash = password && crypt_gensalt_rn("$6$", 0, NULL, 0, salt, sizeof salt)
-                           ? crypt_rn(password, salt, data, sizeof *data)
-                           : NULL;
-    if (hash)
-        json_object_set_new(params, "password", json_string(hash));
-    else if (password)
+    g_autofree struct crypt_data *data = g_new0(struct crypt_data, 1);
+    json_t *hash = crypt_gensalt_rn("$6$", 0, NULL, 0, salt, sizeof salt)
+                       ? json_string(crypt_rn(password, salt, data, sizeof *data))
+                       : NULL;
+    if (!hash)
         wire_error_set_field(error, WIRE_ERROR_FAILED, "password",
                              "the password can't be hashed: %s", g_strerror(errno));
-    memset(data, 0, sizeof *data);
-    g_free(data);
-    return hash || !password;
+    explicit_bzero(data, sizeof *data);
+    return hash;
 }
 
-/* A wrong key shows only when the guest lets nobody in. The message does not repeat the line,
- * which may be part of a private key. For the format see sshd(8), AUTHORIZED_KEYS FILE FORMAT.
- */
-static gboolean check_keys(const json_t *keys, GError **error)
-{
-    static const char line[] =
-        "^\\s*(#|$)|(^|\\s)(ssh|ecdsa|sk|rsa|webauthn)-[\\w@.-]+\\s+AAAA";
-    for (size_t i = 0; i < json_array_size(keys); i++) {
-        if (g_regex_match_simple(line, json_string_value(json_array_get(keys, i)), 0, 0))
-            continue;
-        return wire_fail_field(
-            error, WIRE_ERROR_PARAMS, "sshkeys",
-            "SSH key %zu is no public key: give a line such as 'ssh-ed25519 "
-            "AAAA...', or the path of a .pub file that begins with /, ./ or ~/",
-            i + 1);
-    }
-    return TRUE;
-}
-
-/* Tools send back the stars that they have read, and some send a hash already. */
 gboolean guest_configure_prepare(json_t *params, GError **error)
 {
-    const char *password = wire_get_string(params, "password", "");
-    gboolean hashed = g_regex_match_simple(
-        "^\\$[56y](\\$[./=A-Za-z0-9]+){1,2}\\$[./A-Za-z0-9]{43,86}$", password, 0, 0);
-    if (strcmp(password, GUEST_PASSWORD_HIDDEN) == 0)
-        (void)json_object_del(params, "password");
-    return guest_fields_check_addresses(params, error) &&
-           check_keys(json_object_get(params, "sshkeys"), error) &&
-           (hashed || hash_password(params, error));
+    const char *password = guest_configure_params(params).password;
+    return guest_fields_check(params, error) &&
+           (!password ||
+            json_object_set_new(params, "password", hash_password(password, error)) == 0);
 }
 
-json_t *guest_configure_pending(const json_t *saved, const json_t *now)
+GuestSpec *guest_configure_prepare_spec(const Agent *agent, const Guest *guest, GuestKind kind,
+                                        json_t *params, GError **error)
 {
-    g_autoptr(json_t) both = json_copy((json_t *)(gintptr)saved);
-    json_t *pending = json_object(), *unused;
-    const char *name;
-    (void)json_object_update(both, (json_t *)(gintptr)now);
-    json_object_foreach(both, name, unused)
+    GuestChangeParams given = guest_change_params(params);
+    g_autoptr(GuestSpec) spec = guest_spec_from_json(kind, given.spec, error);
+    if (!spec || !guest_marks_take(agent, guest, spec, params, error))
+        return NULL;
+    const char *password = given.password ? given.password : spec->password;
+    if (password && !*password)
+        return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "password",
+                                    "the password is empty");
+    if (password && !(spec->password = json_string_value(
+                          guest_spec_take_json(spec, hash_password(password, error)))))
+        return NULL;
+    json_t *attached = json_array(); /* for guest_spec_locks() */
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        if (disk->volume && !disk->cdrom && !disk->name)
+            json_array_append_new(attached, wire_string(disk->volume));
+    json_object_set_new(params, "attached", attached);
+    (void)json_object_del(params, "password");
+    json_object_set_new(params, "spec", guest_spec_to_json(spec));
+    return g_steal_pointer(&spec);
+}
+
+char *guest_digest(const Guest *guest)
+{
+    return g_strdup_printf("%016" G_GINT64_MODIFIER "x", guest->summary->definition);
+}
+
+gboolean guest_check_digest(const TaskStart *start, GError **error)
+{
+    const Guest *guest = guest_of_task(start);
+    const char *digest = guest_change_params(start->params).digest;
+    g_autofree char *now = guest_digest(guest);
+    return !digest || g_str_equal(digest, now) ||
+           wire_fail_field(error, WIRE_ERROR_CONFLICT, "digest",
+                           "somebody has changed %s %s since you looked at it: look again, "
+                           "nothing of yours was done",
+                           guest->id, guest->summary->name);
+}
+
+/* ---- a whole spec ---- */
+
+static gboolean edit_whole(GuestChange *change, GError **error)
+{
+    const GuestOwner guest = guest_creation_owner(&change->task);
+    const json_t *params = change->task.request->params;
+    guest_spec_measure(change->old, &guest);
+    guest_spec_free(change->spec);
+    change->spec =
+        guest_spec_from_json(change->old->kind, guest_change_params(params).spec, error);
+    /* An operator has read only a part of these. */
+    if (change->spec && guest_change_limits(params).by_operator)
+        change->spec->unknown = change->old->unknown;
+    return change->spec != NULL;
+}
+
+/* ---- fields and NICs ---- */
+
+static const WireParameter *field_row(const char *name)
+{
+    static const char *const others[] = {"guest", "digest", "revert", "unset", "seed", NULL};
+    return g_strv_contains(others, name)
+               ? NULL
+               : wire_parameter_find(wire_method_find("guest.configure"), name);
+}
+
+json_t *guest_configure_fields(const json_t *params, const char *prefix)
+{
+    json_t *fields = json_object(), *value;
+    const char *parameter;
+    json_object_foreach((json_t *)(gintptr)params, parameter, value)
     {
-        json_t *value = json_object_get(now, name);
-        if (!json_equal(value, json_object_get(saved, name)))
-            json_object_set(pending, name, value ? value : json_null());
+        g_autofree char *name = g_strconcat(prefix, parameter, NULL);
+        if (field_row(parameter))
+            json_object_set(fields, name, value);
     }
-    return pending;
-}
-
-static json_t *read_fields(const Work *work, gboolean saved, GError **error)
-{
-    return work->driver->fields(&work->settings, work->request->native, saved, error);
-}
-
-/* ---- from parameters to a change ---- */
-
-static gboolean is_field(const char *parameter)
-{
-    static const char *const others[] = {"guest", "digest", "revert", "unset",
-                                         "seed",  "nic",    "disk",   NULL};
-    return !g_strv_contains(others, parameter);
+    return fields;
 }
 
 /* Gives a field that is taken away the value that a new guest has. */
-static gboolean put_unset(json_t *changes, const char *name, GError **error)
+static gboolean unset_field(json_t *changes, const char *name, GError **error)
 {
     const char *base = guest_field_base(name);
-    const WireParameter *row = wire_parameter_find(wire_method_find("guest.configure"), base);
-    if (!row || !is_field(base) || strcmp(base, "mac") == 0)
+    const WireParameter *row = field_row(base);
+    if (!row || g_str_equal(base, "mac"))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "unset",
                                "'%s' is no field that can be taken away", name);
-    gboolean usual = row->initial && strcmp(base, "bridge") != 0;
+    gboolean usual = row->initial && !g_str_equal(base, "bridge");
     json_object_set_new(
         changes, name, usual ? wire_parameter_from_text(row, row->initial, NULL) : json_null());
     return TRUE;
 }
 
-static gboolean put_reverted(const Work *work, json_t *changes, GError **error)
+/* prefix: "net1." of the device that the parameters are about, or "". bridge may be NULL. */
+static gboolean edit_flat(GuestChange *change, const char *prefix, const char *bridge,
+                          GError **error)
 {
-    const json_t *names = json_object_get(work->request->params, "revert");
-    g_autoptr(json_t) now = names ? read_fields(work, FALSE, error) : json_object();
-    for (size_t i = 0; now && i < json_array_size(names); i++) {
-        const char *name = json_string_value(json_array_get(names, i));
-        json_t *value = json_object_get(now, name);
-        if (value)
-            json_object_set(changes, name, value);
-        else if (!put_unset(changes, name, error))
+    const json_t *given = change->task.request->params;
+    GuestConfigureParams params = guest_configure_params(given);
+    g_autoptr(json_t) running = guest_fields_of(change->running, FALSE);
+    g_autofree char *bridge_field = g_strconcat(prefix, "bridge", NULL);
+    json_t *changes = change->asked = json_pack("{s:s*}", bridge_field, bridge);
+    const char *name;
+    for (gsize i = 0; (name = wire_strings_at(params.unset, i)); i++) {
+        g_autofree char *field = g_strconcat(prefix, name, NULL);
+        if (!unset_field(changes, field, error))
             return FALSE;
     }
-    return now != NULL;
+    (void)json_object_update_new(changes, guest_configure_fields(given, prefix));
+    for (gsize i = 0; (name = wire_strings_at(params.revert, i)); i++)
+        if (json_object_set(changes, name, json_object_get(running, name)) != 0 &&
+            !unset_field(changes, name, error))
+            return FALSE;
+    if (params.seed)
+        guest_change_renew_seed(change->spec, params.seed);
+    return guest_fields_apply(change->spec, changes, error);
 }
 
-/* prefix: "net1." of the device that the parameters are about, or "". */
-static json_t *read_changes(const Work *work, const char *prefix, GError **error)
+static gboolean edit_guest(GuestChange *change, GError **error)
 {
-    const json_t *params = work->request->params, *unset = json_object_get(params, "unset");
-    g_autoptr(json_t) changes = json_object();
-    const char *parameter;
-    json_t *value;
-    for (size_t i = 0; i < json_array_size(unset); i++) {
-        g_autofree char *name =
-            g_strconcat(prefix, json_string_value(json_array_get(unset, i)), NULL);
-        if (!put_unset(changes, name, error))
-            return NULL;
-    }
-    json_object_foreach((json_t *)(gintptr)params, parameter, value)
-    {
-        g_autofree char *name = g_strconcat(prefix, parameter, NULL);
-        if (is_field(parameter))
-            json_object_set(changes, name, value);
-    }
-    return put_reverted(work, changes, error) ? g_steal_pointer(&changes) : NULL;
+    return edit_flat(change, "", NULL, error);
 }
 
-/* To write these once more would cost a VM its firmware's variables or its chipset's version.
- */
-static void drop_unchanged(json_t *changes, const json_t *before)
+static gboolean edit_disk(GuestChange *change, GError **error)
 {
-    for (const WireParameter *row = wire_method_find("guest.configure")->parameters; row->name;
-         row++) {
-        const json_t *wanted = json_object_get(changes, row->name);
-        const json_t *there = json_object_get(before, row->name);
-        if (row->disturbs &&
-            (json_equal(wanted, there) || (json_is_null(wanted) && json_is_false(there))))
-            (void)json_object_del(changes, row->name);
-    }
+    g_autofree char *prefix =
+        g_strconcat(guest_disk_set_params(change->task.request->params).disk, ".", NULL);
+    return edit_flat(change, prefix, NULL, error);
 }
 
-/* ---- cloud-init's seed ---- */
-
-/* The first disk of that kind; its name stays NULL when the guest has none. */
-static gboolean find_first(const Work *work, const char *kind, GuestDisk *disk, GError **error)
+static gboolean edit_named_nic(GuestChange *change, const char *bridge, GError **error)
 {
-    const GuestDisks *disks = work->driver->disks;
-    g_autoptr(json_t) list = disks->list(&work->settings, work->request->native, error);
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        const json_t *one = json_array_get(list, i);
-        if (strcmp(wire_get_string(one, "kind", ""), kind) == 0)
-            return disks->find(&work->settings, work->request->native,
-                               wire_get_string(one, "disk", ""), disk, error);
-    }
-    return list != NULL;
+    const char *name = guest_nic_set_params(change->task.request->params).nic;
+    if (guest_nic_index(name) >= 0)
+        return edit_flat(change, guest_field_of_nic(guest_nic_index(name), ""), bridge, error);
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, "nic",
+                           "'%s' is no network card: they are net0 to net%d", name,
+                           GUEST_NICS_MAX - 1);
 }
 
-static gboolean renew_seed(Work *work, const GuestDisk *old, const json_t *fields,
-                           GError **error)
+static gboolean edit_nic(GuestChange *change, GError **error)
 {
-    const char *native = work->request->native;
-    const GuestDisks *disks = work->driver->disks;
-    g_auto(GuestDisk) first = {0};
-    g_autoptr(json_t) wish = json_pack("{s:s}", "bus", "scsi");
-    g_autofree char *name = NULL;
-    if (!find_first(work, "disk", &first, error))
+    return edit_named_nic(change, NULL, error);
+}
+
+static gboolean remove_nic(GuestChange *change, GError **error)
+{
+    return edit_named_nic(change, "none", error);
+}
+
+static gboolean add_nic(GuestChange *change, GError **error)
+{
+    int index = 0;
+    while (guest_spec_nic(change->old, index))
+        index++;
+    return index < GUEST_NICS_MAX
+               ? edit_flat(change, guest_field_of_nic(index, ""), field_row("bridge")->initial,
+                           error)
+               : wire_fail(error, WIRE_ERROR_LIMIT, "a guest has at most %d network cards",
+                           GUEST_NICS_MAX);
+}
+
+/* ---- disks and drives ---- */
+
+/* The parameters of disk_add, disk_import and disk_attach together. */
+#define NEW_DISK(X)                                                                            \
+    X(INTEGER, size)                                                                           \
+    X(STRING, image)                                                                           \
+    X(STRING, volume)                                                                          \
+    X(STRING, storage) X(STRING, format) X(STRING, bus) X(STRING, path) X(STRING, label)
+WIRE_STRUCT(NewDisk, new_disk, NEW_DISK)
+
+static gboolean has_drives(const GuestChange *change, GError **error)
+{
+    const TaskRequest *request = change->task.request;
+    return change->task.driver->volume_format != STORAGE_TREE ||
+           wire_fail(error, WIRE_ERROR_STATE,
+                     "%s %s is a container: only VMs have drives and images", request->object,
+                     request->name);
+}
+
+/* A VM's new disk is set up as its first one is. */
+static gboolean add_disk(GuestChange *change, GError **error)
+{
+    NewDisk params = new_disk(change->task.request->params);
+    const GuestDiskSpec *first = change->old->disks;
+    while (first && (!first->own || first->seed))
+        first = first->next;
+    GuestDiskSpec *disk = guest_spec_add_disk(change->spec);
+    *disk = (GuestDiskSpec){.size = params.size,
+                            .image = params.image,
+                            .volume = params.volume,
+                            .storage = params.storage,
+                            .format = params.format,
+                            .bus = params.bus,
+                            .path = params.path,
+                            .label = params.label,
+                            .cache = first ? first->cache : NULL,
+                            .discard = change->task.driver->volume_format != STORAGE_TREE &&
+                                       (!first || first->discard)};
+    change->added = disk;
+    /* At once, so that a volume which the guest has already is refused as one in use. */
+    return (!disk->image || has_drives(change, error)) &&
+           (!disk->volume ||
+            guest_provide_volume(&change->task, change->spec, disk, change->old, error));
+}
+
+static gboolean add_drive(GuestChange *change, GError **error)
+{
+    GuestDriveAddParams params = guest_drive_add_params(change->task.request->params);
+    if (guest_spec_disk(change->old, params.label))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "label", "%s has a disk %s already",
+                               change->old->name, params.label);
+    *guest_spec_add_disk(change->spec) =
+        (GuestDiskSpec){.cdrom = true, .volume = params.iso, .label = params.label};
+    change->result = json_object();
+    return has_drives(change, error);
+}
+
+/* These methods promise that the running guest has followed, so that comes first. */
+static gboolean hotplug_first(GuestChange *change, const GuestSpec *wanted, GError **error)
+{
+    const GuestCreation *task = &change->task;
+    return task->driver->hotplug(&task->settings, task->request->native, change->running,
+                                 wanted, task->job, error);
+}
+
+static gboolean detach_disk(GuestChange *change, GError **error)
+{
+    const char *name = guest_disk_detach_params(change->task.request->params).disk;
+    g_autoptr(GuestSpec) wanted = guest_spec_copy(change->running);
+    const GuestDiskSpec *saved = guest_spec_disk(change->spec, name);
+    const GuestDiskSpec *running = guest_spec_disk(wanted, name),
+                        *disk = saved ? saved : running;
+    if (!disk)
+        return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "disk",
+                               "%s has no disk '%s'; 'gantry guest disks' lists them",
+                               change->old->name, name);
+    change->result = json_pack("{s:o}", "volume",
+                               wire_string(disk->volume ? disk->volume : "an empty drive"));
+    guest_spec_remove(change->spec, saved);
+    guest_spec_remove(wanted, running);
+    if (!hotplug_first(change, wanted, error))
         return FALSE;
-    const char *home =
-        guest_volumes_home(work->volumes.catalog, old->name ? &old->address : &first.address);
-    if (!guest_creation_seed(work, wire_get_string(work->request->params, "seed", home), fields,
-                             error))
-        return FALSE;
-    json_t *noted = json_object_get(work->volumes.note, "volumes");
-    if (old->name)
-        g_free(guest_volumes_name(work->volumes.catalog, &old->address, noted));
-    if (!job_note(work->job, work->volumes.note, error) ||
-        !(old->name ? disks->insert(&work->settings, native, old->name, work->addresses,
-                                    work->job, error)
-                    : disks->attach(&work->settings, native, work->list, wish, work->job, &name,
-                                    error)))
-        return FALSE;
-    json_array_remove(noted, 0); /* the new one, which is in use */
-    job_log(work->job,
-            "cloud-init sets the system up anew at its next boot, with new SSH host keys");
-    return guest_volumes_release(work->request, work->volumes.note, work->job, error);
-}
-
-/* What tells one seed from another; it has no secret in it. */
-static json_t *seed_instance(const Work *work, const json_t *fields)
-{
-    g_autoptr(json_t) files =
-        cloud_init_files(work->request->name, work->request->native, fields);
-    return json_incref(json_object_get(files, "meta-data"));
-}
-
-/* before: the instance as it was, or NULL when the seed is written in any case. */
-static gboolean follow_with_seed(Work *work, const json_t *before, GError **error)
-{
-    g_auto(GuestDisk) old = {0};
-    g_autoptr(json_t) fields = read_fields(work, TRUE, error);
-    g_autoptr(json_t) instance = fields ? seed_instance(work, fields) : NULL;
-    if (!fields || json_equal(before, instance))
-        return fields != NULL;
-    if (!find_first(work, "seed", &old, error))
-        return FALSE;
-    return (before && !old.name && !guest_fields_tell_inside(fields)) ||
-           renew_seed(work, &old, fields, error);
-}
-
-/* ---- the tasks ---- */
-
-static json_t *tell_pending(const Work *work, const json_t *changes)
-{
-    g_autoptr(json_t) saved = read_fields(work, TRUE, NULL),
-                      now = read_fields(work, FALSE, NULL);
-    g_autoptr(json_t) all = saved && now ? guest_configure_pending(saved, now) : NULL;
-    json_t *pending = json_array(), *value;
-    const char *name;
-    json_object_foreach((json_t *)(gintptr)changes, name, value)
-    {
-        gboolean waits = json_object_get(all, name) != NULL;
-        if (waits)
-            json_array_append_new(pending, wire_string(name));
-        job_log(work->job, "%s: %s", name, waits ? "from the next start on" : "is set");
-    }
-    return json_pack("{s:o}", "pending", pending);
-}
-
-static gboolean change(Work *work, const json_t *before, json_t *changes, json_t **result,
-                       GError **error)
-{
-    drop_unchanged(changes, before);
-    g_autoptr(json_t) params = json_pack("{s:O}", "changes", changes), unused = NULL;
-    g_autoptr(json_t) instance = seed_instance(work, before);
-    gboolean seeded = work->driver->seeded;
-    gboolean anew = json_object_get(work->request->params, "seed") != NULL;
-    json_object_set(work->volumes.note, "seed", instance);
-    if ((seeded && !job_note(work->job, work->volumes.note, error)) ||
-        !work->driver->act(&work->settings, work->request->native, GUEST_ACT_CONFIGURE, params,
-                           work->job, &unused, error) ||
-        (seeded && (!follow_with_seed(work, anew ? NULL : instance, error) ||
-                    !job_note(work->job, NULL, error))))
-        return FALSE;
-    *result = tell_pending(work, changes);
+    if (!saved && disk->volume && !disk->cdrom)
+        guest_creation_keep_unused(&change->task, disk->volume);
     return TRUE;
 }
 
-static char *find_prefix(const json_t *params, GError **error)
+static GuestDiskSpec *find_drive(const GuestSpec *spec, const char *name)
 {
-    const char *card = wire_get_string(params, "nic", NULL);
-    const char *device = wire_get_string(params, "disk", card);
-    g_autofree char *prefix = device ? g_strconcat(device, ".", NULL) : g_strdup("");
-    if (!card)
-        return g_steal_pointer(&prefix);
-    if (guest_field_card(prefix) >= 0)
-        return g_strdup(guest_field_of_card(guest_field_card(prefix), ""));
-    return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "nic",
-                                "'%s' is no network card: they are net0 to net%d", card,
-                                GUEST_CARDS_MAX - 1);
+    GuestDiskSpec *drive = name ? guest_spec_disk(spec, name) : spec->disks;
+    while (!name && drive && !drive->cdrom)
+        drive = drive->next;
+    return drive;
 }
 
-static char *find_free_prefix(const json_t *fields, GError **error)
+/* guest.insert, and guest.eject, which has no ISO. */
+static gboolean change_medium(GuestChange *change, GError **error)
 {
-    for (int card = 0; card < GUEST_CARDS_MAX; card++)
-        if (!json_object_get(fields, guest_field_of_card(card, "mac")) &&
-            strcmp(wire_get_string(fields, guest_field_of_card(card, "bridge"), "none"),
-                   "none") == 0)
-            return g_strdup(guest_field_of_card(card, ""));
-    return wire_fail_null(error, WIRE_ERROR_LIMIT, "a guest has at most %d network cards",
-                          GUEST_CARDS_MAX);
-}
-
-/* bridge: what the card gets unless the parameters name one; may be NULL. */
-static gboolean run(const TaskRequest *request, const Job *job, gboolean adds,
-                    const char *bridge, json_t **result, GError **error)
-{
-    g_auto(GuestCreation) work = {0};
-    g_autoptr(json_t) before = guest_creation_begin(&work, request, job, error)
-                                   ? read_fields(&work, TRUE, error)
-                                   : NULL;
-    if (!before)
+    GuestInsertParams params = guest_insert_params(change->task.request->params);
+    g_autoptr(GuestSpec) wanted = guest_spec_copy(change->running);
+    GuestDiskSpec *running = find_drive(wanted, params.drive);
+    GuestDiskSpec *saved = find_drive(change->spec, running ? running->name : params.drive);
+    GuestDiskSpec medium = {.cdrom = true, .volume = params.iso};
+    const GuestDiskSpec *drive = running ? running : saved;
+    if (!drive && !params.drive && params.iso) {
+        job_log(change->task.job, "it has no drive yet, and gets one");
+        return add_drive(change, error);
+    }
+    if (!has_drives(change, error))
         return FALSE;
-    g_autofree char *prefix =
-        adds ? find_free_prefix(before, error) : find_prefix(request->params, error);
-    g_autoptr(json_t) changes = prefix ? read_changes(&work, prefix, error) : NULL;
-    if (!changes)
+    if (drive && drive->seed)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "drive",
+                               "%s is no CD drive: it holds cloud-init's seed", params.drive);
+    if (!drive || !drive->cdrom)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "drive", "vm %s has no CD drive%s%s",
+                               change->old->name, params.drive ? " " : "",
+                               params.drive ? params.drive : "");
+    if (!guest_provide_volume(&change->task, change->spec, &medium, change->old, error))
         return FALSE;
-    g_autofree char *name = g_strconcat(prefix, "bridge", NULL);
-    if (bridge && !json_object_get(changes, name))
-        json_object_set_new(changes, name, json_string(bridge));
-    return change(&work, before, changes, result, error);
-}
-
-gboolean guest_configure_run(const TaskRequest *request, const Job *job, json_t **result,
-                             GError **error)
-{
-    return run(request, job, FALSE, NULL, result, error);
-}
-
-gboolean guest_card_add_run(const TaskRequest *request, const Job *job, json_t **result,
-                            GError **error)
-{
-    const WireParameter *bridge =
-        wire_parameter_find(wire_method_find(request->method), "bridge");
-    return run(request, job, TRUE, bridge->initial, result, error);
-}
-
-gboolean guest_card_remove_run(const TaskRequest *request, const Job *job, json_t **result,
-                               GError **error)
-{
-    return run(request, job, FALSE, "none", result, error);
-}
-
-gboolean guest_configure_recover(const TaskRequest *request, const json_t *note, const Job *job,
-                                 char **outcome, GError **error)
-{
-    g_auto(GuestCreation) work = {0};
-    json_t *before = json_object_get(note, "seed");
-    guest_creation_tidy(note);
-    if (!guest_creation_resume(&work, request, job, error) ||
-        !guest_volumes_release(request, note, job, error))
-        return FALSE;
-    json_object_set(work.volumes.note, "seed", before);
-    if (!follow_with_seed(&work, before, error))
-        return FALSE;
-    *outcome = g_strdup_printf("'gantry guest fields %s' shows what holds", request->name);
-    return job_note(job, NULL, error);
+    if (running)
+        guest_spec_set_address(wanted, running, &medium.address);
+    if (saved && saved->cdrom)
+        guest_spec_set_address(change->spec, saved, &medium.address);
+    guest_spec_name_volumes(change->spec, change->task.volumes.catalog);
+    change->result = json_object();
+    return hotplug_first(change, wanted, error);
 }
 
 /* ---- renaming ---- */
 
-static TaskRequest with_new_name(const TaskRequest *request)
-{
-    TaskRequest renamed = *request;
-    renamed.name = wire_get_string(request->params, "name", "");
-    return renamed;
-}
-
 /* The seed has the host name. */
-static gboolean rename_in_seed(const TaskRequest *renamed, const Job *job, GError **error)
+static gboolean rename_in_seed(GuestChange *change, GError **error)
 {
-    g_auto(GuestCreation) work = {0};
-    g_auto(GuestDisk) seed = {0};
-    if (!guest_creation_begin(&work, renamed, job, error) ||
-        !find_first(&work, "seed", &seed, error))
-        return FALSE;
-    if (!seed.name)
+    if (!guest_spec_seed(change->spec))
         return TRUE;
-    if (!g_regex_match_simple("^[A-Za-z0-9][A-Za-z0-9.-]*$", renamed->name, 0, 0))
-        return wire_fail(error, WIRE_ERROR_PARAMS, "'%s' is not a host name", renamed->name);
-    if (job_note(job, work.volumes.note, error) && follow_with_seed(&work, NULL, error))
-        return job_note(job, NULL, error);
-    if (guest_volumes_release(renamed, work.volumes.note, job, NULL))
-        (void)job_note(job, NULL, NULL);
-    return FALSE;
+    guest_change_renew_seed(change->spec, NULL);
+    return g_regex_match_simple("^[A-Za-z0-9][A-Za-z0-9.-]*$", change->old->name, 0, 0) ||
+           wire_fail(error, WIRE_ERROR_PARAMS, "'%s' is not a host name", change->old->name);
 }
 
-gboolean guest_rename_run(const TaskRequest *request, const Job *job, json_t **result,
-                          GError **error)
+static gboolean run_rename(const TaskRequest *request, const Job *job, json_t **result,
+                           GError **error)
 {
-    const TaskRequest renamed = with_new_name(request);
     g_autoptr(GError) failure = NULL;
+    g_autoptr(json_t) unused = NULL;
     if (!guest_task_run(guest_drivers, request, job, result, error))
         return FALSE;
     if (guest_driver_of_id(request->object)->seeded &&
-        strcmp(request->name, renamed.name) != 0 && !rename_in_seed(&renamed, job, &failure))
+        g_strcmp0(request->name, guest_rename_params(request->params).name) != 0 &&
+        !guest_change_run(request, job, &unused, &failure))
         job_warn(job, "%s is renamed, but keeps its host name: %s", request->object,
                  failure->message);
     return TRUE;
 }
 
 /* A journal of volumes is the seed's: the guest had its new name by then. */
-gboolean guest_rename_recover(const TaskRequest *request, const json_t *note, const Job *job,
-                              char **outcome, GError **error)
+static gboolean recover_rename(const TaskRequest *request, const json_t *journal,
+                               const Job *job, char **outcome, GError **error)
 {
-    const TaskRequest renamed = with_new_name(request);
-    return json_object_get(note, "volumes")
-               ? guest_configure_recover(&renamed, note, job, outcome, error)
-               : guest_task_recover(guest_drivers, request, note, job, outcome, error);
+    return json_object_get(journal, "volumes")
+               ? guest_change_recover(request, journal, job, outcome, error)
+               : guest_task_recover(guest_drivers, request, journal, job, outcome, error);
 }
+
+/* High availability first. A name that is taken is said where it was typed. */
+static gboolean check_rename(TaskStart *start, GError **error)
+{
+    const Guest *guest = guest_of_task(start);
+    const char *name = guest_rename_params(start->params).name;
+    const Guest *other = guest_table_resolve(start->agent->guests, name, NULL);
+    return start->agent->supervisor->lets_go(start->agent, guest, error) &&
+           guest_permits(guest, GUEST_ACT_RENAME, error) &&
+           (!other || other == guest || other->driver != guest->driver ||
+            wire_fail_field(error, WIRE_ERROR_PARAMS, "name", "the name %s is taken by %s",
+                            name, other->id));
+}
+
+/* The guest keeps its number when a rename changes its native identifier. */
+static void expect_new_name(Agent *agent, const TaskInfo *info)
+{
+    const GuestDriver *driver = guest_driver_of_id(info->object);
+    const char *name = guest_rename_params(info->params).name;
+    if (task_info_ended(info) || !name || !driver->native_renamed)
+        return;
+    g_autofree char *native = driver->native_renamed(info->native, name);
+    guest_table_expect(agent->guests, info->object, native);
+}
+
+static void end_change(Agent *agent, const TaskInfo *info)
+{
+    if (info->state != TASK_DONE && guest_rename_params(info->params).name &&
+        guest_driver_of_id(info->object)->native_renamed)
+        guest_table_expect(agent->guests, info->object, info->native);
+    guest_marks_ended(agent, info);
+}
+
+/* ---- the kinds ---- */
+
+static void add_limits(TaskStart *start, GuestChangeLimits limits)
+{
+    (void)json_object_update_new(start->params, guest_change_limits_json(&limits));
+}
+
+static gboolean check_fields(TaskStart *start, GError **error)
+{
+    const Guest *guest = guest_of_task(start);
+    if (!guest_check_digest(start, error) || !guest_permits(guest, GUEST_ACT_CONFIGURE, error))
+        return FALSE;
+    if (!guest->summary->persistent)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s %s has no saved definition that could be changed", guest->id,
+                         guest->summary->name);
+    return guest_bridge_resolve(start->params, FALSE, error) &&
+           guest_configure_prepare(start->params, error);
+}
+
+static gboolean check_new_nic(TaskStart *start, GError **error)
+{
+    return guest_bridge_resolve(start->params, TRUE, error) && check_fields(start, error);
+}
+
+static gboolean check_configure(TaskStart *start, GError **error)
+{
+    const Guest *guest = guest_of_task(start);
+    if (json_object_size(start->params) >
+        (guest_configure_params(start->params).digest ? 2U : 1U))
+        return check_fields(start, error);
+    return wire_fail(error, WIRE_ERROR_PARAMS, "%s %s: say what is to change, as --memory=4G",
+                     guest->id, guest->summary->name);
+}
+
+static gboolean check_disk(TaskStart *start, GError **error)
+{
+    add_limits(start,
+               (GuestChangeLimits){.transient = !guest_of_task(start)->summary->persistent});
+    return guest_permits(guest_of_task(start), GUEST_ACT_DISK, error);
+}
+
+static gboolean check_whole(TaskStart *start, GError **error)
+{
+    const Guest *guest = guest_of_task(start);
+    GuestKind kind = guest->summary->kind;
+    gboolean by_operator = !wire_role_permits(start->request->role, WIRE_ROLE_ADMIN);
+    g_autoptr(GuestSpec) spec =
+        check_fields(start, error)
+            ? guest_configure_prepare_spec(start->agent, guest, kind, start->params, error)
+            : NULL;
+    if (!spec)
+        return FALSE;
+    add_limits(start, (GuestChangeLimits){.by_operator = by_operator,
+                                          .disks_refusal = guest_act_refusal(
+                                              kind, guest_state(guest), GUEST_ACT_DISK)});
+    if (by_operator && guest_marks_make_template(start->params))
+        return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "is_template",
+                               "making a template needs the role admin, %s is operator",
+                               start->request->user);
+    if (!spec->name || g_str_equal(spec->name, guest->summary->name))
+        return TRUE;
+    json_object_set_new(start->params, "name", wire_string(spec->name));
+    return guest_check_name(spec->name, error) && check_rename(start, error);
+}
+
+#define CHANGE(name, its_lane, its_check, ...)                                                 \
+    {                                                                                          \
+        .method = "guest." name, .lane = TASK_LANE_##its_lane, .check = (its_check),           \
+        .variant = &(const GuestChangeVariant){__VA_ARGS__}, .locks = guest_spec_locks,        \
+        .run = guest_change_run, .recover = guest_change_recover, .changed = expect_new_name,  \
+        .ended = end_change                                                                    \
+    }
+const TaskKind guest_change_task_kinds[] = {
+    CHANGE("change", PATIENT, check_whole, edit_whole),
+    CHANGE("configure", POWER, check_configure, edit_guest, .adds_seed = TRUE),
+    CHANGE("nic_add", POWER, check_new_nic, add_nic, .adds_seed = TRUE),
+    CHANGE("nic_set", POWER, check_fields, edit_nic, .adds_seed = TRUE),
+    CHANGE("nic_remove", POWER, check_fields, remove_nic, .adds_seed = TRUE),
+    CHANGE("disk_set", POWER, check_fields, edit_disk),
+    CHANGE("disk_add", POWER, check_disk, add_disk),
+    CHANGE("disk_import", BULK, check_disk, add_disk),
+    CHANGE("disk_attach", POWER, check_disk, add_disk),
+    CHANGE("disk_detach", PATIENT, check_disk, detach_disk, .keeps_seed = TRUE),
+    CHANGE("drive_add", POWER, check_disk, add_drive),
+    CHANGE("insert", POWER, check_disk, change_medium),
+    CHANGE("eject", POWER, check_disk, change_medium),
+    {.method = "guest.rename",
+     .lane = TASK_LANE_POWER,
+     .variant = &(const GuestChangeVariant){rename_in_seed},
+     .check = check_rename,
+     .locks = guest_spec_locks,
+     .run = run_rename,
+     .recover = recover_rename,
+     .changed = expect_new_name,
+     .ended = end_change},
+    {.method = NULL},
+};

@@ -1,39 +1,25 @@
-/* guest/configure - changing the fields of a guest (backend/guest/fields.h): the tasks
- * guest.configure, nic_add, nic_set, nic_remove and disk_set.
- *
- * Each turns its parameters into one change, which the driver writes into the definition in one
- * step. When cloud-init would be told something else afterwards, the VM gets a new seed, and
- * the old one goes unless a snapshot needs it. The note has "seed" from before the change until
- * the seed fits the definition again, so a task that is killed in between is finished.
- *
- * The result has `pending`: the changed fields that the guest has from its next start on.
+/* guest/configure - the methods that change a guest. guest.change takes a whole spec; the
+ * others name a few fields, a NIC or a disk. Each is an edit of the spec for the one task of
+ * change.h.
  */
 #pragma once
 
-#include "agent/task/kind.h"
+#include "agent/guest/guests.h"
+#include "agent/task/start.h"
+#include "backend/guest/spec.h"
 
-/* What guest.fields says in the place of a password's hash. */
-#define GUEST_PASSWORD_HIDDEN "**********"
-
-/* Checks the addresses in params, and puts a hash in the place of a password. */
+/* In the agent, for a task's parameters: checks the form of the flat fields among them, and
+ * puts a hash in the place of a password. */
 gboolean guest_configure_prepare(json_t *params, GError **error);
+/* The same for the parameter `spec`, which gets the parameter `password` and loses what is for
+ * the guest's document (marks.h). guest is NULL for a new one. Returns that spec. */
+GuestSpec *guest_configure_prepare_spec(const Agent *agent, const Guest *guest, GuestKind kind,
+                                        json_t *params, GError **error);
+/* Those of the parameters that are fields of guest.configure, each with the prefix: a new
+ * object. */
+json_t *guest_configure_fields(const json_t *params, const char *prefix);
 
-/* Of the fields that differ between the saved ones and those of now: the value of now, or
- * null. A new object. */
-json_t *guest_configure_pending(const json_t *saved, const json_t *now);
-
-gboolean guest_configure_run(const TaskRequest *request, const Job *job, json_t **result,
-                             GError **error);
-/* The same for a card behind the last one, and for a card that goes. */
-gboolean guest_card_add_run(const TaskRequest *request, const Job *job, json_t **result,
-                            GError **error);
-gboolean guest_card_remove_run(const TaskRequest *request, const Job *job, json_t **result,
-                               GError **error);
-gboolean guest_configure_recover(const TaskRequest *request, const json_t *note, const Job *job,
-                                 char **outcome, GError **error);
-
-/* guest.rename: the driver's action, then a seed with the new host name where there is one. */
-gboolean guest_rename_run(const TaskRequest *request, const Job *job, json_t **result,
-                          GError **error);
-gboolean guest_rename_recover(const TaskRequest *request, const json_t *note, const Job *job,
-                              char **outcome, GError **error);
+/* What tells one saved definition of the guest from another. The caller frees it. */
+char *guest_digest(const Guest *guest);
+/* WIRE_ERROR_CONFLICT when the task has the parameter `digest`, and that is not the guest's. */
+gboolean guest_check_digest(const TaskStart *start, GError **error);

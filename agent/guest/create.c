@@ -1,26 +1,22 @@
 #include "agent/guest/creation.h"
 
 #include "agent/guest/bridge.h"
+#include "agent/guest/configure.h"
 #include "agent/guest/login.h"
+#include "agent/guest/marks.h"
+#include "agent/guest/provide.h"
 #include "agent/guest/tasks.h"
 #include "agent/storage/images.h"
-#include "backend/guest/cloud_init.h"
-#include "backend/guest/driver.h"
 #include "backend/guest/fields.h"
-#include "backend/proc/program.h"
+#include "backend/guest/spec_check.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
 
-#include <glib/gstdio.h>
-#include <string.h>
-
-enum { SEED_SECONDS = 60, DISK_MIN = 1 << 20 };
-#define DISK_SIZE (G_GUINT64_CONSTANT(32) << 30)
+#define DISK_SIZE (G_GINT64_CONSTANT(32) << 30)
 
 void guest_creation_clear(GuestCreation *creation)
 {
-    for (size_t i = 0; i < creation->count; i++)
-        storage_address_clear(&creation->addresses[i]);
     g_clear_pointer(&creation->lxc_paths, g_ptr_array_unref);
     g_clear_pointer(&creation->volumes.note, json_decref);
 }
@@ -44,196 +40,182 @@ gboolean guest_creation_begin(GuestCreation *creation, const TaskRequest *reques
     return TRUE;
 }
 
-static const char *field(const GuestCreation *creation, const char *name)
+GuestOwner guest_creation_owner(const GuestCreation *creation)
 {
-    return wire_get_string(creation->request->params, name, NULL);
+    return (GuestOwner){creation->driver, &creation->settings, creation->volumes.catalog,
+                        creation->request->object, creation->request->native};
 }
 
-StorageAddress *guest_creation_add(GuestCreation *creation, int role)
+void guest_creation_keep_unused(const GuestCreation *creation, const char *volume)
 {
-    StorageAddress *address = &creation->addresses[creation->count];
-    creation->list[creation->count].role = role;
-    creation->list[creation->count].address = address;
-    creation->count++;
-    return address;
+    const GuestOwner guest = guest_creation_owner(creation);
+    g_autoptr(GError) failure = NULL;
+    if (!guest_unused_record(&guest, volume, &failure))
+        job_warn(creation->job, "%s", failure->message);
+    job_warn(creation->job,
+             "%s is kept: 'gantry guest disk-attach' attaches it again, 'gantry volume delete' "
+             "deletes it",
+             volume);
 }
 
-/* One that no storage has yet, and a list of images does, is downloaded first. */
-static gboolean find_source(const GuestCreation *creation, const char *name,
-                            StorageContent content, StorageAddress *address, GError **error)
+gboolean guest_creation_check(const GuestSpec *spec, const GuestSpec *old, GError **error)
 {
-    const char *text = field(creation, name);
-    gboolean root = creation->request->uid == 0;
-    g_autoptr(GError) missing = NULL, unlisted = NULL;
-    if (guest_volumes_find(creation->volumes.catalog, text, content, root, address, &missing))
-        return TRUE;
-    if (wire_error_code(missing) == WIRE_ERROR_NOT_FOUND && !strpbrk(text, ":/")) {
-        if (images_fetch(creation->request, text, creation->job, &unlisted))
-            return guest_volumes_find(creation->volumes.catalog, text, content, root, address,
-                                      error);
-    }
-    const GError *why =
-        unlisted && wire_error_code(unlisted) != WIRE_ERROR_NOT_FOUND ? unlisted : missing;
-    return wire_fail_field(error, wire_error_code(why), name, "%s: %s", name, why->message);
-}
-
-/* ---- volumes ---- */
-
-static gboolean make_disk(GuestCreation *creation, GError **error)
-{
-    g_auto(StorageAddress) image = {0};
-    gboolean copied = field(creation, "image") != NULL;
-    if (copied && !find_source(creation, "image", STORAGE_IMPORT, &image, error))
+    if (!guest_spec_check(spec, old, error))
         return FALSE;
-    gint64 size = wire_get_integer(creation->request->params, "disk", 0);
-    if (!size && !copied && json_object_get(creation->request->params, "disk"))
-        return TRUE;
-    if (size && size < DISK_MIN)
-        return wire_fail_field(error, WIRE_ERROR_PARAMS, "disk",
-                               "a disk of %d bytes is too small: say its unit, as 32G",
-                               (int)size);
-    StorageWish wish = {.format = creation->driver->volume_format,
-                        .size = size || copied ? (guint64)size : DISK_SIZE};
-    return guest_volumes_make(&creation->volumes, field(creation, "storage"), "disk", wish,
-                              copied ? &image : NULL,
-                              guest_creation_add(creation, GUEST_VOLUME_DISK), error);
-}
-
-static gboolean write_files(const char *directory, const json_t *files, GError **error)
-{
-    const char *name;
-    json_t *text;
-    json_object_foreach((json_t *)(gintptr)files, name, text)
-    {
-        g_autofree char *path = g_build_filename(directory, name, NULL);
-        if (!g_file_set_contents(path, json_string_value(text), -1, error))
+    for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next) {
+        const GuestNicSpec *before = guest_spec_nic_before(old, spec, nic);
+        g_autoptr(json_t) named = json_pack("{s:s*}", "bridge", nic->bridge);
+        if ((!before || g_strcmp0(before->bridge, nic->bridge) != 0) &&
+            !guest_bridge_resolve(named, FALSE, error))
             return FALSE;
     }
     return TRUE;
 }
 
-void guest_creation_tidy(const json_t *note)
+/* Takes params over. */
+static gboolean act(const GuestCreation *creation, GuestAct which, json_t *params,
+                    GError **error)
 {
-    static const char *const names[] = {"meta-data", "user-data", "network-config", "seed.iso"};
-    const char *directory = wire_get_string(note, "temporary", "");
-    if (!strstr(directory, "/gantry-seed-"))
-        return;
-    for (size_t i = 0; i < G_N_ELEMENTS(names); i++) {
-        g_autofree char *path = g_build_filename(directory, names[i], NULL);
-        (void)g_unlink(path);
+    g_autoptr(json_t) given = params, unused = NULL;
+    return creation->driver->act(&creation->settings, creation->request->native, which, given,
+                                 creation->job, &unused, error);
+}
+
+gboolean guest_creation_autostart(const GuestCreation *creation, gboolean enable,
+                                  GError **error)
+{
+    return act(creation, GUEST_ACT_AUTOSTART,
+               guest_autostart_params_json(&(GuestAutostartParams){.enable = enable}), error);
+}
+
+/* ---- from parameters to a spec ---- */
+
+/* An image may know cloud-init; a system that is installed from a CD is asked everything. The
+ * network is tried when nothing else can be started from. */
+static void add_vm_disks(GuestSpec *spec, const GuestCreateParams *params,
+                         gboolean tells_inside)
+{
+    json_t *boot = guest_spec_take_json(spec, json_array());
+    if (params->disk || params->image || !params->given.disk) {
+        const char *name = g_strcmp0(params->bus, "virtio") == 0 ? "vda" : "sda";
+        *guest_spec_add_disk(spec) =
+            (GuestDiskSpec){.name = name,
+                            .bus = params->bus,
+                            .image = params->image,
+                            .size = params->disk || params->image ? params->disk : DISK_SIZE};
+        json_array_append_new(boot, json_string(name));
     }
-    (void)g_rmdir(directory);
+    if (params->iso) {
+        const char *name = guest_spec_disk(spec, "sda") ? "sdb" : "sda";
+        *guest_spec_add_disk(spec) =
+            (GuestDiskSpec){.name = name, .cdrom = true, .volume = params->iso};
+        json_array_append_new(boot, json_string(name));
+    }
+    if (params->image || tells_inside)
+        guest_spec_add_disk(spec)->seed = true;
+    if (spec->disks && g_strcmp0(params->bridge, "none") != 0)
+        json_array_append_new(boot, json_string("net0"));
+    spec->boot = wire_strings(boot);
 }
 
-/* The directory has a password's hash, so it is on the note too. */
-gboolean guest_creation_seed(GuestCreation *creation, const char *storage, const json_t *fields,
-                             GError **error)
+static gboolean add_flat(GuestSpec *spec, const json_t *given, GError **error)
 {
-    const TaskRequest *request = creation->request;
-    g_autoptr(json_t) files = cloud_init_files(request->name, request->native, fields);
-    g_autofree char *directory = g_dir_make_tmp("gantry-seed-XXXXXX", error);
-    if (!directory)
+    GuestCreateParams params = guest_create_params(given);
+    g_autoptr(json_t) fields = guest_configure_fields(given, "");
+    gboolean seeded = guest_driver_of(spec->kind)->seeded;
+    if (seeded) {
+        add_vm_disks(spec, &params, guest_fields_tell_inside(fields));
+    } else {
+        *guest_spec_add_disk(spec) =
+            (GuestDiskSpec){.path = "/", .image = params.template, .size = params.disk};
+        GUEST_SET(spec, unprivileged, WIRE_OR(params, unprivileged, true));
+    }
+    if (!guest_fields_apply(spec, fields, error))
         return FALSE;
-    g_autofree char *image = g_build_filename(directory, "seed.iso", NULL);
-    const char *words[] = {"xorriso", "-as", "mkisofs", "-quiet", "-V",      CLOUD_INIT_VOLUME,
-                           "-J",      "-r",  "-o",      image,    directory, NULL};
-    const StorageAddress from = {STORAGE_AT_FILE, image, NULL, STORAGE_RAW};
-    json_object_set_new(creation->volumes.note, "temporary", wire_string(directory));
-    gboolean made = job_note(creation->job, creation->volumes.note, error) &&
-                    write_files(directory, files, error) &&
-                    program_run(words, SEED_SECONDS, NULL, error) &&
-                    guest_volumes_make(&creation->volumes, storage, "cloudinit",
-                                       (StorageWish){.format = STORAGE_RAW}, &from,
-                                       guest_creation_add(creation, GUEST_VOLUME_SEED), error);
-    guest_creation_tidy(creation->volumes.note);
-    return made;
+    /* A VM that is told nothing needs no seed, and asks for an address by itself. */
+    if (!seeded && spec->nics && guest_nic_defaults_to_dhcp(spec->nics))
+        spec->nics->address = "dhcp";
+    return TRUE;
 }
 
-/* An image may know cloud-init; a system that is installed from a CD is asked everything. */
-static gboolean make_images(GuestCreation *creation, GError **error)
+GuestSpec *guest_create_spec(GuestKind kind, const json_t *given, GError **error)
 {
-    const json_t *params = creation->request->params;
-    gboolean seeded = field(creation, "image") || guest_fields_tell_inside(params);
-    return make_disk(creation, error) &&
-           (!field(creation, "iso") ||
-            find_source(creation, "iso", STORAGE_ISO,
-                        guest_creation_add(creation, GUEST_VOLUME_CD), error)) &&
-           (!seeded ||
-            guest_creation_seed(creation, field(creation, "storage"), params, error));
-}
-
-static gboolean make_tree(GuestCreation *creation, GError **error)
-{
-    const json_t *params = creation->request->params;
-    uid_t root = 0;
-    if (wire_get_boolean(params, "unprivileged", TRUE) &&
-        !creation->driver->root_user(creation->job, &root, error))
-        return FALSE;
-    StorageWish wish = {.format = STORAGE_TREE,
-                        .size = (guint64)wire_get_integer(params, "disk", 0),
-                        .uid = root,
-                        .gid = root};
-    return find_source(creation, "template", STORAGE_TEMPLATE,
-                       guest_creation_add(creation, GUEST_VOLUME_TEMPLATE), error) &&
-           guest_volumes_make(&creation->volumes, field(creation, "storage"), "disk", wish,
-                              NULL, guest_creation_add(creation, GUEST_VOLUME_ROOT), error);
+    GuestCreateParams params = guest_create_params(given);
+    g_autoptr(GuestSpec) spec =
+        params.spec ? guest_spec_from_json(kind, params.spec, error) : guest_spec_new(kind);
+    if (!spec)
+        return NULL;
+    spec->name = params.name;
+    if (!params.spec && !add_flat(spec, given, error))
+        return NULL;
+    for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        if (!disk->volume && !disk->cdrom && !disk->storage)
+            disk->storage = params.storage;
+    guest_spec_complete(spec, NULL);
+    return guest_creation_check(spec, NULL, error) ? g_steal_pointer(&spec) : NULL;
 }
 
 /* ---- the guest ---- */
 
-static gboolean start(const GuestCreation *creation, GError **error)
+/* What a list of images knows of the system on the first disk. */
+static void fit_to_image(GuestSpec *spec, const Job *job)
 {
-    const TaskRequest *request = creation->request;
-    g_autoptr(json_t) none = json_object();
-    json_t *result = NULL;
-    gboolean started =
-        creation->driver->act(&creation->settings, request->native, GUEST_ACT_START, none,
-                              creation->job, &result, error);
-    json_decref(result);
-    if (!started)
-        g_prefix_error(error, "%s %s is made, but not started: ", request->object,
-                       request->name);
-    return started;
+    g_autoptr(json_t) needs =
+        json_pack("{s:s*,s:s*,s:s*}", "image",
+                  spec->disks && !spec->disks->path ? spec->disks->image : NULL, "cpu",
+                  spec->cpu, "shell", spec->shell);
+    images_fit_vm(needs, job);
+    (void)json_object_del(needs, "image");
+    guest_fields_overlay(spec, needs);
 }
 
-GuestWish guest_creation_wish(const GuestCreation *creation)
+/* What comes after the definition, and can be done again. */
+static gboolean finish(const GuestCreation *creation, GError **error)
 {
-    const TaskRequest *request = creation->request;
-    return (GuestWish){request->native, request->name, request->params, creation->list,
-                       creation->count};
+    return (!guest_create_params(creation->request->params).onboot ||
+            guest_creation_autostart(creation, TRUE, error)) &&
+           guest_marks_seal_template(creation, error) && job_note(creation->job, NULL, error);
 }
 
 gboolean guest_creation_end(const GuestCreation *creation, json_t **result, GError **error)
 {
     const TaskRequest *request = creation->request;
-    if (!job_note(creation->job, NULL, error))
+    if (!finish(creation, error))
         return FALSE;
     job_log(creation->job, "%s %s is made", request->object, request->name);
     *result = json_pack("{s:s}", "guest", request->object);
-    return !wire_get_boolean(request->params, "start", FALSE) || start(creation, error);
+    if (!guest_create_params(request->params).start ||
+        act(creation, GUEST_ACT_START, json_object(), error))
+        return TRUE;
+    g_prefix_error(error, "%s %s is made, but not started: ", request->object, request->name);
+    return FALSE;
 }
 
 gboolean guest_create_run(const TaskRequest *request, const Job *job, json_t **result,
                           GError **error)
 {
     g_auto(GuestCreation) creation = {0};
-    if (!guest_creation_begin(&creation, request, job, error))
+    g_autoptr(GuestSpec) spec =
+        guest_creation_begin(&creation, request, job, error)
+            ? guest_create_spec(creation.driver->kind, request->params, error)
+            : NULL;
+    if (!spec)
         return FALSE;
-    images_fit_vm((json_t *)(gintptr)request->params, job);
-    gboolean tree = creation.driver->volume_format == STORAGE_TREE;
-    if (!(tree ? make_tree(&creation, error) : make_images(&creation, error)) ||
-        !job_continue(job, error))
+    fit_to_image(spec, job);
+    g_autoptr(json_t) remarks =
+        guest_login_remarks(creation.driver, spec, guest_create_params(request->params).start);
+    /* Without a volume too: a killed task's definition may still be on its way. */
+    if (!job_note(job, creation.volumes.note, error) ||
+        !guest_provide_volumes(&creation, spec, NULL, error))
         return FALSE;
     guest_bridge_warn_of_nat(request->params, job);
     job_progress(job, -1, "writing its definition");
-    const GuestWish wish = guest_creation_wish(&creation);
-    if (!creation.driver->create(&creation.settings, &wish, job, error) ||
+    if (!creation.driver->create(&creation.settings, request->native, spec, job, error) ||
         !guest_creation_end(&creation, result, error))
         return FALSE;
-    json_t *remarks = guest_login_remarks(creation.driver, request->name, request->params);
     for (size_t i = 0; i < json_array_size(remarks); i++)
         job_log(job, "%s", json_string_value(json_array_get(remarks, i)));
-    json_object_set_new(*result, "remarks", remarks);
+    json_object_set(*result, "remarks", remarks);
     return TRUE;
 }
 
@@ -251,12 +233,12 @@ gboolean guest_create_recover(const TaskRequest *request, const json_t *note, co
     g_autoptr(GError) failure = NULL;
     if (!guest_creation_resume(&creation, request, job, error))
         return FALSE;
-    guest_creation_tidy(note);
+    guest_provide_tidy(note);
     g_autofree char *definition =
         creation.driver->definition(&creation.settings, request->native, TRUE, &failure);
     if (definition) {
         *outcome = g_strdup_printf("%s %s is made", request->object, request->name);
-        return job_note(job, NULL, error);
+        return finish(&creation, error);
     }
     if (!g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND)) {
         g_propagate_error(error, g_steal_pointer(&failure));

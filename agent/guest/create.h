@@ -4,8 +4,8 @@
  * have confirmed, and a native identifier that nobody has. So the task is about vm/101 before
  * there is one, and its volumes are named after it: vm-101-disk-0.
  *
- * In the task's process (create.c) volumes are made, then the driver writes the definition,
- * last. A volume stands in the task's note before it is made:
+ * In the task's process (create.c) the parameters become a spec, its volumes are made, and the
+ * driver writes the definition, last. A volume stands in the task's journal before it is made:
  *
  *   {"volumes": [{"storage": S, "volume": S}], "temporary": PATH}
  *
@@ -15,6 +15,7 @@
 
 #include "agent/rpc/request.h"
 #include "agent/task/kind.h"
+#include "backend/guest/spec.h"
 
 /* RequestHandlers. */
 void guest_create_serve(Request *request);
@@ -31,9 +32,13 @@ void guest_create_ended(struct Agent *agent, const TaskInfo *info);
 gboolean guest_clone_run(const TaskRequest *request, const Job *job, json_t **result,
                          GError **error);
 void guest_clone_locks(const TaskInfo *info, GPtrArray *objects);
-/* For a kind that gives a guest the name in its parameters: no other task can give that name.
- */
-void guest_name_locks(const TaskInfo *info, GPtrArray *objects);
+/* Locks the name that the parameters give to a guest, and the volumes that they attach. */
+void guest_spec_locks(const TaskInfo *info, GPtrArray *objects);
+/* Whether a guest may get that name, which is its host name too. */
+gboolean guest_check_name(const char *name, GError **error);
+/* The checked spec that guest.create's parameters ask for, with or without `spec`. It borrows
+ * from them. Does not block. */
+GuestSpec *guest_create_spec(GuestKind kind, const json_t *params, GError **error);
 
 gboolean guest_create_run(const TaskRequest *request, const Job *job, json_t **result,
                           GError **error);

@@ -4,13 +4,19 @@
 #include "agent/guest/bridge.h"
 #include "agent/guest/configure.h"
 #include "agent/guest/guests.h"
+#include "agent/guest/marks.h"
 #include "agent/task/board.h"
 #include "agent/task/start.h"
 #include "backend/guest/driver.h"
 #include "backend/guest/fields.h"
 #include "backend/wire/error.h"
+#include "backend/wire/params/guest.h"
 
 #include <string.h>
+
+/* What guest_create_serve_as() and guest_configure_prepare_spec() add to the parameters. */
+#define ADDED(X) X(STRING, native) X(INTEGER, preferred_number) X(STRINGS, attached)
+WIRE_STRUCT(Added, added, ADDED)
 
 typedef struct {
     Request *request;
@@ -37,7 +43,7 @@ static void fail(Beginning *beginning, GError *error)
 
 /* ---- what is checked and decided at once ---- */
 
-static gboolean check_name(const char *name, GError **error)
+gboolean guest_check_name(const char *name, GError **error)
 {
     if (g_regex_match_simple("^(?=.*[A-Za-z])[A-Za-z0-9]([A-Za-z0-9.-]*[A-Za-z0-9])?$", name, 0,
                              0))
@@ -48,31 +54,67 @@ static gboolean check_name(const char *name, GError **error)
                            name);
 }
 
-/* A VM that is told nothing needs no seed, and asks for an address by itself. */
-static void choose_addresses(GuestKind kind, json_t *params)
+static gboolean check_source(GuestKind kind, GuestCreateParams params, GError **error)
 {
-    g_autofree char *mac = guest_mac_new();
-    if (guest_fields_remove_card(params, 0))
-        return;
-    if (!json_object_get(params, "mac"))
-        json_object_set_new(params, "mac", json_string(mac));
-    if (guest_fields_default_to_dhcp(params) && !guest_driver_of(kind)->seeded)
-        json_object_set_new(params, "address", json_string("dhcp"));
-}
-
-static gboolean check_source(GuestKind kind, const json_t *params, GError **error)
-{
-    int bytes = (int)MIN(wire_get_integer(params, "disk", 0), 1 << 20);
-    if (bytes > 0 && bytes < 1 << 20)
+    if (params.disk > 0 && params.disk < 1 << 20)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "disk",
                                "a disk of %d bytes is too small: give its unit, as in %dG",
-                               bytes, bytes);
-    if (guest_driver_of(kind)->volume_format != STORAGE_TREE ||
-        json_object_get(params, "template"))
-        return TRUE;
-    return wire_fail_field(error, WIRE_ERROR_PARAMS, "template",
+                               (int)params.disk, (int)params.disk);
+    return guest_driver_of(kind)->volume_format != STORAGE_TREE || params.template ||
+           wire_fail_field(error, WIRE_ERROR_PARAMS, "template",
                            "a %s is made from a template: name one, as STORAGE:VOLUME",
                            guest_driver_of(kind)->noun);
+}
+
+static gboolean prepare_flat(Beginning *beginning, GError **error)
+{
+    json_t *params = beginning->params;
+    if (!guest_bridge_resolve(params, TRUE, error))
+        return FALSE;
+    wire_method_fill(beginning->request->method, params);
+    return check_source(beginning->kind, guest_create_params(params), error) &&
+           guest_configure_prepare(params, error);
+}
+
+/* A VM's UUID is its native identifier, so no guest of the cluster may have it. */
+static gboolean take_uuid(Beginning *beginning, const char *uuid, GError **error)
+{
+    g_autoptr(json_t) all = guest_table_all(beginning->request->agent->guests, NULL);
+    beginning->native = g_ascii_strdown(uuid, -1);
+    gboolean taken =
+        guest_table_find_native(beginning->request->agent->guests, beginning->native) != NULL;
+    for (size_t i = 0; i < json_array_size(all); i++)
+        taken |= g_strcmp0(added(json_array_get(all, i)).native, beginning->native) == 0;
+    if (taken || !guest_driver_of(beginning->kind)->native_is_unique)
+        return wire_fail_field(
+            error, WIRE_ERROR_PARAMS, "uuid", "uuid: %s; leave it out to get a new one",
+            taken ? "another guest has it" : "that of a container cannot be chosen");
+    return TRUE;
+}
+
+static gboolean prepare_spec(Beginning *beginning, GError **error)
+{
+    static const char *const beside[] = {"type",    "name",     "number", "start",
+                                         "storage", "password", "spec",   NULL};
+    const char *key;
+    json_t *unused;
+    json_object_foreach(beginning->params, key, unused)
+    {
+        if (!g_strv_contains(beside, key))
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, key,
+                                   "'%s' cannot be given beside a spec: put it into the spec",
+                                   key);
+    }
+    g_autoptr(GuestSpec) spec = guest_configure_prepare_spec(
+        beginning->request->agent, NULL, beginning->kind, beginning->params, error);
+    if (!spec)
+        return FALSE;
+    if (guest_marks_make_template(beginning->params) &&
+        guest_create_params(beginning->params).start)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "start",
+                               "a template cannot be started");
+    json_object_set_new(beginning->params, "onboot", json_boolean(spec->onboot));
+    return !spec->uuid || take_uuid(beginning, spec->uuid, error);
 }
 
 static char *choose_native(const Agent *agent, GuestKind kind, const char *name, GError **error)
@@ -122,18 +164,17 @@ static void on_claimed(int number, const GError *error, gpointer user)
 
 static gboolean decide_create(Beginning *beginning, GError **error)
 {
-    const Request *request = beginning->request;
-    json_t *params = beginning->params;
-    (void)guest_kind_from_name(wire_get_string(params, "type", ""), &beginning->kind);
-    if (!guest_bridge_resolve(params, TRUE, error))
-        return FALSE;
-    wire_method_fill(request->method, params);
-    choose_addresses(beginning->kind, params);
-    if (!check_name(beginning->name, error) || !check_source(beginning->kind, params, error) ||
-        !guest_configure_prepare(params, error))
-        return FALSE;
-    beginning->native = choose_native(request->agent, beginning->kind, beginning->name, error);
-    return beginning->native != NULL;
+    GuestCreateParams params = guest_create_params(beginning->request->params);
+    (void)guest_kind_from_name(params.type, &beginning->kind);
+    g_autoptr(GuestSpec) spec =
+        guest_check_name(beginning->name, error) &&
+                (params.spec ? prepare_spec : prepare_flat)(beginning, error)
+            ? guest_create_spec(beginning->kind, beginning->params, error)
+            : NULL;
+    if (spec && !beginning->native)
+        beginning->native =
+            choose_native(beginning->request->agent, beginning->kind, beginning->name, error);
+    return spec && beginning->native;
 }
 
 /* Takes params over. */
@@ -143,10 +184,9 @@ static void begin(Request *request, json_t *params, gboolean (*decide)(Beginning
     Beginning *beginning = g_new0(Beginning, 1);
     beginning->request = request;
     beginning->params = params;
-    beginning->name = g_strdup(wire_get_string(params, "name", ""));
-    beginning->number = (int)wire_get_integer(request->params, "number", 0);
-    int first = beginning->number ? beginning->number
-                                  : (int)wire_get_integer(params, "preferred_number", 0);
+    beginning->name = g_strdup(WIRE_OR(guest_create_params(params), name, ""));
+    beginning->number = (int)guest_create_params(request->params).number;
+    int first = beginning->number ? beginning->number : (int)added(params).preferred_number;
     if (!decide(beginning, &error) ||
         !guest_table_claim(request->agent->guests, beginning->kind, first, beginning->native,
                            beginning->name, on_claimed, beginning, &error))
@@ -161,13 +201,12 @@ void guest_create_serve(Request *request)
 /* Guests that others have made may have names that are no host names. */
 static gboolean decide_as_said(Beginning *beginning, GError **error)
 {
-    (void)guest_kind_from_name(wire_get_string(beginning->params, "type", ""),
-                               &beginning->kind);
+    (void)guest_kind_from_name(guest_create_params(beginning->params).type, &beginning->kind);
     if (!g_regex_match_simple("^\\w[\\w .+-]{0,127}$", beginning->name, G_REGEX_DOLLAR_ENDONLY,
                               0))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "name",
                                "'%s' can't be a guest's name: say another", beginning->name);
-    const char *native = wire_get_string(beginning->params, "native", NULL);
+    const char *native = added(beginning->params).native;
     beginning->native = native ? g_strdup(native)
                                : choose_native(beginning->request->agent, beginning->kind,
                                                beginning->name, error);
@@ -183,13 +222,13 @@ void guest_create_serve_as(Request *request, json_t *params)
 static gboolean decide_clone(Beginning *beginning, GError **error)
 {
     const Request *request = beginning->request;
-    const char *text = wire_get_string(request->params, "guest", "");
-    const Guest *source = guest_table_resolve(request->agent->guests, text, error);
+    GuestCloneParams params = guest_clone_params(request->params);
+    const Guest *source = guest_table_resolve(request->agent->guests, params.guest, error);
     if (!source || !guest_permits(source, GUEST_ACT_CLONE, error) ||
-        !check_name(beginning->name, error) ||
-        !guest_fields_check_addresses(request->params, error))
+        !guest_check_name(beginning->name, error) ||
+        !guest_fields_check(request->params, error))
         return FALSE;
-    if (wire_get_boolean(request->params, "linked", FALSE) && !source->template)
+    if (params.linked && !source->template)
         return wire_fail_field(
             error, WIRE_ERROR_STATE, "linked",
             "%s %s is no template, and could write below a linked clone: make "
@@ -208,15 +247,22 @@ void guest_clone_serve(Request *request)
 }
 
 /* libvirt and LXC know the name only when the task is nearly over. */
-void guest_name_locks(const TaskInfo *info, GPtrArray *objects)
+void guest_spec_locks(const TaskInfo *info, GPtrArray *objects)
 {
-    g_ptr_array_add(
-        objects,
-        g_strdup_printf("the name %s", wire_get_string(info->params, "name", info->name)));
+    const char *name = guest_create_params(info->params).name;
+    const char *volume = guest_disk_attach_params(info->params).volume;
+    WireStrings attached = added(info->params).attached;
+    if (name)
+        g_ptr_array_add(objects, g_strdup_printf("the name %s", name));
+    if (volume)
+        g_ptr_array_add(objects, g_strdup(volume));
+    for (gsize i = 0; i < attached.count; i++)
+        g_ptr_array_add(objects, g_strdup(wire_strings_at(attached, i)));
 }
 
 void guest_create_ended(Agent *agent, const TaskInfo *info)
 {
     if (info->state != TASK_DONE && !guest_table_find(agent->guests, info->object))
         guest_table_forget(agent->guests, info->object);
+    guest_marks_ended(agent, info);
 }

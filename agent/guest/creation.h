@@ -1,12 +1,12 @@
-/* guest/creation - what making a guest from nothing (create.c) and from another one
- * (clone.c) have in common, in the process of the task. */
+/* guest/creation - what the tasks that create, clone, restore and change a guest have in
+ * common, in the process of the task. */
 #pragma once
 
 #include "agent/guest/create.h"
+#include "agent/guest/unused.h"
 #include "agent/guest/volumes.h"
 #include "backend/guest/driver.h"
-
-#define CREATION_VOLUMES_MAX 32
+#include "backend/guest/spec.h"
 
 typedef struct {
     const TaskRequest *request;
@@ -14,10 +14,7 @@ typedef struct {
     const GuestDriver *driver;
     GPtrArray *lxc_paths;
     GuestSettings settings;
-    GuestVolumes volumes;
-    GuestVolume list[CREATION_VOLUMES_MAX];
-    StorageAddress addresses[CREATION_VOLUMES_MAX];
-    size_t count;
+    GuestVolumes volumes; /* its note is the task's journal */
 } GuestCreation;
 
 gboolean guest_creation_begin(GuestCreation *creation, const TaskRequest *request,
@@ -28,14 +25,15 @@ gboolean guest_creation_resume(GuestCreation *creation, const TaskRequest *reque
 void guest_creation_clear(GuestCreation *creation);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(GuestCreation, guest_creation_clear)
 
-/* Room for one more volume, of a role of GuestVolume: where it is, is still to be said. */
-StorageAddress *guest_creation_add(GuestCreation *creation, int role);
-/* Adds the volume from which cloud-init reads these fields. storage may be NULL. */
-gboolean guest_creation_seed(GuestCreation *creation, const char *storage, const json_t *fields,
-                             GError **error);
-/* Removes what that has left when it was cut off. */
-void guest_creation_tidy(const json_t *note);
-GuestWish guest_creation_wish(const GuestCreation *creation);
-/* The driver has written the definition: nothing is to be undone any more; starts it if that
- * was asked for. */
+/* Borrows from creation. */
+GuestOwner guest_creation_owner(const GuestCreation *creation);
+/* Records a volume that the guest has just lost as unused, and says so in a warning. */
+void guest_creation_keep_unused(const GuestCreation *creation, const char *volume);
+/* guest_spec_check(), and that this node has the bridges which old (may be NULL) has not. Does
+ * not block. */
+gboolean guest_creation_check(const GuestSpec *spec, const GuestSpec *old, GError **error);
+gboolean guest_creation_autostart(const GuestCreation *creation, gboolean enable,
+                                  GError **error);
+/* The driver has written a new guest's definition: nothing is to be undone any more. Starts it
+ * if that was asked for. */
 gboolean guest_creation_end(const GuestCreation *creation, json_t **result, GError **error);

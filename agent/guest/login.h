@@ -4,4 +4,4 @@
 #include "backend/guest/driver.h"
 
 /* Sentences for the task's result, a new array. params: those of guest.create. */
-json_t *guest_login_remarks(const GuestDriver *driver, const char *name, const json_t *params);
+json_t *guest_login_remarks(const GuestDriver *driver, const GuestSpec *spec, gboolean starts);

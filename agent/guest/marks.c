@@ -1,45 +1,251 @@
 #include "agent/guest/marks.h"
 #include "agent/guest/subject.h"
 
-#include "agent/guest/guests.h"
+#include "agent/guest/configure.h"
+#include "agent/guest/pools.h"
 #include "agent/guest/task_needs.h"
 #include "agent/guest/tasks.h"
-#include "backend/guest/driver.h"
+#include "backend/guest/spec_check.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
 
 #include <string.h>
 #include <sys/stat.h>
 
+enum { TAGS_MAX = 64 };
+
+#define DOCUMENT(X)                                                                            \
+    X(STRINGS, tags)                                                                           \
+    X(STRING, notes)                                                                           \
+    X(STRING, description) X(STRING, pool) X(BOOLEAN, template) X(JSON, startup)
+WIRE_STRUCT(Document, document_of, DOCUMENT)
+
+/* What checks add to a task's parameters. before: see fingerprint(). */
+#define ADDED(X) X(JSON, marks) X(STRING, before) X(JSON, startup)
+WIRE_STRUCT(Added, added, ADDED)
+
 /* ---- into the document ---- */
 
-static json_t *edit_marks(const json_t *document, gpointer words, GError **error)
+static json_t *edit_marks(const json_t *document, gpointer marks, GError **error)
 {
-    return json_incref(words);
+    return json_incref(marks);
 }
 
-static void on_saved(const GError *error, gpointer words)
+static void on_saved(const GError *error, gpointer marks)
 {
     if (error)
         g_warning("what is to be kept of a guest could not be written: %s", error->message);
-    json_decref(words);
+    json_decref(marks);
 }
 
-/* words is taken over. */
-static void put_marks(const Agent *agent, const char *id, json_t *words)
+/* marks is taken over. A new guest has its number before it is observed. */
+static void put_marks(const Agent *agent, const char *id, json_t *marks)
 {
-    const Guest *guest = guest_table_find(agent->guests, id);
-    if (guest)
-        guest_table_change_document(agent->guests, guest, words, edit_marks, on_saved, words);
+    GuestKind kind;
+    Guest guest = {0};
+    if (guest_id_parse(id, &kind, &guest.number))
+        guest_table_change_document(agent->guests, &guest, marks, edit_marks, on_saved, marks);
     else
-        json_decref(words);
+        json_decref(marks);
+}
+
+/* ---- tags and notes ---- */
+
+static int compare_strings(gconstpointer a, gconstpointer b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* tags without `less` and with `more`, sorted: a new array. */
+static json_t *choose_tags(WireStrings tags, WireStrings less, WireStrings more, GError **error)
+{
+    g_autoptr(GPtrArray) all = g_ptr_array_new_with_free_func(g_free);
+    g_autoptr(json_t) sorted = json_array();
+    for (gsize i = 0; i < tags.count + more.count; i++) {
+        const char *tag =
+            i < tags.count ? wire_strings_at(tags, i) : wire_strings_at(more, i - tags.count);
+        if (i < tags.count && wire_strings_contain(less, tag))
+            continue;
+        if (!g_regex_match_simple("^[A-Za-z0-9_.-]{1,64}$", tag, G_REGEX_DOLLAR_ENDONLY, 0))
+            return wire_fail_field_null(
+                error, WIRE_ERROR_PARAMS, "tags",
+                "a tag is 1 to 64 letters, digits, '-', '_' or '.', not '%s'", tag);
+        g_ptr_array_add(all, g_strdup(tag));
+    }
+    g_ptr_array_sort(all, compare_strings);
+    for (guint i = 0; i < all->len; i++)
+        if (i == 0 || strcmp(all->pdata[i], all->pdata[i - 1]) != 0)
+            json_array_append_new(sorted, json_string(all->pdata[i]));
+    if (json_array_size(sorted) > TAGS_MAX)
+        return wire_fail_field_null(error, WIRE_ERROR_LIMIT, "tags",
+                                    "a guest has at most %d tags", TAGS_MAX);
+    return g_steal_pointer(&sorted);
+}
+
+/* What guest.set with these parameters changes in the document: a new object. */
+static json_t *read_changes(const Agent *agent, const json_t *document, GuestSetParams params,
+                            GError **error)
+{
+    gboolean tagged = params.given.tags || params.given.add_tags || params.given.remove_tags;
+    g_autoptr(json_t) tags =
+        tagged ? choose_tags(WIRE_OR(params, tags, document_of(document).tags),
+                             params.remove_tags, params.add_tags, error)
+               : NULL;
+    if ((tagged && !tags) || !pools_check(agent->store, params.pool ? params.pool : "", error))
+        return NULL;
+    return document_of_json(
+        &(Document){wire_strings(tags), params.notes, params.description, params.pool});
+}
+
+static json_t *edit_set(const json_t *document, gpointer user, GError **error)
+{
+    const Request *request = user;
+    return read_changes(request->agent, document, guest_set_params(request->params), error);
+}
+
+static void on_set(const GError *error, gpointer user)
+{
+    request_finish(user, error ? NULL : json_object(), error ? g_error_copy(error) : NULL);
+}
+
+void guest_set_serve(Request *request)
+{
+    GError *error = NULL;
+    GuestTable *table = request->agent->guests;
+    const Guest *guest =
+        guest_table_resolve(table, guest_set_params(request->params).guest, &error);
+    if (!guest) {
+        request_fail(request, error);
+        return;
+    }
+    if (!request->object)
+        request->object = g_strdup(guest->id);
+    guest_table_change_document(table, guest, request->params, edit_set, on_set, request);
+}
+
+/* ---- in a spec ---- */
+
+static const char *unless_empty(const char *text)
+{
+    return text && *text ? text : NULL;
+}
+
+json_t *guest_marks_show(const Agent *agent, const Guest *guest)
+{
+    g_autoptr(json_t) json = guest_table_document(agent->guests, guest);
+    Document document = document_of(json);
+    GuestAutostartParams turn = guest_autostart_params(document.startup);
+    const GuestSpec spec = {.tags = document.tags,
+                            .notes = unless_empty(document.notes),
+                            .description = unless_empty(document.description),
+                            .pool = unless_empty(document.pool),
+                            .is_template = document.template,
+                            .onboot = json_is_object(document.startup),
+                            .start_order = turn.order,
+                            .start_delay = turn.delay,
+                            .given.start_order = json_is_object(document.startup)};
+    return wire_struct_write(guest_spec_part_guest.fields, &spec);
+}
+
+/* What a change that has taken effect alters of the guest as it is observed. Caller frees. */
+static char *fingerprint(const Guest *guest)
+{
+    g_autofree char *digest = guest ? guest_digest(guest) : NULL;
+    return guest ? g_strdup_printf("%s %d %s", digest, guest->summary->autostart,
+                                   guest->summary->name)
+                 : g_strdup("");
+}
+
+/* NULL: it stays. */
+static const char *changed_text(const char *before, const char *text)
+{
+    return g_strcmp0(unless_empty(before), unless_empty(text)) == 0 ? NULL : text ? text : "";
+}
+
+static gboolean check_marks(const Guest *guest, const GuestSpec *spec, const GuestSpec *marks,
+                            GError **error)
+{
+    if (!guest_spec_check(marks, NULL, error))
+        return FALSE;
+    if (!spec->onboot && (spec->given.start_order || spec->given.start_delay))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "start_order",
+                               "start_order and start_delay are for a guest with onboot");
+    if (guest && guest->template && !spec->is_template)
+        return wire_fail_field(
+            error, WIRE_ERROR_PARAMS, "is_template",
+            "%s is a template: 'gantry guest template --off' makes it a guest again",
+            guest->id);
+    return !guest || guest->template || !spec->is_template ||
+           guest_permits(guest, GUEST_ACT_TEMPLATE, error);
+}
+
+gboolean guest_marks_take(const Agent *agent, const Guest *guest, GuestSpec *spec,
+                          json_t *params, GError **error)
+{
+    static const char *const names[] = {"tags",        "notes",       "description", "pool",
+                                        "is_template", "start_order", "start_delay"};
+    g_autoptr(json_t) document =
+        guest ? guest_table_document(agent->guests, guest) : json_object();
+    Document old = document_of(document);
+    const GuestSpec wanted = *spec;
+    GuestSpec marks = {.kind = GUEST_KIND_VM}; /* which may have no disk */
+    for (size_t i = 0; i < G_N_ELEMENTS(names); i++) {
+        const WireMember *field = guest_spec_field(&guest_spec_part_guest, names[i]);
+        (void)guest_field_set(spec, field, &marks, guest_field_get(field, spec));
+        (void)guest_field_set(spec, field, spec, NULL);
+    }
+    gboolean tagged =
+        (old.tags.count || marks.tags.count) && !json_equal(old.tags.items, marks.tags.items);
+    GuestSetParams set = {.tags = marks.tags,
+                          .given.tags = tagged,
+                          .notes = changed_text(old.notes, marks.notes),
+                          .description = changed_text(old.description, marks.description),
+                          .pool = changed_text(old.pool, marks.pool)};
+    json_t *changes =
+        check_marks(guest, &wanted, &marks, error)
+            ? guest_spec_take_json(spec, read_changes(agent, document, set, error))
+            : NULL;
+    if (!changes)
+        return FALSE;
+    g_autoptr(json_t) turn =
+        marks.given.start_order || marks.given.start_delay
+            ? json_pack("{s:I,s:I}", "order", (json_int_t)marks.start_order, "delay",
+                        (json_int_t)marks.start_delay)
+            : json_null();
+    if (!json_equal(turn, old.startup ? old.startup : json_null()))
+        json_object_set(changes, "startup", turn);
+    if (marks.is_template && !old.template)
+        json_object_set_new(changes, "template", json_true());
+    GUEST_SET(spec, onboot, spec->onboot && json_is_null(turn) && !marks.is_template);
+    g_autofree char *before = fingerprint(guest);
+    (void)json_object_update_new(params, added_json(&(Added){changes, before}));
+    return TRUE;
+}
+
+gboolean guest_marks_make_template(const json_t *params)
+{
+    return document_of(added(params).marks).template;
+}
+
+void guest_marks_ended(Agent *agent, const TaskInfo *info)
+{
+    Added task = added(info->params);
+    Guest *guest = guest_table_find(agent->guests, info->object);
+    g_autofree char *now = fingerprint(guest);
+    if (!json_object_size(task.marks) ||
+        (info->state != TASK_DONE && (!guest || g_strcmp0(now, task.before) == 0)))
+        return;
+    if (guest)
+        guest->template |= guest_marks_make_template(info->params);
+    put_marks(agent, info->object, json_deep_copy(task.marks));
 }
 
 /* ---- templates ---- */
 
 static gboolean is_off(const json_t *params)
 {
-    return wire_get_boolean(params, "off", FALSE);
+    return guest_template_params(params).off;
 }
 
 gboolean guest_template_check(TaskStart *start, GError **error)
@@ -88,35 +294,43 @@ static void set_writable(const GPtrArray *paths, gboolean writable)
                         writable ? status.st_mode | S_IWUSR : status.st_mode & ~0222U);
 }
 
-static gboolean stay_off(const GuestDriver *driver, const GuestSettings *settings,
-                         const char *native, const Job *job, GError **error)
+static GPtrArray *find_paths(const GuestCreation *task, GError **error)
 {
-    g_autoptr(json_t) never = json_pack("{s:b}", "enable", FALSE);
-    json_t *result = NULL;
-    gboolean done =
-        driver->act(settings, native, GUEST_ACT_AUTOSTART, never, job, &result, error);
-    json_decref(result);
-    return done;
+    g_autoptr(GPtrArray) paths = g_ptr_array_new_with_free_func(g_free);
+    return task->driver->volumes(&task->settings, task->request->native, add_path, paths, error)
+               ? g_steal_pointer(&paths)
+               : NULL;
+}
+
+static gboolean seal(const GuestCreation *task, GError **error)
+{
+    g_autoptr(GPtrArray) paths = find_paths(task, error);
+    if (paths)
+        set_writable(paths, FALSE);
+    return paths && guest_creation_autostart(task, FALSE, error);
+}
+
+gboolean guest_marks_seal_template(const GuestCreation *task, GError **error)
+{
+    return !guest_marks_make_template(task->request->params) || seal(task, error);
 }
 
 gboolean guest_template_run(const TaskRequest *request, const Job *job, json_t **result,
                             GError **error)
 {
-    GuestSettings settings = {0};
+    g_auto(GuestCreation) task = {0};
     GuestNeedsDoor door = task_needs_door(request);
-    g_autoptr(GPtrArray) lxc_paths = guest_task_settings_read(request->settings, &settings);
-    g_autoptr(GPtrArray) paths = g_ptr_array_new_with_free_func(g_free);
-    const GuestDriver *driver = guest_driver_of_id(request->object);
-    settings.needs = &door;
-    if (!driver->volumes(&settings, request->native, add_path, paths, error))
+    if (!guest_creation_begin(&task, request, job, error))
         return FALSE;
-    if (!is_off(request->params)) {
-        set_writable(paths, FALSE);
-        return stay_off(driver, &settings, request->native, job, error);
-    }
+    if (!is_off(request->params))
+        return seal(&task, error);
+    g_autoptr(GPtrArray) paths = find_paths(&task, error);
+    if (!paths)
+        return FALSE;
+    task.settings.needs = &door;
     const GuestNeedsQuestion question = {
-        .paths = paths, .kind = driver->kind, .native = request->native};
-    if (!guest_needs_allow(&settings, &question, error)) {
+        .paths = paths, .kind = task.driver->kind, .native = request->native};
+    if (!guest_needs_allow(&task.settings, &question, error)) {
         g_prefix_error(error, "%s %s must stay a template: ", request->object, request->name);
         return FALSE;
     }
@@ -129,27 +343,25 @@ gboolean guest_template_run(const TaskRequest *request, const Job *job, json_t *
 /* The driver hears that it does not start by itself. */
 gboolean guest_turn_check(TaskStart *start, GError **error)
 {
-    json_t *order = json_object_get(start->params, "order");
-    json_t *delay = json_object_get(start->params, "delay");
+    GuestAutostartParams params = guest_autostart_params(start->params);
     if (!guest_permits(guest_of_task(start), GUEST_ACT_AUTOSTART, error))
         return FALSE;
-    if (!order && !delay)
+    if (!params.given.order && !params.given.delay)
         return TRUE;
-    if (!wire_get_boolean(start->params, "enable", FALSE))
+    if (!params.enable)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "order",
                                "%s %s has no turn when it does not start with the node",
                                guest_of_task(start)->id, guest_of_task(start)->summary->name);
     json_object_set_new(start->params, "startup",
-                        json_pack("{s:I,s:I}", "order", (json_int_t)json_integer_value(order),
-                                  "delay", (json_int_t)json_integer_value(delay)));
+                        json_pack("{s:I,s:I}", "order", (json_int_t)params.order, "delay",
+                                  (json_int_t)params.delay));
     json_object_set_new(start->params, "enable", json_false());
     return TRUE;
 }
 
 void guest_turn_ended(Agent *agent, const TaskInfo *info)
 {
-    json_t *startup = json_object_get(info->params, "startup");
+    g_autoptr(json_t) startup = json_deep_copy(added(info->params).startup);
     if (info->state == TASK_DONE)
-        put_marks(agent, info->object,
-                  json_pack("{s:O}", "startup", startup ? startup : json_null()));
+        put_marks(agent, info->object, json_pack("{s:O?}", "startup", startup));
 }

@@ -1,6 +1,6 @@
-/* guest/marks - what Gantry itself keeps of a guest beside its native definition: that it is a
- * template, and its turn among those that start with the node. It stands in the guest's own
- * document (documents.h), so all nodes know it:
+/* guest/marks - what Gantry itself keeps of a guest beside its native definition: tags, notes,
+ * its pool, that it is a template, and its place in the start order. It stands in the guest's
+ * own document (documents.h), so all nodes know it:
  *
  *   {"template": true, "startup": {"order": N, "delay": SECONDS}}
  *
@@ -13,8 +13,25 @@
  */
 #pragma once
 
-#include "agent/agent.h"
-#include "agent/task/kind.h"
+#include "agent/guest/creation.h"
+#include "agent/guest/guests.h"
+
+/* A RequestHandler: guest.set. */
+void guest_set_serve(Request *request);
+
+/* What the guest's document says, as fields of a spec's JSON form: a new object. */
+json_t *guest_marks_show(const Agent *agent, const Guest *guest);
+/* The way back, for a kind's check: takes these fields out of the spec, checks them, and leaves
+ * in the task's parameters what is to change. guest is NULL for a new one. */
+gboolean guest_marks_take(const Agent *agent, const Guest *guest, GuestSpec *spec,
+                          json_t *params, GError **error);
+/* Whether the task with these parameters makes the guest a template; and the part of that which
+ * is for its process, if so. */
+gboolean guest_marks_make_template(const json_t *params);
+gboolean guest_marks_seal_template(const GuestCreation *task, GError **error);
+/* For the kind's ended(): writes them if the task is done, or if the guest shows that its
+ * recovery has finished it. */
+void guest_marks_ended(Agent *agent, const TaskInfo *info);
 
 /* The kind guest.template. */
 gboolean guest_template_check(struct TaskStart *start, GError **error);

@@ -6,22 +6,27 @@
 #include "agent/guest/create.h"
 #include "agent/guest/disks.h"
 #include "agent/guest/guests.h"
-#include "agent/guest/pools.h"
+#include "agent/guest/marks.h"
+#include "agent/guest/provide.h"
 #include "agent/rpc/handlers.h"
+#include "agent/storage/catalog.h"
 #include "agent/stream/stream.h"
 #include "agent/task/board.h"
 #include "backend/guest/driver.h"
+#include "backend/guest/fields.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/cluster.h"
+#include "backend/wire/params/guest.h"
 
 #include <string.h>
 
-enum { READ_DEADLINE = 5000, SECONDS_EXEC = 60, TAGS_MAX = 64 };
+enum { READ_DEADLINE = 5000, SECONDS_EXEC = 60 };
 
 static Guest *asked_guest(Request *request, GError **error)
 {
     Guest *guest = guest_table_resolve(request->agent->guests,
-                                       wire_get_string(request->params, "guest", ""), error);
+                                       guest_show_params(request->params).guest, error);
     if (guest && !request->object)
         request->object = g_strdup(guest->id);
     return guest;
@@ -51,7 +56,7 @@ static gboolean check_fields(const json_t *fields, GError **error)
 
 static void serve_list(Request *request)
 {
-    const json_t *fields = json_object_get(request->params, "fields");
+    const json_t *fields = guest_list_params(request->params).fields.items;
     GError *error = NULL;
     if (!check_fields(fields, &error)) {
         request_fail(request, error);
@@ -60,12 +65,12 @@ static void serve_list(Request *request)
     guest_table_publish_figures(request->agent->guests);
     request_answer_list(request, "guests",
                         inventory_list(request->agent->inventory, OBJECT_GUEST, fields,
-                                       wire_get_boolean(request->params, "rows", FALSE)));
+                                       guest_list_params(request->params).rows));
 }
 
 static void serve_cluster_guests(Request *request)
 {
-    const char *node = wire_get_string(request->params, "node", NULL);
+    const char *node = cluster_guests_params(request->params).node;
     request_answer(request,
                    json_pack("{s:o}", "guests", guest_table_all(request->agent->guests, node)));
 }
@@ -77,9 +82,9 @@ typedef struct {
     GuestSettings settings;
     char *uri;
     GStrv paths;
-    char *native;
-    gboolean saved;
-    json_t *params;
+    char *native, *id;
+    gboolean saved, runs, is_admin;
+    json_t *params, *catalog;
 } Reading;
 
 static void reading_free(gpointer data)
@@ -88,9 +93,13 @@ static void reading_free(gpointer data)
     g_free(reading->uri);
     g_strfreev(reading->paths);
     g_free(reading->native);
+    g_free(reading->id);
+    json_decref(reading->catalog);
     json_decref(reading->params);
     g_free(reading);
 }
+
+static gpointer run_spec(gpointer data, GError **error);
 
 static void read_in_worker(Request *request, const Guest *guest, WorkerFunction run,
                            WorkerDone done)
@@ -103,11 +112,17 @@ static void read_in_worker(Request *request, const Guest *guest, WorkerFunction 
     reading->settings = (GuestSettings){reading->uri, (const char *const *)reading->paths};
     reading->driver = guest->driver;
     reading->native = g_strdup(guest->summary->native);
-    reading->saved = wire_get_boolean(request->params, "saved", FALSE);
+    reading->saved = guest_definition_params(request->params).saved;
     reading->params = json_deep_copy(request->params);
-    /* A container or a guest's agent that hangs must not keep the others from being read. */
-    g_autofree char *key = json_object_get(request->params, "command")
+    reading->id = g_strdup(guest->id);
+    reading->runs = guest_state_is_active(guest->summary->state);
+    reading->is_admin = wire_role_permits(request->role, WIRE_ROLE_ADMIN);
+    reading->catalog = run == run_spec ? storage_catalog(request->agent) : NULL;
+    /* A container, a storage or a guest's agent that hangs must not keep the others from being
+     * read. */
+    g_autofree char *key = guest_agent_params(request->params).command
                                ? g_strdup_printf("the agent in %s", guest->id)
+                           : reading->catalog ? g_strdup_printf("the disks of %s", guest->id)
                            : guest->driver->hangs_alone
                                ? g_strdup_printf("LXC on %s", guest->id)
                                : g_strdup("libvirt");
@@ -196,7 +211,7 @@ static void serve_show(Request *request)
         return;
     }
     guest_table_publish_figures(request->agent->guests);
-    if (wire_get_boolean(request->params, "brief", FALSE)) {
+    if (guest_show_params(request->params).brief) {
         on_described(NULL, NULL, request);
         return;
     }
@@ -211,11 +226,6 @@ static void serve_show(Request *request)
 
 /* ---- what it is set to ---- */
 
-static char *digest_of(const Guest *guest)
-{
-    return g_strdup_printf("%016" G_GINT64_MODIFIER "x", guest->summary->definition);
-}
-
 static void hide_password(json_t *fields)
 {
     if (json_is_string(json_object_get(fields, "password")))
@@ -225,14 +235,14 @@ static void hide_password(json_t *fields)
 static gpointer run_fields(gpointer data, GError **error)
 {
     const Reading *reading = data;
-    g_autoptr(json_t) fields =
-        reading->driver->fields(&reading->settings, reading->native, TRUE, error);
-    g_autoptr(json_t) now =
-        fields ? reading->driver->fields(&reading->settings, reading->native, FALSE, error)
-               : NULL;
-    if (!now)
+    g_autoptr(GuestSpec) saved =
+        reading->driver->spec(&reading->settings, reading->native, TRUE, error);
+    g_autoptr(GuestSpec) running =
+        saved ? reading->driver->spec(&reading->settings, reading->native, FALSE, error) : NULL;
+    if (!running)
         return NULL;
-    json_t *pending = guest_configure_pending(fields, now);
+    g_autoptr(json_t) fields = guest_fields_of(saved, FALSE);
+    json_t *pending = guest_fields_diff(running, saved, FALSE);
     hide_password(fields);
     hide_password(pending);
     return json_pack("{s:O,s:o}", "fields", fields, "pending", pending);
@@ -244,7 +254,7 @@ static void on_fields(gpointer result, const GError *error, gpointer user)
     GError *gone = NULL;
     const Guest *guest = error ? NULL : asked_guest(request, &gone);
     if (guest) {
-        g_autofree char *digest = digest_of(guest);
+        g_autofree char *digest = guest_digest(guest);
         json_object_set_new(result, "digest", json_string(digest));
         json_object_set_new(result, "type", json_string(guest_kind_name(guest->summary->kind)));
     } else {
@@ -261,6 +271,76 @@ static void serve_fields(Request *request)
         read_in_worker(request, guest, run_fields, on_fields);
     else
         request_fail(request, error);
+}
+
+/* People keep passwords in a container's other lines. */
+static json_t *show_spec(const GuestDriver *driver, GuestSpec *spec, const json_t *catalog,
+                         gboolean is_admin)
+{
+    g_autofree char *text = is_admin ? NULL : driver->public_definition(spec->definition);
+    g_autoptr(GuestSpec) shown =
+        text && spec->unknown.count ? driver->read_spec(text, NULL) : NULL;
+    if (shown)
+        spec->unknown =
+            wire_strings(guest_spec_take_json(spec, json_deep_copy(shown->unknown.items)));
+    guest_spec_name_volumes(spec, catalog);
+    json_t *json = guest_spec_to_json(spec);
+    hide_password(json);
+    return json;
+}
+
+static gpointer run_spec(gpointer data, GError **error)
+{
+    const Reading *reading = data;
+    const GuestDriver *driver = reading->driver;
+    const GuestOwner guest = {driver, &reading->settings, reading->catalog, reading->id,
+                              reading->native};
+    g_autoptr(json_t) answer = json_object();
+    for (int turn = 0; turn < (reading->runs ? 2 : 1); turn++) {
+        gboolean saved = turn == 0;
+        g_autoptr(GuestSpec) spec = driver->spec(guest.settings, guest.native, saved, error);
+        if (!spec)
+            return NULL;
+        guest_spec_measure(spec, &guest);
+        json_object_set_new(answer, saved ? "spec" : "running",
+                            show_spec(driver, spec, guest.catalog, reading->is_admin));
+    }
+    return g_steal_pointer(&answer);
+}
+
+static void on_spec(gpointer result, const GError *error, gpointer user)
+{
+    Request *request = user;
+    const Guest *guest = error ? NULL : asked_guest(request, NULL);
+    g_autoptr(json_t) fields = guest ? guest_marks_show(request->agent, guest) : NULL;
+    (void)json_object_update(json_object_get(result, "spec"), fields);
+    (void)json_object_update(json_object_get(result, "running"), fields);
+    on_fields(result, error, user);
+}
+
+/* Of another node's guest, what the store has of its definition. */
+static void serve_spec(Request *request)
+{
+    GError *error = NULL;
+    g_autofree char *node = NULL;
+    const Guest *guest = asked_guest(request, &error);
+    const GuestTable *table = request->agent->guests;
+    const char *asked = guest_spec_params(request->params).guest;
+    const GuestDriver *driver = guest ? NULL : guest_table_driver_elsewhere(table, asked);
+    g_autofree char *copy = driver ? guest_table_definition(table, asked, &node) : NULL;
+    g_autoptr(GuestSpec) spec = copy ? driver->read_spec(copy, NULL) : NULL;
+    if (spec) {
+        g_autoptr(json_t) catalog = storage_catalog(request->agent);
+        gboolean is_admin = wire_role_permits(request->role, WIRE_ROLE_ADMIN);
+        g_clear_error(&error);
+        request_answer(request, json_pack("{s:s,s:o,s:o}", "type", guest_kind_name(spec->kind),
+                                          "spec", show_spec(driver, spec, catalog, is_admin),
+                                          "node", wire_string(node)));
+    } else if (guest && guest_answers(guest, &error)) {
+        read_in_worker(request, guest, run_spec, on_spec);
+    } else {
+        request_fail(request, error);
+    }
 }
 
 /* What the driver lists, whatever it knows of each. */
@@ -303,7 +383,7 @@ static void on_definition(gpointer result, const GError *error, gpointer user)
     json_decref(result);
     const Guest *guest = answer ? asked_guest(request, NULL) : NULL;
     if (guest) {
-        g_autofree char *digest = digest_of(guest);
+        g_autofree char *digest = guest_digest(guest);
         json_object_set_new(answer, "digest", json_string(digest));
     }
     request_finish(request, answer, error ? g_error_copy(error) : NULL);
@@ -315,7 +395,7 @@ static void serve_definition(Request *request)
     g_autofree char *node = NULL;
     const Guest *guest = asked_guest(request, &error);
     const GuestTable *table = request->agent->guests;
-    const char *asked = wire_get_string(request->params, "guest", "");
+    const char *asked = guest_show_params(request->params).guest;
     const GuestDriver *driver = guest ? NULL : guest_table_driver_elsewhere(table, asked);
     g_autofree char *copy = driver ? guest_table_definition(table, asked, &node) : NULL;
     if (copy) {
@@ -336,9 +416,9 @@ static gpointer run_agent(gpointer data, GError **error)
 {
     const Reading *reading = data;
     g_autofree char *command =
-        g_strconcat("guest-", wire_get_string(reading->params, "command", ""), NULL);
+        g_strconcat("guest-", guest_agent_params(reading->params).command, NULL);
     g_autoptr(json_t) arguments =
-        json_loads(wire_get_string(reading->params, "arguments", "{}"), 0, NULL);
+        json_loads(WIRE_OR(guest_agent_params(reading->params), arguments, "{}"), 0, NULL);
     if (!json_is_object(arguments))
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "arguments",
                                     "arguments must be a JSON object");
@@ -366,139 +446,38 @@ static void serve_agent(Request *request)
         request_fail(request, error);
 }
 
-/* ---- tags and notes ---- */
-
-static int compare_strings(gconstpointer a, gconstpointer b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
-static gboolean tag_is_good(const char *tag)
-{
-    size_t length = strlen(tag);
-    return length > 0 && length <= 64 &&
-           strspn(tag, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.") ==
-               length;
-}
-
-static json_t *sorted_tags(const json_t *tags, GError **error)
-{
-    g_autoptr(GPtrArray) words = g_ptr_array_new();
-    size_t index;
-    json_t *tag;
-    json_array_foreach(tags, index, tag)
-    {
-        if (!tag_is_good(json_string_value(tag)))
-            return wire_fail_field_null(
-                error, WIRE_ERROR_PARAMS, "tags",
-                "a tag is 1 to 64 letters, digits, '-', '_' or '.', not '%s'",
-                json_string_value(tag));
-        g_ptr_array_add(words, (gpointer)(gintptr)json_string_value(tag));
-    }
-    g_ptr_array_sort(words, compare_strings);
-    json_t *sorted = json_array();
-    for (guint i = 0; i < words->len; i++)
-        if (i == 0 || strcmp(words->pdata[i], words->pdata[i - 1]) != 0)
-            json_array_append_new(sorted, json_string(words->pdata[i]));
-    return sorted;
-}
-
-/* All tags that it shall have, unsorted; NULL: as they are. */
-static json_t *wanted_tags(const json_t *document, const json_t *params)
-{
-    const json_t *tags = json_object_get(params, "tags");
-    const json_t *more = json_object_get(params, "add_tags");
-    const json_t *less = json_object_get(params, "remove_tags");
-    if (!tags && !more && !less)
-        return NULL;
-    const json_t *before = tags ? tags : json_object_get(document, "tags");
-    json_t *wanted = json_array();
-    size_t index, other;
-    json_t *tag;
-    const json_t *gone;
-    json_array_foreach(before, index, tag)
-    {
-        gboolean stays = TRUE;
-        json_array_foreach(less, other, gone)
-        {
-            stays = stays && !json_equal(tag, gone);
-        }
-        if (stays)
-            json_array_append(wanted, tag);
-    }
-    (void)json_array_extend(wanted, (json_t *)(gintptr)more);
-    return wanted;
-}
-
-static void on_saved(const GError *error, gpointer user)
-{
-    request_finish(user, error ? NULL : json_object(), error ? g_error_copy(error) : NULL);
-}
-
-static json_t *edit_words(const json_t *document, gpointer user, GError **error)
-{
-    static const char *const texts[] = {"notes", "description", "pool"};
-    const Request *request = user;
-    const json_t *params = request->params;
-    g_autoptr(json_t) tags = wanted_tags(document, params);
-    g_autoptr(json_t) sorted = tags ? sorted_tags(tags, error) : NULL;
-    if ((tags && !sorted) ||
-        !pools_check(request->agent->store, wire_get_string(params, "pool", ""), error))
-        return NULL;
-    if (json_array_size(sorted) > TAGS_MAX)
-        return wire_fail_field_null(error, WIRE_ERROR_LIMIT, "tags",
-                                    "a guest has at most %d tags", TAGS_MAX);
-    json_t *changes = json_object();
-    if (sorted)
-        json_object_set(changes, "tags", sorted);
-    for (size_t i = 0; i < G_N_ELEMENTS(texts); i++)
-        if (json_object_get(params, texts[i]))
-            json_object_set(changes, texts[i], json_object_get(params, texts[i]));
-    return changes;
-}
-
-static void serve_set(Request *request)
-{
-    GError *error = NULL;
-    const Guest *guest = asked_guest(request, &error);
-    if (guest)
-        guest_table_change_document(request->agent->guests, guest, request->params, edit_words,
-                                    on_saved, request);
-    else
-        request_fail(request, error);
-}
-
 /* ---- consoles and programs ---- */
 
 static void open_stream(Request *request, GuestStreamKind kind)
 {
     GError *error = NULL;
     const Guest *guest = asked_guest(request, &error);
-    const json_t *params = request->params;
+    GuestConsoleParams console = guest_console_params(request->params);
+    GuestExecParams exec = guest_exec_params(request->params);
     GuestAct act = kind == GUEST_STREAM_EXEC ? GUEST_ACT_EXEC : GUEST_ACT_CONSOLE;
     if (!guest || !guest_permits(guest, act, &error)) {
         request_fail(request, error);
         return;
     }
-    const char *stream = stream_new(
-        request->agent->streams,
-        &(StreamAsk){.driver = guest->driver,
-                     .id = guest->id,
-                     .native = guest->summary->native,
-                     .kind = kind,
-                     .take = wire_get_boolean(params, "take", FALSE),
-                     .rows = (int)wire_get_integer(params, "rows", 0),
-                     .columns = (int)wire_get_integer(params, "columns", 0),
-                     .command = json_object_get(params, "command"),
-                     .timeout = (int)wire_get_integer(params, "timeout", SECONDS_EXEC)},
-        request->user, request->uid, &error);
+    const char *stream =
+        stream_new(request->agent->streams,
+                   &(StreamAsk){.driver = guest->driver,
+                                .id = guest->id,
+                                .native = guest->summary->native,
+                                .kind = kind,
+                                .take = console.take,
+                                .rows = (int)console.rows,
+                                .columns = (int)console.columns,
+                                .command = exec.command.items,
+                                .timeout = (int)WIRE_OR(exec, timeout, SECONDS_EXEC)},
+                   request->user, request->uid, &error);
     request_finish(request, stream ? json_pack("{s:s}", "stream", stream) : NULL, error);
 }
 
 static void serve_console(Request *request)
 {
     GError *error = NULL;
-    if (!g_str_equal(wire_get_string(request->params, "what", ""), "shell")) {
+    if (g_strcmp0(guest_console_params(request->params).what, "shell") != 0) {
         open_stream(request, GUEST_STREAM_CONSOLE);
     } else if (request->role == WIRE_ROLE_ADMIN) {
         open_stream(request, GUEST_STREAM_SHELL);
@@ -536,7 +515,7 @@ const HandlerRow handlers_guest[] = {
     {"guest.show", serve_show},
     {"guest.snapshots", serve_snapshots},
     {"guest.definition", serve_definition},
-    {"guest.set", serve_set},
+    {"guest.set", guest_set_serve},
     {"guest.console", serve_console},
     {"guest.display", serve_display},
     {"guest.screenshot", serve_screenshot},
@@ -547,6 +526,7 @@ const HandlerRow handlers_guest[] = {
     {"guest.create", guest_create_serve},
     {"guest.clone", guest_clone_serve},
     {"guest.fields", serve_fields},
+    {"guest.spec", serve_spec},
     {"guest.media", guest_media_serve},
     {"guest.disks", guest_disks_serve},
     {NULL, NULL},

@@ -2,7 +2,6 @@
 #include "agent/guest/subject.h"
 #include "agent/guest/supervisor.h"
 
-#include "agent/guest/bridge.h"
 #include "agent/guest/configure.h"
 #include "agent/guest/create.h"
 #include "agent/guest/delete.h"
@@ -14,8 +13,13 @@
 #include "backend/ha/keeper_client.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
 
 #include <string.h>
+
+/* What checks add to a task's parameters. */
+#define ADDED(X) X(STRING, definition) X(BOOLEAN, managed)
+WIRE_STRUCT(Added, added, ADDED)
 
 typedef struct {
     const GuestDriver *driver;
@@ -47,7 +51,7 @@ const GuestDriver *guest_task_define(const TaskRequest *request, const GuestSett
 {
     GuestKind kind;
     int number;
-    const char *definition = wire_get_string(request->params, "definition", "");
+    const char *definition = WIRE_OR(added(request->params), definition, "");
     if (!guest_id_parse(request->object, &kind, &number))
         return wire_fail_null(error, WIRE_ERROR_INTERNAL, "%s is no guest", request->object);
     const GuestDriver *driver = guest_driver_of(kind);
@@ -147,34 +151,21 @@ static gboolean recover_act(const TaskRequest *request, const json_t *note, cons
 
 /* ---- in the agent ---- */
 
-/* Said where the name was typed, and no failed task is left. */
-static gboolean name_is_free(const TaskStart *start, GError **error)
-{
-    const char *name = wire_get_string(start->params, "name", "");
-    const Guest *other = guest_table_resolve(start->agent->guests, name, NULL);
-    if (!other || other == guest_of_task(start) ||
-        other->driver != guest_of_task(start)->driver)
-        return TRUE;
-    return wire_fail_field(error, WIRE_ERROR_PARAMS, "name", "the name %s is taken by %s", name,
-                           other->id);
-}
-
 /* What the driver would refuse is refused here already, so that no task is made for it; the
  * driver looks again, with the state that the guest then has. */
 static gboolean check_act(TaskStart *start, GError **error)
 {
     const Guest *guest = guest_of_task(start);
-    const char *confirm = wire_get_string(start->params, "confirm", NULL);
+    const char *confirm = guest_delete_params(start->params).confirm;
     GuestAct act;
     if (!guest_act_from_name(strchr(start->kind->method, '.') + 1, &act))
         return wire_fail(error, WIRE_ERROR_INTERNAL, "%s is not an act", start->kind->method);
     /* High availability first: it would start again what is stopped to be deleted. */
-    if (((act == GUEST_ACT_DELETE || act == GUEST_ACT_RENAME) &&
+    if ((act == GUEST_ACT_DELETE &&
          !start->agent->supervisor->lets_go(start->agent, guest, error)) ||
         !guest_permits(guest, act, error) ||
         (act == GUEST_ACT_START &&
-         !guest_runs_nowhere_else(start->agent->guests, guest, error)) ||
-        (act == GUEST_ACT_RENAME && !name_is_free(start, error)))
+         !guest_runs_nowhere_else(start->agent->guests, guest, error)))
         return FALSE;
     if (!confirm || g_str_equal(confirm, guest->summary->name))
         return TRUE;
@@ -189,62 +180,9 @@ static gboolean check_delete(TaskStart *start, GError **error)
                                 : guest_left_check_delete(start, error);
 }
 
-/* Of two who change it at once the second is told. */
-static gboolean is_unchanged(const TaskStart *start, GError **error)
-{
-    const Guest *guest = guest_of_task(start);
-    const char *digest = wire_get_string(start->params, "digest", NULL);
-    g_autofree char *now =
-        g_strdup_printf("%016" G_GINT64_MODIFIER "x", guest->summary->definition);
-    if (!digest || strcmp(digest, now) == 0)
-        return TRUE;
-    return wire_fail_field(error, WIRE_ERROR_CONFLICT, "digest",
-                           "somebody has changed %s %s since you looked at it: look again, "
-                           "nothing of yours was done",
-                           guest->id, guest->summary->name);
-}
-
 static gboolean check_define(TaskStart *start, GError **error)
 {
-    return is_unchanged(start, error) && check_act(start, error);
-}
-
-static gboolean check_device(TaskStart *start, GError **error)
-{
-    return guest_permits(guest_of_task(start), GUEST_ACT_CONFIGURE, error) &&
-           guest_bridge_resolve(start->params, FALSE, error) &&
-           guest_configure_prepare(start->params, error);
-}
-
-static gboolean check_new_nic(TaskStart *start, GError **error)
-{
-    return guest_bridge_resolve(start->params, TRUE, error) && check_device(start, error);
-}
-
-static gboolean check_configure(TaskStart *start, GError **error)
-{
-    const Guest *guest = guest_of_task(start);
-    if (json_object_size(start->params) > (json_object_get(start->params, "digest") ? 2U : 1U))
-        return is_unchanged(start, error) && check_device(start, error);
-    return wire_fail(error, WIRE_ERROR_PARAMS, "%s %s: say what is to change, as --memory=4G",
-                     guest->id, guest->summary->name);
-}
-
-/* The guest keeps its number when a rename changes its native identifier. */
-static void expect_new_name(Agent *agent, const TaskInfo *info)
-{
-    const GuestDriver *driver = guest_driver_of_id(info->object);
-    if (task_info_ended(info) || !driver->native_renamed)
-        return;
-    g_autofree char *native =
-        driver->native_renamed(info->native, wire_get_string(info->params, "name", ""));
-    guest_table_expect(agent->guests, info->object, native);
-}
-
-static void end_rename(Agent *agent, const TaskInfo *info)
-{
-    if (info->state != TASK_DONE && guest_driver_of_id(info->object)->native_renamed)
-        guest_table_expect(agent->guests, info->object, info->native);
+    return guest_check_digest(start, error) && check_act(start, error);
 }
 
 /* One that high availability keeps restarting can be stopped between two starts, too. */
@@ -264,7 +202,7 @@ static gboolean run_stop(const TaskRequest *request, const Job *job, json_t **re
     if (run_act(request, job, result, error))
         return TRUE;
     g_autoptr(GPtrArray) paths = guest_task_settings_read(request->settings, &settings);
-    if (!wire_get_boolean(request->params, "managed", FALSE) ||
+    if (!added(request->params).managed ||
         !guest_driver_of_id(request->object)
              ->mover->look(&settings, request->native, &here, NULL) ||
         here.active)
@@ -290,15 +228,10 @@ static const char *const patient[] = {"guest.shutdown", "guest.reboot", "ha.star
         .method = "guest." name, .lane = TASK_LANE_##its_lane, .check = check_act,             \
         .run = run_act, .recover = recover_act, __VA_ARGS__                                    \
     }
-#define FIELDS(name, its_check, its_run)                                                       \
-    {                                                                                          \
-        .method = "guest." name, .lane = TASK_LANE_POWER, .check = (its_check),                \
-        .run = (its_run), .recover = guest_configure_recover                                   \
-    }
 const TaskKind guest_task_kinds[] = {
     {.method = "guest.create",
      .lane = TASK_LANE_BULK,
-     .locks = guest_name_locks,
+     .locks = guest_spec_locks,
      .run = guest_create_run,
      .recover = guest_create_recover,
      .ended = guest_create_ended},
@@ -316,11 +249,6 @@ const TaskKind guest_task_kinds[] = {
      .recover = guest_take_recover,
      .changed = guest_take_changed,
      .ended = guest_take_ended},
-    FIELDS("configure", check_configure, guest_configure_run),
-    FIELDS("nic_add", check_new_nic, guest_card_add_run),
-    FIELDS("nic_set", check_device, guest_configure_run),
-    FIELDS("nic_remove", check_device, guest_card_remove_run),
-    FIELDS("disk_set", check_device, guest_configure_run),
     {.method = "guest.define", .lane = TASK_LANE_POWER, .check = check_define, .run = run_act},
     {.method = "guest.template",
      .lane = TASK_LANE_POWER,
@@ -345,14 +273,6 @@ const TaskKind guest_task_kinds[] = {
     ACT("nmi", POWER, .power = TRUE),
     ACT("pause", POWER, .power = TRUE, .helps = TRUE),
     ACT("reboot", PATIENT, .power = TRUE),
-    {.method = "guest.rename",
-     .lane = TASK_LANE_POWER,
-     .locks = guest_name_locks,
-     .check = check_act,
-     .run = guest_rename_run,
-     .recover = guest_rename_recover,
-     .changed = expect_new_name,
-     .ended = end_rename},
     ACT("reset", POWER, .power = TRUE),
     ACT("resume", POWER, .power = TRUE, .helps = TRUE),
     ACT("save", BULK, .changed = note_stop),

@@ -24,14 +24,13 @@ static void permit_doas(json_t *data, const char *user)
 }
 
 /* The image's own user ("debian"), unless another is named. */
-static json_t *user_data(const char *name, const json_t *fields)
+static json_t *user_data(const GuestSpec *spec)
 {
-    const char *user = wire_get_string(fields, "user", NULL);
-    const char *password = wire_get_string(fields, "password", NULL);
-    json_t *keys = json_object_get(fields, "sshkeys");
-    json_t *data = json_pack("{s:s,s:b,s:b,s:{s:b}}", "hostname", name, "manage_etc_hosts", 1,
-                             "package_upgrade", wire_get_boolean(fields, "upgrade", FALSE),
-                             "chpasswd", "expire", 0);
+    const char *user = spec->user, *password = spec->password, *shell = spec->shell;
+    g_autoptr(json_t) keys = json_deep_copy(spec->sshkeys.items);
+    json_t *data =
+        json_pack("{s:s,s:b,s:b,s:{s:b}}", "hostname", spec->name, "manage_etc_hosts", 1,
+                  "package_upgrade", spec->upgrade, "chpasswd", "expire", 0);
     if (!user) {
         json_object_set_new(data, "users", json_pack("[s]", "default"));
         if (password)
@@ -40,7 +39,6 @@ static json_t *user_data(const char *name, const json_t *fields)
             json_object_set(data, "ssh_authorized_keys", keys);
         return data;
     }
-    const char *shell = wire_get_string(fields, "shell", NULL);
     if (shell)
         permit_doas(data, user);
     json_t *who = json_pack("{s:o,s:s,s:s,s:b}", "name", wire_string(user), "shell",
@@ -68,9 +66,9 @@ static void renew_identity(json_t *user_data, const char *native)
                                   json_sprintf("gantry-%s", native), "sh", "-c", script));
 }
 
-static void put_words(json_t *object, const char *key, const char *text)
+static void put_list(json_t *object, const char *key, const char *text)
 {
-    g_auto(GStrv) words = g_strsplit(text, " ", -1);
+    g_auto(GStrv) words = g_strsplit(text ? text : "", " ", -1);
     g_autoptr(json_t) list = json_array();
     for (char **word = words; *word; word++)
         json_array_append_new(list, wire_string(*word));
@@ -78,25 +76,22 @@ static void put_words(json_t *object, const char *key, const char *text)
         json_object_set(object, key, list);
 }
 
-/* The first card asks for an address unless it is told one; the others are left alone then.
+/* The first NIC asks for an address unless it is told one; the others are left alone then.
  * The route is spelled out: Debian 12's cloud-init fails on "default", and 13's warns of
  * gateway4. */
-static json_t *card_config(const json_t *fields, int number)
+static json_t *nic_config(const GuestSpec *spec, const GuestNicSpec *nic)
 {
-    const char *mac = wire_get_string(fields, guest_field_of_card(number, "mac"), NULL);
-    GuestIp ips[] = {guest_fields_ip(fields, number, GUEST_IPV4),
-                     guest_fields_ip(fields, number, GUEST_IPV6)};
+    GuestIp ips[] = {guest_nic_ip(nic, GUEST_IPV4), guest_nic_ip(nic, GUEST_IPV6)};
     const GuestIp *v6 = &ips[GUEST_IPV6];
-    gboolean dhcp = ips[GUEST_IPV4].mode == GUEST_IP_DHCP ||
-                    (number == 0 && guest_fields_default_to_dhcp(fields));
-    if (!mac || !(dhcp || ips[GUEST_IPV4].mode || v6->mode))
+    gboolean dhcp = ips[GUEST_IPV4].mode == GUEST_IP_DHCP || guest_nic_defaults_to_dhcp(nic);
+    if (!nic->mac || !(dhcp || ips[GUEST_IPV4].mode || v6->mode))
         return NULL;
-    g_autofree char *lower = g_ascii_strdown(mac, -1);
-    json_t *card = json_pack("{s:{s:s},s:b}", "match", "macaddress", lower, "dhcp4", dhcp);
+    g_autofree char *lower = g_ascii_strdown(nic->mac, -1);
+    json_t *config = json_pack("{s:{s:s},s:b}", "match", "macaddress", lower, "dhcp4", dhcp);
     if (v6->mode == GUEST_IP_DHCP)
-        json_object_set_new(card, "dhcp6", json_true());
+        json_object_set_new(config, "dhcp6", json_true());
     if (v6->mode)
-        json_object_set_new(card, "accept-ra", json_boolean(!v6->address || !v6->gateway));
+        json_object_set_new(config, "accept-ra", json_boolean(!v6->address || !v6->gateway));
     g_autoptr(json_t) addresses = json_array(), routes = json_array();
     for (const GuestIp *ip = ips; ip <= v6; ip++) {
         if (ip->address)
@@ -108,36 +103,37 @@ static json_t *card_config(const json_t *fields, int number)
                                             "on-link", ip->on_link ? json_true() : NULL));
     }
     if (json_array_size(addresses) > 0)
-        json_object_set(card, "addresses", addresses);
+        json_object_set(config, "addresses", addresses);
     if (json_array_size(routes) > 0)
-        json_object_set(card, "routes", routes);
+        json_object_set(config, "routes", routes);
     g_autoptr(json_t) names = json_object();
-    put_words(names, "addresses", wire_get_string(fields, "nameserver", ""));
-    put_words(names, "search", wire_get_string(fields, "searchdomain", ""));
+    put_list(names, "addresses", spec->nameserver);
+    put_list(names, "search", spec->searchdomain);
     if (json_object_size(names) > 0)
-        json_object_set(card, "nameservers", names);
-    return card;
+        json_object_set(config, "nameservers", names);
+    return config;
 }
 
-json_t *cloud_init_files(const char *name, const char *native, const json_t *fields)
+json_t *cloud_init_files(const GuestSpec *spec, const char *native)
 {
     json_t *files = json_object();
-    g_autoptr(json_t) user = user_data(name, fields), cards = json_object();
+    g_autoptr(json_t) user = user_data(spec), nics = json_object();
     renew_identity(user, native);
     put(files, "user-data", "#cloud-config\n", user);
-    for (int number = 0; number < GUEST_CARDS_MAX; number++) {
-        g_autofree char *key = g_strdup_printf("net%d", number);
-        json_t *card = card_config(fields, number);
-        if (card)
-            json_object_set_new(cards, key, card);
+    for (int index = 0; index < GUEST_NICS_MAX; index++) {
+        const GuestNicSpec *nic = guest_spec_nic(spec, index);
+        g_autofree char *key = g_strdup_printf("net%d", index);
+        json_t *config = nic ? nic_config(spec, nic) : NULL;
+        if (config)
+            json_object_set_new(nics, key, config);
     }
-    g_autoptr(json_t) network = json_pack("{s:i,s:O}", "version", 2, "ethernets", cards);
-    if (json_object_size(cards) > 0)
+    g_autoptr(json_t) network = json_pack("{s:i,s:O}", "version", 2, "ethernets", nics);
+    if (json_object_size(nics) > 0)
         put(files, "network-config", "", network);
     g_autofree char *all = json_dumps(files, JSON_SORT_KEYS);
     g_autofree char *instance = g_compute_checksum_for_string(G_CHECKSUM_SHA1, all, -1);
     g_autoptr(json_t) meta =
-        json_pack("{s:s,s:s}", "instance-id", instance, "local-hostname", name);
+        json_pack("{s:s,s:s}", "instance-id", instance, "local-hostname", spec->name);
     put(files, "meta-data", "", meta);
     return files;
 }

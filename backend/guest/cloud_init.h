@@ -4,18 +4,17 @@
  * The files are JSON, which is YAML too, so no text of anybody's can break out of its place.
  * Format: https://cloudinit.readthedocs.io/en/latest/reference/datasources/nocloud.html
  *
- * Pure: fields in, texts out.
+ * Pure: a spec in, texts out.
  */
 #pragma once
 
-#include <glib.h>
-#include <jansson.h>
+#include "backend/guest/spec.h"
 
 #define CLOUD_INIT_VOLUME "cidata"
 
-/* The files by name, a new object of strings. fields: see fields.h; the password is a hash. The
+/* The files by name, a new object of strings. The password is a hash. The
  * guest's name becomes its host name.
  *
  * cloud-init sets a system up once for each instance. So the instance is a digest of all that
  * the files say: it changes with the settings, and is another one for each guest. */
-json_t *cloud_init_files(const char *name, const char *native, const json_t *fields);
+json_t *cloud_init_files(const GuestSpec *spec, const char *native);

@@ -7,9 +7,9 @@
  *             second, and reports through GuestEvents, always in the main
  *             context given to it. It survives the library's daemon being
  *             stopped, hung or restarted, and says so through health().
- *   read      describe() and definition() block; the agent calls them in a
+ *   read      describe(), spec() and definition() block; the agent calls them in a
  *             worker thread with a deadline, any number at once.
- *   act       act(), recover(), create(), clone() and stream() block; the agent calls them
+ *   act       act(), recover(), create(), change() and their kin block; the agent calls them
  *             in a child process of their own, so they may make connections, change
  *             namespaces and be killed at any moment.
  *
@@ -126,27 +126,18 @@ typedef struct {
     int control;                /* descriptor: lines "resize ROWS COLUMNS", or -1 */
 } GuestStreamRequest;
 
-/* A volume of a guest that is to be made, and what it is to it. */
+/* A volume of a guest, and what it is to it. */
 typedef struct {
     enum {
-        GUEST_VOLUME_DISK,     /* a VM's */
-        GUEST_VOLUME_CD,       /* of somebody else's: a VM only reads it */
-        GUEST_VOLUME_SEED,     /* what cloud-init reads in a VM */
-        GUEST_VOLUME_ROOT,     /* a container's root file system, an empty directory */
-        GUEST_VOLUME_TEMPLATE, /* the archive that it is filled from */
+        GUEST_VOLUME_DISK, /* a VM's */
+        GUEST_VOLUME_CD,   /* of somebody else's: a VM only reads it */
+        GUEST_VOLUME_SEED, /* what cloud-init reads in a VM */
+        GUEST_VOLUME_ROOT, /* a container's root file system or mount point */
     } role;
     const StorageAddress *address;
 } GuestVolume;
 
 typedef void (*GuestVolumeFound)(const GuestVolume *volume, gpointer user);
-
-typedef struct {
-    const char *native, *name;  /* which nobody has; of a container LXCPATH/NAME */
-    const json_t *fields;       /* parameters of guest.create, checked and with their defaults;
-                                   the password is a hash */
-    const GuestVolume *volumes; /* a VM is started from the first that can be */
-    size_t volume_count;
-} GuestWish;
 
 typedef struct {
     const char *name; /* "kvm", "lxc" */
@@ -178,10 +169,6 @@ typedef struct {
 
     /* Everything about a guest, for people: a new object. */
     json_t *(*describe)(const GuestSettings *settings, const char *native, GError **error);
-    /* What it is set to, by the names of guest.configure's parameters: a new object. saved: as
-     * from the next start on; else as it runs now. */
-    json_t *(*fields)(const GuestSettings *settings, const char *native, gboolean saved,
-                      GError **error);
     /* Its spec, with name and onboot. saved: as from the next start on; else as it runs now. */
     GuestSpec *(*spec)(const GuestSettings *settings, const char *native, gboolean saved,
                        GError **error);
@@ -226,21 +213,33 @@ typedef struct {
     /* Who root inside of a guest is on this node: its files belong to that user. NULL: no files
      * of a guest are seen here. */
     gboolean (*root_user)(const Job *job, uid_t *user, GError **error);
-    /* Makes a guest that does not run. It is there as a whole or not at all: its definition is
-     * the last thing that is written. */
-    gboolean (*create)(const GuestSettings *settings, const GuestWish *wish, const Job *job,
-                       GError **error);
+    /* Makes a guest that does not run, from a spec as for spec_definition(). It is there as a
+     * whole or not at all: its definition is the last thing that is written. Whether it starts
+     * with the node is for GUEST_ACT_AUTOSTART, here and in change(). */
+    gboolean (*create)(const GuestSettings *settings, const char *native, GuestSpec *spec,
+                       const Job *job, GError **error);
+    /* Writes what differs between two specs into the definition, in one step; new disks get
+     * their names. old is from spec(): WIRE_ERROR_CONFLICT when the definition has changed
+     * since. A container also gets its mounts and the files inside. After a failure the guest
+     * is as it was; after a kill that left the old definition, calling it again finishes the
+     * change. */
+    gboolean (*change)(const GuestSettings *settings, const char *native, const GuestSpec *old,
+                       GuestSpec *spec, const Job *job, GError **error);
+    /* Gives a running guest all that it takes now of what differs. The error is that of the
+     * first disk or NIC which it did not take or release. Can be done again. */
+    gboolean (*hotplug)(const GuestSettings *settings, const char *native, const GuestSpec *old,
+                        const GuestSpec *spec, const Job *job, GError **error);
     /* The first step of a recovery that goes by the guest's definition: afterwards a definition
      * that the killed task was writing is there as a whole, or nothing is left of it. */
     gboolean (*settle)(const GuestSettings *settings, const char *native, GError **error);
     /* Calls found() for each volume that a copy of the guest needs a copy of. */
     gboolean (*volumes)(const GuestSettings *settings, const char *native,
                         GuestVolumeFound found, gpointer user, GError **error);
-    /* Makes a guest that does not run, as another one is: with a name, an identity and
-     * addresses of its own, and the wish's volumes in place of those that volumes() told, in
-     * that order. The wish's fields are only those that differ. */
-    gboolean (*clone)(const GuestSettings *settings, const char *source, const GuestWish *wish,
-                      const Job *job, GError **error);
+    /* Makes a guest that does not run, from the definition of another one. spec is that one's,
+     * with a name, MAC addresses and volumes of its own. */
+    gboolean (*clone)(const GuestSettings *settings, const char *source, const char *native,
+                      GuestSpec *spec, const Job *job, GError **error);
+
     /* Joins a console, shell or program to request->data until either side ends.
      * *exit_status is the program's, or -1. */
     gboolean (*stream)(const GuestSettings *settings, const char *native,

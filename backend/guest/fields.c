@@ -12,26 +12,10 @@ const char *guest_field_base(const char *name)
     return dot ? dot + 1 : name;
 }
 
-char *guest_field_device(const char *name)
+const char *guest_field_of_nic(gint64 index, const char *base)
 {
-    const char *dot = strrchr(name, '.');
-    return dot ? g_strndup(name, (gsize)(dot - name)) : NULL;
-}
-
-int guest_field_card(const char *name)
-{
-    g_autofree char *device = guest_field_device(name);
-    guint64 card = 0;
-    return !device || (g_str_has_prefix(device, "net") &&
-                       g_ascii_string_to_unsigned(device + strlen("net"), 10, 0,
-                                                  GUEST_CARDS_MAX - 1, &card, NULL))
-               ? (int)card
-               : -1;
-}
-
-const char *guest_field_of_card(int card, const char *base)
-{
-    g_autofree char *name = card ? g_strdup_printf("net%d.%s", card, base) : g_strdup(base);
+    g_autofree char *name =
+        index ? g_strdup_printf("net%d.%s", (int)index, base) : g_strdup(base);
     return g_intern_string(name);
 }
 
@@ -58,25 +42,6 @@ gboolean guest_fields_tell_inside(const json_t *fields)
             return TRUE;
     }
     return FALSE;
-}
-
-gboolean guest_fields_remove_card(const json_t *changes, int card)
-{
-    const json_t *bridge = json_object_get(changes, guest_field_of_card(card, "bridge"));
-    return json_is_null(bridge) || g_strcmp0(json_string_value(bridge), "none") == 0;
-}
-
-void guest_fields_merge(json_t *fields, const json_t *changes)
-{
-    const char *name;
-    json_t *value;
-    json_object_foreach((json_t *)(gintptr)changes, name, value)
-    {
-        if (json_is_null(value))
-            (void)json_object_del(fields, name);
-        else
-            json_object_set(fields, name, value);
-    }
 }
 
 /* ---- addresses ---- */
@@ -107,34 +72,33 @@ static gboolean is_in_subnet(const Address *host, const Address *subnet)
     return TRUE;
 }
 
-GuestIp guest_fields_ip(const json_t *fields, int card, GuestIpFamily family)
+GuestIp guest_nic_ip(const GuestNicSpec *nic, GuestIpFamily family)
 {
     static const Address link_local = {{0xfe, 0x80}, 10};
     gboolean v6 = family == GUEST_IPV6;
-    const char *address =
-        wire_get_string(fields, guest_field_of_card(card, v6 ? "address6" : "address"), "");
-    const char *gateway =
-        wire_get_string(fields, guest_field_of_card(card, v6 ? "gateway6" : "gateway"), "");
+    const char *address = !nic ? NULL : v6 ? nic->address6 : nic->address;
+    const char *gateway = !nic ? NULL : v6 ? nic->gateway6 : nic->gateway;
     Address subnet = {0}, router = {0};
-    GuestIp ip = {.gateway = parse_host(gateway, family, &router) ? gateway : NULL};
-    if (parse_cidr(address, family, &subnet)) {
+    GuestIp ip = {.gateway = gateway && parse_host(gateway, family, &router) ? gateway : NULL};
+    if (address && parse_cidr(address, family, &subnet)) {
         ip.mode = GUEST_IP_STATIC;
         ip.address = address;
         ip.on_link = ip.gateway && !is_in_subnet(&router, &subnet) &&
                      !(v6 && is_in_subnet(&router, &link_local));
-    } else if (strcmp(address, "dhcp") == 0) {
+    } else if (g_strcmp0(address, "dhcp") == 0) {
         ip.mode = GUEST_IP_DHCP;
-    } else if (v6 && strcmp(address, "auto") == 0) {
+    } else if (v6 && g_strcmp0(address, "auto") == 0) {
         ip.mode = GUEST_IP_AUTO;
     }
     return ip;
 }
 
-gboolean guest_fields_default_to_dhcp(const json_t *fields)
+gboolean guest_nic_defaults_to_dhcp(const GuestNicSpec *nic)
 {
-    return !json_object_get(fields, "address") &&
-           !guest_fields_ip(fields, 0, GUEST_IPV6).address;
+    return nic->index == 0 && !nic->address && !guest_nic_ip(nic, GUEST_IPV6).address;
 }
+
+/* ---- the forms of values ---- */
 
 static gboolean is_host(const char *text)
 {
@@ -166,41 +130,56 @@ static gboolean are_servers(const char *text)
     return TRUE;
 }
 
-/* The lowest bit of the first byte would make it the address of a group. */
-static gboolean is_mac(const char *text)
+/* A wrong key shows only when the guest lets nobody in. The message does not repeat the line,
+ * which may be part of a private key. For the format see sshd(8), AUTHORIZED_KEYS FILE FORMAT.
+ */
+static gboolean check_keys(WireStrings keys, GError **error)
 {
-    return g_regex_match_simple("^[0-9a-f][02468ace](:[0-9a-f]{2}){5}$", text, G_REGEX_CASELESS,
-                                0);
+    static const char line[] =
+        "^\\s*(#|$)|(^|\\s)(ssh|ecdsa|sk|rsa|webauthn)-[\\w@.-]+\\s+AAAA";
+    for (gsize i = 0; i < keys.count; i++)
+        if (!g_regex_match_simple(line, wire_strings_at(keys, i), 0, 0))
+            return wire_fail_field(
+                error, WIRE_ERROR_PARAMS, "sshkeys",
+                "SSH key %zu is no public key: give a line such as 'ssh-ed25519 "
+                "AAAA...', or the path of a .pub file that begins with /, ./ or ~/",
+                i + 1);
+    return TRUE;
 }
 
-gboolean guest_fields_check_addresses(const json_t *fields, GError **error)
+gboolean guest_fields_check(const json_t *fields, GError **error)
 {
     static const struct {
-        const char *base, *example;
+        const char *name, *example;
         gboolean (*fits)(const char *text);
-    } forms[] = {{"address", "192.0.2.5/24, or dhcp", is_address},
-                 {"gateway", "192.0.2.1", is_host},
-                 {"address6", "2001:db8::5/64, auto or dhcp", is_address6},
-                 {"gateway6", "2001:db8::1", is_host6},
-                 {"nameserver", "192.0.2.1", are_servers},
-                 {"mac", "52:54:00:12:34:56", is_mac}};
-    const char *name;
-    json_t *value;
-    json_object_foreach((json_t *)(gintptr)fields, name, value)
-    {
-        const char *text = json_string_value(value), *base = guest_field_base(name);
-        for (size_t i = 0; text && i < G_N_ELEMENTS(forms); i++) {
-            if (strcmp(forms[i].base, base) != 0 || forms[i].fits(text))
-                continue;
-            return wire_fail_field(error, WIRE_ERROR_PARAMS, base,
-                                   "%s must be as %s, not '%s'%s", base, forms[i].example, text,
-                                   guest_field_is_address(base) && !strchr(base, '6') &&
-                                           strchr(text, ':')
-                                       ? "; for IPv6 use address6 and gateway6"
-                                       : "");
-        }
+        const char *pattern; /* where there is no function */
+    } forms[] = {
+        {"address", "192.0.2.5/24, or dhcp", is_address},
+        {"gateway", "192.0.2.1", is_host},
+        {"address6", "2001:db8::5/64, auto or dhcp", is_address6},
+        {"gateway6", "2001:db8::1", is_host6},
+        {"nameserver", "192.0.2.1", are_servers},
+        {"uuid", "0c5e8f2a-6a35-4d0c-9d55-0123456789ab", g_uuid_string_is_valid},
+        /* The lowest bit of the first byte would make it the address of a group. */
+        {"mac", "52:54:00:12:34:56", .pattern = "^[0-9a-f][02468ace](:[0-9a-f]{2}){5}$"},
+        {"ifname", "eth1", .pattern = "^[a-z][a-z0-9_-]*$"},
+        {"label", "data or scsi1",
+         .pattern = "^(?!(cloudinit|net[0-9]+|[hsv]d[a-z]{1,2}|/.*)$)"},
+    };
+    for (size_t i = 0; i < G_N_ELEMENTS(forms); i++) {
+        const char *name = forms[i].name, *text = wire_get_string(fields, name, NULL);
+        if (!text ||
+            (forms[i].fits ? forms[i].fits(text)
+                           : g_regex_match_simple(forms[i].pattern, text, G_REGEX_CASELESS, 0)))
+            continue;
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, name, "%s must be as %s, not '%s'%s",
+                               name, forms[i].example, text,
+                               guest_field_is_address(name) && !strchr(name, '6') &&
+                                       strchr(text, ':')
+                                   ? "; for IPv6 use address6 and gateway6"
+                                   : "");
     }
-    return TRUE;
+    return check_keys(wire_strings(json_object_get(fields, "sshkeys")), error);
 }
 
 char *guest_mac_new(void)
@@ -208,11 +187,6 @@ char *guest_mac_new(void)
     guint32 random = g_random_int();
     return g_strdup_printf("52:54:00:%02x:%02x:%02x", random & 0xff, random >> 8 & 0xff,
                            random >> 16 & 0xff);
-}
-
-gboolean guest_fields_check(const json_t *fields, GError **error)
-{
-    return guest_fields_check_addresses(fields, error);
 }
 
 /* ---- from a spec ---- */
@@ -251,8 +225,8 @@ json_t *guest_fields_of(const GuestSpec *spec, gboolean all)
     if (!guest_spec_nic(spec, 0))
         json_object_set_new(fields, "bridge", json_string("none"));
     for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
-        add_part(fields, spec, &guest_spec_part_nic, nic,
-                 guest_field_of_card((int)nic->index, ""), all ? NULL : "guest.nic_set");
+        add_part(fields, spec, &guest_spec_part_nic, nic, guest_field_of_nic(nic->index, ""),
+                 all ? NULL : "guest.nic_set");
     gboolean first = !all;
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
         if (!disk->name || !(all || is_written(disk)))
@@ -267,12 +241,30 @@ json_t *guest_fields_of(const GuestSpec *spec, gboolean all)
     return fields;
 }
 
+json_t *guest_fields_diff(const GuestSpec *old, const GuestSpec *spec, gboolean all)
+{
+    g_autoptr(json_t) before = guest_fields_of(old, all), after = guest_fields_of(spec, all);
+    g_autoptr(json_t) both = json_copy(after);
+    json_t *diff = json_object(), *unused;
+    const char *name;
+    (void)json_object_update(both, before);
+    json_object_foreach(both, name, unused)
+    {
+        json_t *value = json_object_get(before, name), *other = json_object_get(after, name);
+        json_t *only = value && other ? NULL : value ? value : other;
+        if (!json_equal(value, other) && !(all && json_is_false(only)))
+            json_object_set(diff, name, value ? value : json_null());
+    }
+    return diff;
+}
+
 /* ---- into a spec ---- */
 
 static gboolean set_field(GuestSpec *spec, const char *name, json_t *value, GError **error)
 {
     const char *base = guest_field_base(name);
-    g_autofree char *device = guest_field_device(name);
+    g_autofree char *device = base == name ? NULL : g_strndup(name, (gsize)(base - name - 1));
+    int index = device ? guest_nic_index(device) : 0;
     const GuestSpecPart *part = &guest_spec_part_disk;
     void *object = guest_spec_disk(spec, device);
     if (strcmp(name, "cpulimit") == 0) {
@@ -282,9 +274,9 @@ static gboolean set_field(GuestSpec *spec, const char *name, json_t *value, GErr
     if (!device && guest_spec_field(&guest_spec_part_guest, base)) {
         part = &guest_spec_part_guest;
         object = spec;
-    } else if (guest_field_card(name) >= 0 && guest_spec_field(&guest_spec_part_nic, base)) {
+    } else if (index >= 0 && guest_spec_field(&guest_spec_part_nic, base)) {
         part = &guest_spec_part_nic;
-        object = guest_spec_nic(spec, guest_field_card(name));
+        object = guest_spec_nic(spec, index);
     }
     const WireMember *field = guest_spec_field(part, base);
     if (!field || !guest_field_applies(part, field, spec->kind))
@@ -308,6 +300,12 @@ void guest_fields_overlay(GuestSpec *spec, const json_t *fields)
     json_t *value;
     json_object_foreach((json_t *)(gintptr)fields, name, value)(void)
         set_field(spec, name, value, NULL);
+}
+
+static gboolean removes_nic(const json_t *changes, int index)
+{
+    const json_t *bridge = json_object_get(changes, guest_field_of_nic(index, "bridge"));
+    return json_is_null(bridge) || g_strcmp0(json_string_value(bridge), "none") == 0;
 }
 
 static void remove_nic(GuestSpec *spec, int index)
@@ -340,9 +338,9 @@ gboolean guest_fields_apply(GuestSpec *spec, const json_t *changes, GError **err
     const char *name;
     json_t *value;
     for (int index = 0; index < GUEST_NICS_MAX; index++)
-        if (json_object_get(changes, guest_field_of_card(index, "bridge")) &&
+        if (json_object_get(changes, guest_field_of_nic(index, "bridge")) &&
             !guest_spec_nic(spec, index) &&
-            (index == 0 || (!guest_fields_remove_card(changes, index) &&
+            (index == 0 || (!removes_nic(changes, index) &&
                             (spec->kind == GUEST_KIND_CT || guest_spec_nic(spec, index - 1)))))
             (void)guest_spec_add_nic(spec, index);
     json_object_foreach((json_t *)(gintptr)changes, name, value)
@@ -351,7 +349,7 @@ gboolean guest_fields_apply(GuestSpec *spec, const json_t *changes, GError **err
             return FALSE;
     }
     for (int index = GUEST_NICS_MAX - 1; index >= 0; index--)
-        if (guest_fields_remove_card(changes, index))
+        if (removes_nic(changes, index))
             remove_nic(spec, index);
     follow(spec, &before, changes);
     return TRUE;

@@ -1,9 +1,9 @@
-/* guest/fields - what all drivers agree on about the fields of a guest.
+/* guest/fields - a spec's fields by their flat names, and what addresses mean. Pure.
  *
- * Fields are a JSON object. Their names are those of the parameters of guest.create and
- * guest.configure (backend/wire/methods/guest_fields.inc). A field of one device has the
- * device's name in front: "net1.bridge", "sdb.cache". The first network card needs no name:
- * "bridge". In a change, null takes a field away.
+ * The flat form is a JSON object: what guest.fields shows and guest.configure takes, and how a
+ * definition keeps the fields that it has no place for. A field of one device has the device's
+ * name in front: "net1.bridge", "sdb.cache". The first NIC needs no name: "bridge". In a
+ * change, null unsets a field.
  *
  * Most fields are hardware. The others are for the system inside: its addresses, and who may
  * log in. A VM reads those from cloud-init's seed, and a container has them in its own files.
@@ -12,49 +12,20 @@
 
 #include "backend/guest/spec.h"
 
-#define GUEST_CARDS_MAX 32
-
 /* "bridge" of "net1.bridge". Borrowed from the name. */
 const char *guest_field_base(const char *name);
-/* "net1" of "net1.bridge", or NULL. The caller frees it. */
-char *guest_field_device(const char *name);
-/* 1 of "net1.bridge", 0 of "bridge", -1 of a device that is no network card. */
-int guest_field_card(const char *name);
-/* The way back. The name is interned. */
-const char *guest_field_of_card(int card, const char *base);
+/* "net1.bridge"; just "bridge" of the first. The name is interned. */
+const char *guest_field_of_nic(gint64 index, const char *base);
 gboolean guest_field_is_inside(const char *name);
-/* An address or a gateway of a network card, of either family. */
+/* An address or a gateway of a NIC, of either family. */
 gboolean guest_field_is_address(const char *name);
-
 /* Whether any of them is for the system inside. */
 gboolean guest_fields_tell_inside(const json_t *fields);
-/* Whether the change takes that card out, which it says by the bridge "none". */
-gboolean guest_fields_remove_card(const json_t *changes, int card);
-/* Puts a change into fields. */
-void guest_fields_merge(json_t *fields, const json_t *changes);
-/* WIRE_ERROR_PARAMS names the field whose address makes no sense. */
-gboolean guest_fields_check_addresses(const json_t *fields, GError **error);
-
-typedef enum { GUEST_IPV4, GUEST_IPV6, GUEST_IP_FAMILIES } GuestIpFamily;
-
-/* How a network card gets its address of one family. The texts are borrowed from the fields. */
-typedef struct {
-    enum { GUEST_IP_NONE, GUEST_IP_STATIC, GUEST_IP_DHCP, GUEST_IP_AUTO /* SLAAC */ } mode;
-    const char *address; /* with its prefix length; NULL unless static */
-    const char *gateway; /* may be NULL */
-    gboolean on_link;    /* the gateway is outside the subnet, and needs a route of its own */
-} GuestIp;
-
-/* A value that is no address counts as not given. fields may be NULL. */
-GuestIp guest_fields_ip(const json_t *fields, int card, GuestIpFamily family);
-/* Whether the first card uses DHCP by default: it has no IPv4 setting and no static IPv6. */
-gboolean guest_fields_default_to_dhcp(const json_t *fields);
-
-/* A random address with QEMU's prefix. The caller frees it. */
-char *guest_mac_new(void);
 
 /* The fields that guest.fields shows: a new object. With all, every field of the spec. */
 json_t *guest_fields_of(const GuestSpec *spec, gboolean all);
+/* Those of them in which two specs differ, with old's values or null: a new object. */
+json_t *guest_fields_diff(const GuestSpec *old, const GuestSpec *spec, gboolean all);
 /* Changes the spec as guest.configure's parameters say. A bridge makes a NIC, and the bridge
  * "none" removes it; a VM's later NICs move up. A disk's field without a disk is for all that
  * the guest writes to. WIRE_ERROR_PARAMS for a field or a device that the guest does not have.
@@ -72,3 +43,21 @@ void guest_fields_unpack(GuestSpec *spec, const char *text, GuestFieldFilter is_
 /* The new text, with the keys of the old one that this version does not know; NULL: it would
  * say nothing. The caller frees it. */
 char *guest_fields_pack(const GuestSpec *spec, const char *text, GuestFieldFilter is_kept);
+
+typedef enum { GUEST_IPV4, GUEST_IPV6, GUEST_IP_FAMILIES } GuestIpFamily;
+
+/* How a NIC gets its address of one family. The texts are borrowed from the NIC. */
+typedef struct {
+    enum { GUEST_IP_NONE, GUEST_IP_STATIC, GUEST_IP_DHCP, GUEST_IP_AUTO /* SLAAC */ } mode;
+    const char *address; /* with its prefix length; NULL unless static */
+    const char *gateway; /* may be NULL */
+    gboolean on_link;    /* the gateway is outside the subnet, and needs a route of its own */
+} GuestIp;
+
+/* A value that is no address counts as not given. nic may be NULL. */
+GuestIp guest_nic_ip(const GuestNicSpec *nic, GuestIpFamily family);
+/* Whether it uses DHCP by default: it is net0, with no IPv4 setting and no static IPv6. */
+gboolean guest_nic_defaults_to_dhcp(const GuestNicSpec *nic);
+
+/* A random address with QEMU's prefix. The caller frees it. */
+char *guest_mac_new(void);

@@ -160,7 +160,13 @@ static gboolean check_fields(const GuestSpec *spec, const GuestSpecPart *part, c
                           spec->kind == GUEST_KIND_VM ? "a VM has no such field"
                                                       : "a container has no such field",
                           error);
-        if (!wire_method_check(&rows, one, &failure) || !guest_fields_check(one, &failure))
+        g_autofree char *expected = wire_parameter_describe(&part->rows[field - part->fields]);
+        g_autofree char *why = g_strconcat(
+            "it must be ", expected,
+            field->type == WIRE_MEMBER_STRING ? ", without control characters" : "", NULL);
+        if (!wire_method_check(&rows, one, NULL))
+            return refuse(item, field->name, why, error);
+        if (!guest_fields_check(one, &failure))
             return refuse(item, field->name, failure->message, error);
     }
     return TRUE;
@@ -267,12 +273,12 @@ static gboolean check_boot(const GuestSpec *spec, GError **error)
 static gboolean check_root(const GuestSpec *spec, const GuestSpec *old, GError **error)
 {
     const GuestDiskSpec *root = guest_spec_disk(spec, "/");
-    if (!old)
-        return root || refuse(NULL, "disks", "a container needs a disk with the path /", error);
-    if ((root ? guest_spec_disk_before(old, root) != NULL : !guest_spec_disk(old, "/")))
+    if (root ? guest_spec_disk_before(old, root) && !root->readonly && !root->label
+             : !guest_spec_disk(old, "/"))
         return TRUE;
-    return wire_fail_field(error, WIRE_ERROR_PARAMS, "disk",
-                           "container '%s' can't part with /, its root file system", old->name);
+    return wire_fail_field(
+        error, WIRE_ERROR_PARAMS, "disk",
+        "container '%s' can't part with /, its root file system, or change it", old->name);
 }
 
 static gboolean check_devices(const GuestSpec *spec, const GuestSpec *old, GError **error)
@@ -301,6 +307,8 @@ gboolean guest_spec_check(const GuestSpec *spec, const GuestSpec *old, GError **
     for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
         if (!check_nic(spec, old, nic, error))
             return FALSE;
+    if (spec->kind == GUEST_KIND_CT && old && !check_root(spec, old, error))
+        return FALSE;
     int place = 0;
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
         g_autofree char *unnamed = g_strdup_printf("disks[%d]", place++);
@@ -308,5 +316,6 @@ gboolean guest_spec_check(const GuestSpec *spec, const GuestSpec *old, GError **
         if (!check_disk(spec, old, disk, item, error))
             return FALSE;
     }
-    return spec->kind != GUEST_KIND_CT || check_root(spec, old, error);
+    return spec->kind != GUEST_KIND_CT || old || guest_spec_disk(spec, "/") ||
+           refuse(NULL, "disks", "a container needs a disk with the path /", error);
 }

@@ -3,9 +3,11 @@
  *
  * libvirt's public calls compare with the machine that they run on. The function behind them is
  * exported too, and takes any host. */
+#include "backend/guest/fields.h"
 #include "backend/guest/kvm/cpu.h"
-#include "backend/guest/kvm/fields.h"
 #include "backend/guest/kvm/kvm.h"
+#include "backend/guest/kvm/spec.h"
+#include "backend/guest/spec_check.h"
 #include "backend/wire/message.h"
 
 #include <dlfcn.h>
@@ -57,13 +59,21 @@ static gboolean runs_on(size_t host, xmlNode *domain)
     return result != VIR_CPU_COMPARE_INCOMPATIBLE;
 }
 
+static void change(KvmXml *xml, const json_t *fields)
+{
+    g_autoptr(GuestSpec) old = kvm_spec_read(xml), spec = guest_spec_copy(old);
+    g_assert_true(guest_fields_apply(spec, fields, NULL));
+    guest_spec_complete(spec, old);
+    kvm_spec_write(xml, old, spec);
+}
+
 static KvmXml *domain_with(const char *field, const char *value)
 {
     static const char plain[] = "<domain type='kvm'><name>a</name><memory>65536</memory>"
                                 "<os><type arch='x86_64'>hvm</type></os></domain>";
     KvmXml *xml = kvm_xml_parse(plain, strlen(plain), NULL);
     g_autoptr(json_t) fields = json_pack("{s:s}", field, value);
-    kvm_fields_put(xml, fields);
+    change(xml, fields);
     return xml;
 }
 
@@ -71,8 +81,7 @@ static void test_levels(void)
 {
     for (size_t type = 0; type < G_N_ELEMENTS(types); type++) {
         g_autoptr(KvmXml) xml = domain_with("cpu", types[type]);
-        g_autoptr(json_t) read = kvm_cpu_read(kvm_xml_root(xml));
-        g_assert_cmpstr(json_string_value(read), ==, types[type]);
+        g_assert_cmpstr(kvm_cpu_read(kvm_xml_root(xml)), ==, types[type]);
         for (size_t host = 0; host < G_N_ELEMENTS(hosts); host++) {
             g_test_message("%s on %s", types[type], hosts[host].model);
             g_assert_cmpint(runs_on(host, kvm_edit_root(xml)), ==,
@@ -102,7 +111,7 @@ static void test_windows(void)
 {
     g_autoptr(KvmXml) xml = domain_with("ostype", "win10");
     g_autoptr(json_t) fields = json_pack("{s:s}", "ostype", "win11");
-    kvm_fields_put(xml, fields);
+    change(xml, fields);
     kvm_edit_attribute(kvm_edit_root(xml), "type", "test");
     kvm_edit_attribute(kvm_edit_find(kvm_edit_root(xml), "os/type"), "arch", "i686");
     g_autofree char *text = kvm_edit_print(xml);

@@ -7,6 +7,7 @@
 #include "backend/guest/kvm/xml.h"
 
 #include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
 
 #include <errno.h>
 #include <string.h>
@@ -67,27 +68,26 @@ static gboolean act_autostart(const KvmAct *act, GError **error)
         return wire_fail(error, WIRE_ERROR_STATE,
                          "vm %s can't be set to start by itself: it has no saved definition",
                          act->name);
-    gboolean enable = wire_get_boolean(act->params, "enable", FALSE);
+    gboolean enable = guest_autostart_params(act->params).enable;
     return check(act, virDomainSetAutostart(act->domain, enable), error);
 }
 
 static gboolean act_sendkey(const KvmAct *act, GError **error)
 {
     unsigned codes[VIR_DOMAIN_SEND_KEY_MAX_KEYS];
-    const json_t *keys = json_object_get(act->params, "keys");
-    size_t count = json_array_size(keys);
+    GuestSendkeyParams params = guest_sendkey_params(act->params);
+    size_t count = params.keys.count;
     if (count < 1 || count > G_N_ELEMENTS(codes))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "keys", "give 1 to %u keys",
                                (unsigned)G_N_ELEMENTS(codes));
     for (size_t i = 0; i < count; i++) {
-        const char *name = json_string_value(json_array_get(keys, i));
-        if (!name || !kvm_key_from_name(name, &codes[i]))
+        const char *name = wire_strings_at(params.keys, i);
+        if (!kvm_key_from_name(name, &codes[i]))
             return wire_fail_field(
                 error, WIRE_ERROR_PARAMS, "keys",
-                "'%s' is no key; names are those of the kernel, as KEY_ENTER",
-                name ? name : "");
+                "'%s' is no key; names are those of the kernel, as KEY_ENTER", name);
     }
-    gint64 hold = wire_get_integer(act->params, "hold", HOLD_DEFAULT);
+    gint64 hold = WIRE_OR(params, hold, HOLD_DEFAULT);
     return check(act,
                  virDomainSendKey(act->domain, VIR_KEYCODE_SET_LINUX, (unsigned)hold, codes,
                                   (int)count, 0),
@@ -136,7 +136,7 @@ static gboolean is_name(const char *name)
 
 static gboolean act_rename(const KvmAct *act, GError **error)
 {
-    const char *name = wire_get_string(act->params, "name", "");
+    const char *name = WIRE_OR(guest_rename_params(act->params), name, "");
     if (strcmp(name, act->name) == 0)
         return TRUE;
     if (!is_name(name))
@@ -175,7 +175,6 @@ static gboolean (*const handlers[GUEST_ACT_COUNT])(const KvmAct *, GError **) = 
     [GUEST_ACT_SENDKEY] = act_sendkey,
     [GUEST_ACT_NMI] = act_nmi,
     [GUEST_ACT_SNAPSHOT] = kvm_act_snapshot,
-    [GUEST_ACT_CONFIGURE] = kvm_act_configure,
     [GUEST_ACT_DEFINE] = kvm_act_define,
     [GUEST_ACT_ROLLBACK] = kvm_act_rollback,
     [GUEST_ACT_SNAPSHOT_DELETE] = kvm_act_snapshot_delete,

@@ -26,7 +26,6 @@ gboolean kvm_act_stop(const KvmAct *act, GError **error);
 gboolean kvm_act_save(const KvmAct *act, GError **error);
 gboolean kvm_act_delete(const KvmAct *act, GError **error);
 
-gboolean kvm_act_configure(const KvmAct *act, GError **error);
 gboolean kvm_act_define(const KvmAct *act, GError **error);
 
 /* removal.c: which files go with the domain as act->params say, {"files":[{target, path,

@@ -1,7 +1,5 @@
 #include "backend/guest/kvm/cpu.h"
 
-#include "backend/wire/message.h"
-
 #include <string.h>
 
 #define BASE_MODEL "qemu64"
@@ -51,9 +49,8 @@ gboolean kvm_cpu_repair(xmlNode *domain)
     return TRUE;
 }
 
-void kvm_cpu_put(xmlNode *domain, const json_t *value)
+void kvm_cpu_put(xmlNode *domain, const char *type)
 {
-    const char *type = json_string_value(value);
     xmlNode *cpu = kvm_edit_element(domain, "cpu");
     gboolean host = strcmp(type, "host") == 0, host_model = strcmp(type, "host-model") == 0;
     static const char *const parts[] = {"model", "vendor", "feature", "maxphysaddr", "cache"};
@@ -86,18 +83,18 @@ static gboolean requires_all(const xmlNode *cpu, const char *const *features)
     return TRUE;
 }
 
-json_t *kvm_cpu_read(const xmlNode *domain)
+const char *kvm_cpu_read(const xmlNode *domain)
 {
     const xmlNode *cpu = kvm_xml_child(domain, "cpu");
     const char *mode = kvm_xml_attribute(cpu, "mode");
     const char *type = kvm_xml_text(kvm_xml_child(cpu, "model"));
     if (g_strcmp0(mode, "host-passthrough") == 0)
-        return json_string("host");
+        return "host";
     if (g_strcmp0(mode, "host-model") == 0)
-        return json_string("host-model");
+        return "host-model";
     for (size_t i = 0; i < G_N_ELEMENTS(levels) && has_base_model(cpu) &&
                        requires_all(cpu, levels[i].features);
          i++)
         type = levels[i].name;
-    return type ? wire_string(type) : NULL;
+    return type;
 }

@@ -9,9 +9,9 @@
 #include "backend/guest/kvm/edit.h"
 
 /* Keeps the topology. */
-void kvm_cpu_put(xmlNode *domain, const json_t *value);
-/* A new string; NULL when the definition names no model. */
-json_t *kvm_cpu_read(const xmlNode *domain);
+void kvm_cpu_put(xmlNode *domain, const char *type);
+/* Borrowed from the XML; NULL when the definition names no model. */
+const char *kvm_cpu_read(const xmlNode *domain);
 
 /* Changes a qemu64 CPU that libvirt would refuse on Intel, as Gantry 0.1.0 wrote them, into
  * what kvm_cpu_put() writes. FALSE: there was nothing to change. */

@@ -3,7 +3,7 @@
 
 #include "backend/storage/credentials.h"
 #include "backend/wire/error.h"
-#include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
 
 #include <fcntl.h>
 #include <string.h>
@@ -96,7 +96,7 @@ static gboolean check_identity(const KvmAct *act, const KvmXml *xml, GError **er
 
 gboolean kvm_act_define(const KvmAct *act, GError **error)
 {
-    const char *text = wire_get_string(act->params, "text", "");
+    const char *text = WIRE_OR(guest_define_params(act->params), text, "");
     g_autoptr(KvmXml) xml = kvm_xml_parse(text, strlen(text), error);
     g_autoptr(KvmXml) now =
         xml ? kvm_domain_xml(act->domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE,

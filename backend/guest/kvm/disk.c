@@ -112,31 +112,6 @@ xmlNode *kvm_disk_find(KvmXml *xml, const char *target)
     return (xmlNode *)(gintptr)find(kvm_edit_find(kvm_edit_root(xml), "devices"), target);
 }
 
-char *kvm_disk_free_target(const xmlNode *devices, const xmlNode *other, const char *bus)
-{
-    for (char letter = 'a';; letter++) {
-        char *name = g_strdup_printf("%s%c", strcmp(bus, "virtio") == 0 ? "vd" : "sd", letter);
-        if (letter == 'z' || (!find(devices, name) && !find(other, name)))
-            return name;
-        g_free(name);
-    }
-}
-
-xmlNode *kvm_disk_put(xmlNode *node, const GuestVolume *volume, const char *bus,
-                      const char *target)
-{
-    gboolean disk = volume->role == GUEST_VOLUME_DISK;
-    xmlNode *element = kvm_edit_add(node, "disk", "device", disk ? "disk" : "cdrom", NULL);
-    (void)kvm_edit_add(element, "driver", "name", "qemu", NULL);
-    kvm_disk_replace_source(element, volume->address);
-    (void)kvm_edit_add(element, "target", "dev", target, "bus", bus, NULL);
-    if (!disk)
-        (void)kvm_edit_add(element, "readonly", NULL);
-    if (volume->role == GUEST_VOLUME_SEED)
-        (void)kvm_edit_add(element, "alias", "name", KVM_SEED_ALIAS, NULL);
-    return element;
-}
-
 /* pool/image of RBD, as its driver tells it. A disk without <auth> is reached with the key of
  * the storage that has its pool. */
 static json_t *network_of(const xmlNode *disk)

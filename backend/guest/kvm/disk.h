@@ -9,14 +9,8 @@
 #include "backend/guest/kvm/edit.h"
 #include "backend/guest/kvm/kvm.h"
 
-/* The first name of the bus that neither of two <devices> (other may be NULL) has: sda, vda.
- * Caller frees. */
-char *kvm_disk_free_target(const xmlNode *devices, const xmlNode *other, const char *bus);
 /* The element with that name; NULL: there is none. */
 xmlNode *kvm_disk_find(KvmXml *xml, const char *target);
-/* A new one, the last child of node. */
-xmlNode *kvm_disk_put(xmlNode *node, const GuestVolume *volume, const char *bus,
-                      const char *target);
 /* Where its content is; the element has no <source> yet. */
 void kvm_disk_put_source(xmlNode *disk, const StorageAddress *address);
 /* The same in place of what it says, with the format. address NULL: the drive is empty. */

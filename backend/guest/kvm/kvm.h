@@ -53,6 +53,9 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(KvmDomain, kvm_domain_free)
 /* A domain's definition, parsed (see xml.h); flags are virDomainXMLFlags. */
 struct _xmlDoc *kvm_domain_xml(KvmDomain *domain, unsigned flags, GError **error);
 
+/* The same as a spec: the saved one, or the one that runs. */
+GuestSpec *kvm_domain_spec(KvmDomain *domain, gboolean saved, GError **error);
+
 /* Sets *error from the libvirt error of this thread: the code that fits it, and
  * the text given with libvirt's message behind a colon. */
 void kvm_error_set(GError **error, const char *format, ...) G_GNUC_PRINTF(2, 3);
@@ -97,18 +100,20 @@ gboolean kvm_act(const GuestSettings *settings, const char *native, GuestAct act
                  const json_t *params, const Job *job, json_t **result, GError **error);
 gboolean kvm_recover(const GuestSettings *settings, const char *native, GuestAct act,
                      const json_t *note, const Job *job, char **outcome, GError **error);
-gboolean kvm_create(const GuestSettings *settings, const GuestWish *wish, const Job *job,
-                    GError **error);
+gboolean kvm_create(const GuestSettings *settings, const char *native, GuestSpec *spec,
+                    const Job *job, GError **error);
+gboolean kvm_change(const GuestSettings *settings, const char *native, const GuestSpec *old,
+                    GuestSpec *spec, const Job *job, GError **error);
+gboolean kvm_hotplug(const GuestSettings *settings, const char *native, const GuestSpec *old,
+                     const GuestSpec *spec, const Job *job, GError **error);
 GuestSpec *kvm_spec(const GuestSettings *settings, const char *native, gboolean saved,
                     GError **error);
 char *kvm_spec_definition(const GuestSettings *settings, GuestSpec *spec, const Job *job,
                           GError **error);
-json_t *kvm_fields(const GuestSettings *settings, const char *native, gboolean saved,
-                   GError **error);
 gboolean kvm_volumes(const GuestSettings *settings, const char *native, GuestVolumeFound found,
                      gpointer user, GError **error);
-gboolean kvm_clone(const GuestSettings *settings, const char *source, const GuestWish *wish,
-                   const Job *job, GError **error);
+gboolean kvm_clone(const GuestSettings *settings, const char *source, const char *native,
+                   GuestSpec *spec, const Job *job, GError **error);
 gboolean kvm_stream(const GuestSettings *settings, const char *native,
                     const GuestStreamRequest *request, int *exit_status, GError **error);
 json_t *kvm_ask_agent(const GuestSettings *settings, const char *native, const char *command,

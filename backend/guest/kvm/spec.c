@@ -73,13 +73,12 @@ static void write_topology(xmlNode *domain, const GuestSpec *spec)
 
 static void read_cpu(xmlNode *domain, GuestSpec *spec)
 {
-    spec->cpu = json_string_value(guest_spec_take_json(spec, kvm_cpu_read(domain)));
+    spec->cpu = guest_spec_keep(spec, kvm_cpu_read(domain));
 }
 
 static void write_cpu(xmlNode *domain, const GuestSpec *spec)
 {
-    g_autoptr(json_t) cpu = json_string(spec->cpu);
-    kvm_cpu_put(domain, cpu);
+    kvm_cpu_put(domain, spec->cpu);
 }
 
 static void read_limit(xmlNode *domain, GuestSpec *spec)
@@ -397,7 +396,7 @@ GuestSpec *kvm_spec_read(const KvmXml *xml)
 {
     GuestSpec *spec = guest_spec_new(GUEST_KIND_VM);
     xmlNode *domain = xmlDocGetRootElement(xml);
-    kvm_devices_read_spec(domain, spec);
+    kvm_devices_read(domain, spec);
     kvm_rows_read(rows, domain, spec, spec);
     guest_fields_unpack(spec, kvm_xml_text(find_metadata(domain)), is_in_metadata);
     return spec;
@@ -415,7 +414,7 @@ GuestSpec *kvm_spec_parse(const char *definition, GError **error)
 void kvm_spec_write(KvmXml *xml, const GuestSpec *old, const GuestSpec *spec)
 {
     xmlNode *domain = kvm_edit_root(xml);
-    kvm_devices_write_spec(domain, old, spec);
+    kvm_devices_write(domain, old, spec);
     kvm_rows_write(rows, &guest_spec_part_guest, domain, old, spec);
     write_metadata(domain, spec);
 }

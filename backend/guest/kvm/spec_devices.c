@@ -208,7 +208,7 @@ static void read_device(xmlNode *element, GuestSpec *spec)
     device->managed = g_strcmp0(kvm_xml_attribute(element, "managed"), "yes") == 0;
 }
 
-void kvm_devices_read_spec(xmlNode *domain, GuestSpec *spec)
+void kvm_devices_read(xmlNode *domain, GuestSpec *spec)
 {
     xmlNode *nics[GUEST_NICS_MAX];
     xmlNode *one = xmlFirstElementChild(kvm_edit_find(domain, "devices"));
@@ -242,9 +242,9 @@ static const char *usual_bus(const GuestSpec *spec, const GuestDiskSpec *disk, g
     if (disk->cdrom || disk->seed)
         return disk->cdrom && !runs ? "sata" : "scsi";
     const GuestDiskSpec *first = spec->disks;
-    while (first && (first->readonly || !first->bus))
+    while (first != disk && (first->readonly || !first->bus))
         first = first->next;
-    return first ? first->bus : "scsi";
+    return first->bus ? first->bus : "scsi";
 }
 
 void kvm_spec_name_disks(GuestSpec *spec, const GuestSpec *old, const GuestSpec *running)
@@ -356,7 +356,7 @@ static void write_nics(xmlNode *domain, const GuestSpec *old, const GuestSpec *s
     }
 }
 
-void kvm_devices_write_spec(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec)
+void kvm_devices_write(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec)
 {
     write_disks(domain, old, spec);
     write_nics(domain, old, spec);

@@ -27,7 +27,7 @@ void kvm_rows_write(const KvmRow *rows, const GuestSpecPart *part, xmlNode *elem
                     const void *old, const void *object);
 
 /* spec_devices.c */
-void kvm_devices_read_spec(xmlNode *domain, GuestSpec *spec);
-void kvm_devices_write_spec(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec);
+void kvm_devices_read(xmlNode *domain, GuestSpec *spec);
+void kvm_devices_write(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec);
 void kvm_boot_read(xmlNode *domain, GuestSpec *spec);
 void kvm_boot_write(xmlNode *domain, const GuestSpec *spec);

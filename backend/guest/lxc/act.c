@@ -5,6 +5,7 @@
 #include "backend/guest/lxc/inspect.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -214,7 +215,7 @@ void lxc_act_settle(const char *path, const char *name)
 static gboolean start(const char *path, const char *name, const json_t *params, const Job *job,
                       GError **error)
 {
-    if (wire_get_boolean(params, "paused", FALSE))
+    if (guest_start_params(params).paused)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "paused",
                                "container '%s' can't be started paused; only VMs can", name);
     if (!lxc_monitor_listens(path, name))
@@ -256,8 +257,8 @@ static gboolean stop(const char *path, const char *name, const Job *job, GError 
 static gboolean shut_down(const char *path, const char *name, const json_t *params,
                           const Job *job, GError **error)
 {
-    gint64 seconds = wire_get_integer(params, "timeout", SHUTDOWN_SECONDS);
-    gboolean force = g_str_equal(wire_get_string(params, "then", "fail"), "stop");
+    gint64 seconds = WIRE_OR(guest_shutdown_params(params), timeout, SHUTDOWN_SECONDS);
+    gboolean force = g_strcmp0(guest_shutdown_params(params).then, "stop") == 0;
     g_autoptr(LxcHandle) handle = lxc_act_open(path, name, GUEST_ACT_SHUTDOWN, error);
     if (!handle)
         return FALSE;
@@ -315,7 +316,7 @@ static gboolean wait_running(const char *path, LxcHandle *handle, pid_t before, 
 static gboolean reboot(const char *path, const char *name, const json_t *params, const Job *job,
                        GError **error)
 {
-    gint64 seconds = wire_get_integer(params, "timeout", SHUTDOWN_SECONDS);
+    gint64 seconds = WIRE_OR(guest_reboot_params(params), timeout, SHUTDOWN_SECONDS);
     gint64 deadline = in_seconds(seconds);
     g_autoptr(LxcHandle) handle = lxc_act_open(path, name, GUEST_ACT_REBOOT, error);
     if (!handle)
@@ -371,7 +372,7 @@ static gboolean freeze(const char *path, const char *name, GuestAct act, GError 
 static gboolean set_autostart(const char *path, const char *name, const json_t *params,
                               GError **error)
 {
-    const char *value = wire_get_boolean(params, "enable", FALSE) ? "1" : "0";
+    const char *value = guest_autostart_params(params).enable ? "1" : "0";
     int directory = lxc_directory_open(path, name, error);
     if (directory < 0)
         return FALSE;
@@ -410,8 +411,6 @@ gboolean lxc_act(const GuestSettings *settings, const char *native, GuestAct act
         return lxc_delete(settings, native, params, job, result, error);
     case GUEST_ACT_RENAME:
         return lxc_rename(path, name, params, job, result, error);
-    case GUEST_ACT_CONFIGURE:
-        return lxc_configure(path, name, params, job, result, error);
     case GUEST_ACT_DEFINE:
         return lxc_define(path, name, params, job, error);
     case GUEST_ACT_SNAPSHOT:

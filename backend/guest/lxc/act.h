@@ -61,8 +61,8 @@ char *lxc_snapshot_origin(const char *copy, const char *snapshot);
 gboolean lxc_snapshots_remove(const GuestSettings *settings, const char *native, const Job *job,
                               GError **error);
 /* create.c: see GuestDriver. */
-gboolean lxc_create(const GuestSettings *settings, const GuestWish *wish, const Job *job,
-                    GError **error);
+gboolean lxc_create(const GuestSettings *settings, const char *native, GuestSpec *spec,
+                    const Job *job, GError **error);
 
 /* For a recovery: waits for the end of a start or a stop that a killed task has left under way.
  * liblxc gives up a start whose caller has died. */
@@ -75,17 +75,16 @@ gboolean lxc_create_tidy(const GuestSettings *settings, const char *native, GErr
 /* clone.c, configure.c: see GuestDriver. */
 gboolean lxc_volumes(const GuestSettings *settings, const char *native, GuestVolumeFound found,
                      gpointer user, GError **error);
-gboolean lxc_clone(const GuestSettings *settings, const char *source, const GuestWish *wish,
-                   const Job *job, GError **error);
+gboolean lxc_clone(const GuestSettings *settings, const char *source, const char *native,
+                   GuestSpec *spec, const Job *job, GError **error);
 GuestSpec *lxc_spec(const GuestSettings *settings, const char *native, gboolean saved,
                     GError **error);
 char *lxc_spec_definition(const GuestSettings *settings, GuestSpec *spec, const Job *job,
                           GError **error);
-json_t *lxc_fields(const GuestSettings *settings, const char *native, gboolean saved,
-                   GError **error);
-gboolean lxc_configure(const char *path, const char *name, const json_t *params, const Job *job,
-                       json_t **result, GError **error);
-
+gboolean lxc_change(const GuestSettings *settings, const char *native, const GuestSpec *old,
+                    GuestSpec *spec, const Job *job, GError **error);
+gboolean lxc_hotplug(const GuestSettings *settings, const char *native, const GuestSpec *old,
+                     const GuestSpec *spec, const Job *job, GError **error);
 /* Puts params.text in the place of its configuration, if liblxc can read it. */
 gboolean lxc_define(const char *path, const char *name, const json_t *params, const Job *job,
                     GError **error);
@@ -117,7 +116,6 @@ gboolean lxc_act_thaw(LxcHandle *handle);
 /* Why liblxc failed, from its log of this process: to be called right after. Adds
  * to *error "container NAME could not be WHAT: REASON". */
 void lxc_act_fail(LxcHandle *handle, const char *what, GError **error);
-/* Puts changed fields into the text of a configuration, and into the files of the root that it
- * names. */
-gboolean lxc_change(const char *name, GString *config, const json_t *changes, const Job *job,
-                    GError **error);
+/* Writes what differs into the text of a configuration, and into the files of spec's root. */
+gboolean lxc_write_system(GString *config, const GuestSpec *old, const GuestSpec *spec,
+                          const Job *job, GError **error);

@@ -1,6 +1,5 @@
 /* Making a container: its root file system from a template, then its configuration. */
 #include "backend/guest/lxc/act.h"
-#include "backend/guest/lxc/fields.h"
 #include "backend/guest/lxc/identity.h"
 #include "backend/guest/lxc/network.h"
 #include "backend/guest/lxc/root.h"
@@ -19,40 +18,6 @@
 #include <unistd.h>
 
 #define DRAFT ".config.first"
-
-static void line(GString *config, const char *key, const char *format, ...) G_GNUC_PRINTF(3, 4);
-static void line(GString *config, const char *key, const char *format, ...)
-{
-    va_list arguments;
-    va_start(arguments, format);
-    g_string_append_printf(config, "%s = ", key);
-    g_string_append_vprintf(config, format, arguments);
-    g_string_append_c(config, '\n');
-    va_end(arguments);
-}
-
-/* ---- the configuration ---- */
-
-static GString *configuration(const char *name, const char *root, const char *init,
-                              const LxcMapping *mapping)
-{
-    GString *config = g_string_new(NULL);
-    line(config, "lxc.include", "/usr/share/lxc/config/common.conf");
-    if (mapping->first) {
-        line(config, "lxc.include", "/usr/share/lxc/config/userns.conf");
-        line(config, "lxc.idmap", "u 0 %u %u", mapping->first, mapping->count);
-        line(config, "lxc.idmap", "g 0 %u %u", mapping->first, mapping->count);
-        /* With a writable /sys, network managers wait for udev, which hears of no device. */
-        line(config, "lxc.mount.auto", "sys:mixed");
-    }
-    line(config, "lxc.uts.name", "%s", name);
-    line(config, "lxc.rootfs.path", "dir:%s", root);
-    if (strcmp(init, "busybox") == 0) {
-        line(config, "lxc.signal.halt", "SIGUSR2");
-        line(config, "lxc.signal.reboot", "SIGTERM");
-    }
-    return config;
-}
 
 static gboolean storage_failure(const char *native, GError **error)
 {
@@ -92,52 +57,38 @@ gboolean lxc_create_tidy(const GuestSettings *settings, const char *native, GErr
     return TRUE;
 }
 
-static const char *path_of(const GuestWish *wish, int role)
+/* Without DHCP, nobody else would tell the container of a DNS server. */
+static void inherit_nameservers(GuestSpec *spec, const Job *job)
 {
-    for (size_t i = 0; i < wish->volume_count; i++)
-        if ((int)wish->volumes[i].role == role)
-            return wish->volumes[i].address->path;
-    return NULL;
-}
-
-/* Without DHCP, nobody else would tell the container of a DNS server. A new object. */
-static json_t *inherit_nameservers(const json_t *given, const Job *job)
-{
-    json_t *fields = json_deep_copy(given);
-    GuestIp v4 = guest_fields_ip(given, 0, GUEST_IPV4),
-            v6 = guest_fields_ip(given, 0, GUEST_IPV6);
-    if (json_object_get(given, "nameserver") || v4.mode == GUEST_IP_DHCP ||
+    const GuestNicSpec *nic = guest_spec_nic(spec, 0);
+    GuestIp v4 = guest_nic_ip(nic, GUEST_IPV4), v6 = guest_nic_ip(nic, GUEST_IPV6);
+    if (spec->nameserver || v4.mode == GUEST_IP_DHCP ||
         !((v4.address && v4.gateway) || (v6.address && v6.gateway)))
-        return fields;
-    g_autofree char *servers = lxc_network_node_nameservers();
-    if (servers) {
-        json_object_set_new(fields, "nameserver", wire_string(servers));
-        job_log(job, "it uses the node's DNS servers: %s", servers);
-    } else {
+        return;
+    spec->nameserver = guest_spec_take(spec, lxc_network_node_nameservers());
+    if (spec->nameserver)
+        job_log(job, "it uses the node's DNS servers: %s", spec->nameserver);
+    else
         job_warn(job,
                  "the node has no DNS server that the container could use: set nameserver");
-    }
-    return fields;
 }
 
-gboolean lxc_create(const GuestSettings *settings, const GuestWish *wish, const Job *job,
-                    GError **error)
+gboolean lxc_create(const GuestSettings *settings, const char *native, GuestSpec *spec,
+                    const Job *job, GError **error)
 {
-    const json_t *fields = wish->fields;
-    const char *root = path_of(wish, GUEST_VOLUME_ROOT);
-    const char *template = path_of(wish, GUEST_VOLUME_TEMPLATE);
+    const GuestDiskSpec *root = guest_spec_disk(spec, "/");
     LxcMapping mapping = {0};
-    if (!root || !template)
+    if (!root || !root->source || !root->archive)
         return wire_fail(error, WIRE_ERROR_PARAMS,
                          "a container needs a template and a directory on this node");
-    if (wire_get_boolean(fields, "unprivileged", TRUE) &&
-        !lxc_mapping_find(&mapping, job, error))
+    if (spec->unprivileged && !lxc_mapping_find(&mapping, job, error))
         return FALSE;
-    if (chown(root, mapping.first, mapping.first) < 0)
-        return storage_failure(root, error);
-    g_autoptr(LxcRootfs) rootfs = lxc_root_unpack(root, template, &mapping, job, error)
-                                      ? lxc_rootfs_open(root, error)
-                                      : NULL;
+    if (chown(root->source, mapping.first, mapping.first) < 0)
+        return storage_failure(root->source, error);
+    g_autoptr(LxcRootfs) rootfs =
+        lxc_root_unpack(root->source, root->archive, &mapping, job, error)
+            ? lxc_rootfs_open(root->source, error)
+            : NULL;
     if (!rootfs)
         return FALSE;
     g_autofree char *init = lxc_rootfs_target_name(rootfs, "sbin/init");
@@ -146,20 +97,20 @@ gboolean lxc_create(const GuestSettings *settings, const GuestWish *wish, const 
             error, WIRE_ERROR_PARAMS, "template",
             "%s has no /sbin/init, so the container could not start: use the "
             "template of a whole system, see 'gantry image ls'",
-            template);
-    g_autoptr(GString) config = configuration(wish->name, root, init, &mapping);
-    g_autoptr(json_t) all = inherit_nameservers(fields, job);
-    lxc_fields_put(config, wish->name, all, all);
-    g_autoptr(json_t) written = lxc_fields_read(config->str);
-    if (!lxc_identity_renew(rootfs, wish->name, job, error) ||
-        !lxc_identity_set_login(rootfs, fields, job, error) ||
-        !lxc_network_write(rootfs, NULL, written, config, job, error))
+            root->archive);
+    inherit_nameservers(spec, job);
+    g_autoptr(GString) config = lxc_spec_write_new(spec, mapping.first, mapping.count);
+    if (strcmp(init, "busybox") == 0)
+        g_string_append(config, "lxc.signal.halt = SIGUSR2\nlxc.signal.reboot = SIGTERM\n");
+    if (!lxc_identity_renew(rootfs, spec->hostname ? spec->hostname : spec->name, job, error) ||
+        !lxc_identity_set_login(rootfs, spec, job, error) ||
+        !lxc_network_write(rootfs, NULL, spec, config, job, error))
         return FALSE;
     if (access("/var/lib/lxcfs/proc", F_OK) < 0)
         job_log(job, "lxcfs does not run on this node, so the container will see the node's "
                      "memory and uptime: apt install lxcfs");
     g_autoptr(LxcHandle) tried = lxc_handle_try(config->str, error);
-    return tried && lxc_config_create(wish->native, config->str, error);
+    return tried && lxc_config_create(native, config->str, error);
 }
 
 char *lxc_spec_definition(const GuestSettings *settings, GuestSpec *spec, const Job *job,

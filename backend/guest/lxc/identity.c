@@ -199,7 +199,7 @@ static gboolean write_password(const LxcRootfs *root, const char *hash, GError *
     return after && lxc_rootfs_write(root, "etc/shadow", 0600, after, error);
 }
 
-static gboolean write_keys(const LxcRootfs *root, const json_t *keys, const Job *job,
+static gboolean write_keys(const LxcRootfs *root, WireStrings keys, const Job *job,
                            GError **error)
 {
     g_autofree char *before = lxc_rootfs_read(root, AUTHORIZED_KEYS, error);
@@ -207,8 +207,8 @@ static gboolean write_keys(const LxcRootfs *root, const json_t *keys, const Job 
         return FALSE;
     g_autoptr(GString) text = g_string_new(before);
     end_line(text);
-    for (size_t i = 0; i < json_array_size(keys); i++) {
-        const char *key = json_string_value(json_array_get(keys, i));
+    for (size_t i = 0; i < keys.count; i++) {
+        const char *key = wire_strings_at(keys, i);
         if (!strstr(text->str, key))
             g_string_append_printf(text, "%s\n", key);
     }
@@ -218,11 +218,9 @@ static gboolean write_keys(const LxcRootfs *root, const json_t *keys, const Job 
     return lxc_rootfs_write(root, AUTHORIZED_KEYS, 0600, text->str, error);
 }
 
-gboolean lxc_identity_set_login(const LxcRootfs *root, const json_t *fields, const Job *job,
+gboolean lxc_identity_set_login(const LxcRootfs *root, const GuestSpec *spec, const Job *job,
                                 GError **error)
 {
-    const char *password = wire_get_string(fields, "password", NULL);
-    const json_t *keys = json_object_get(fields, "sshkeys");
-    return (!password || write_password(root, password, error)) &&
-           (!json_array_size(keys) || write_keys(root, keys, job, error));
+    return (!spec->password || write_password(root, spec->password, error)) &&
+           (!spec->sshkeys.count || write_keys(root, spec->sshkeys, job, error));
 }

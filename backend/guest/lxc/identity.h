@@ -3,6 +3,7 @@
 #pragma once
 
 #include "backend/guest/lxc/rootfs.h"
+#include "backend/guest/spec.h"
 #include "backend/job/job.h"
 
 /* For a root file system that is a copy of a template or of another container: the host name, a
@@ -13,5 +14,5 @@ gboolean lxc_identity_renew(const LxcRootfs *root, const char *name, const Job *
 gboolean lxc_identity_rename(const LxcRootfs *root, const char *old, const char *new,
                              const Job *job, GError **error);
 /* Applies the fields password (a hash) and sshkeys, where given. Keys that root has stay. */
-gboolean lxc_identity_set_login(const LxcRootfs *root, const json_t *fields, const Job *job,
+gboolean lxc_identity_set_login(const LxcRootfs *root, const GuestSpec *spec, const Job *job,
                                 GError **error);

@@ -84,13 +84,10 @@ static char *escape(const char *path)
     return g_string_free(text, FALSE);
 }
 
-char *lxc_mounts_add(const char *config, const char *inside, const char *source,
-                     const char *label)
+char *lxc_mounts_add(const char *config, const char *inside, const char *source)
 {
     g_autofree char *from = escape(source), *to = escape(inside + 1);
-    g_autofree char *name = label ? g_uri_escape_string(label, NULL, FALSE) : NULL;
-    g_autofree char *entry = g_strdup_printf("%s %s none bind,create=dir%s%s 0 0", from, to,
-                                             name ? ",x-label=" : "", name ? name : "");
+    g_autofree char *entry = g_strdup_printf("%s %s none bind,create=dir 0 0", from, to);
     return lxc_config_add(config, LXC_MOUNT_KEY, entry);
 }
 

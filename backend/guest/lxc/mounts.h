@@ -28,8 +28,7 @@ GPtrArray *lxc_mounts_read(const char *config);
 const LxcMount *lxc_mounts_find(const GPtrArray *mounts, const char *inside);
 const LxcMount *lxc_mounts_find_source(const GPtrArray *mounts, const char *source);
 
-/* The configuration with one more (label, which may be NULL, becomes its option x-label), */
-char *lxc_mounts_add(const char *config, const char *inside, const char *source,
-                     const char *label);
+/* The configuration with one more, */
+char *lxc_mounts_add(const char *config, const char *inside, const char *source);
 /* and with another directory in the place of one. The order of mounts stays. */
 void lxc_mounts_move(GString *config, const LxcMount *mount, const char *source);

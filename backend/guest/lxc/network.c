@@ -1,10 +1,9 @@
 #include "backend/guest/lxc/network.h"
 
 #include "backend/guest/lxc/config.h"
-#include "backend/guest/lxc/fields.h"
 #include "backend/guest/lxc/network_files.h"
+#include "backend/guest/lxc/spec.h"
 #include "backend/wire/error.h"
-#include "backend/wire/message.h"
 
 #include <string.h>
 
@@ -68,43 +67,45 @@ static const char *const address_keys[] = {"ipv4.address", "ipv6.address"};
 static const char *const gateway_keys[] = {"ipv4.gateway", "ipv6.gateway"};
 
 /* liblxc adds the route to a gateway outside the subnet by itself. */
-static void put_lxc_addresses(const json_t *before, const json_t *after, GString *config,
+static void put_lxc_addresses(const GuestSpec *before, const GuestSpec *after, GString *config,
                               const Job *job)
 {
-    for (int card = 0; card < GUEST_CARDS_MAX; card++)
+    for (int index = 0; index < GUEST_NICS_MAX; index++)
         for (GuestIpFamily family = 0; family < GUEST_IP_FAMILIES; family++) {
-            GuestIp old = guest_fields_ip(before, card, family);
-            GuestIp new = guest_fields_ip(after, card, family);
+            GuestIp old = guest_nic_ip(guest_spec_nic(before, index), family);
+            GuestIp new = guest_nic_ip(guest_spec_nic(after, index), family);
             gboolean moved = old.mode != new.mode || g_strcmp0(old.address, new.address) != 0;
             gboolean unaddressed = moved ? !new.address : new.mode == GUEST_IP_DHCP;
             if (moved)
-                lxc_fields_put_card(config, card, address_keys[family], new.address);
+                lxc_spec_write_nic_key(config, index, address_keys[family], new.address);
             if (g_strcmp0(old.gateway, new.gateway) != 0 ||
                 (moved && (unaddressed || new.gateway)))
-                lxc_fields_put_card(config, card, gateway_keys[family],
-                                    unaddressed ? NULL : new.gateway);
+                lxc_spec_write_nic_key(config, index, gateway_keys[family],
+                                       unaddressed ? NULL : new.gateway);
             if (moved && new.mode == GUEST_IP_DHCP)
                 job_warn(job,
                          "the container has no network manager that Gantry knows: run a DHCP "
                          "client on eth%d inside it, or set a static address",
-                         card);
+                         index);
         }
 }
 
 /* Takes out the addresses that Gantry had LXC assign before it knew the container's network
  * manager. Whether there were any. */
-static gboolean drop_lxc_addresses(const json_t *before, GString *config)
+static gboolean drop_lxc_addresses(const GuestSpec *before, GString *config)
 {
     gboolean dropped = FALSE;
-    for (int card = 0; card < GUEST_CARDS_MAX; card++)
+    for (int index = 0; index < GUEST_NICS_MAX; index++)
         for (GuestIpFamily family = 0; family < GUEST_IP_FAMILIES; family++) {
-            g_autofree char *key = g_strdup_printf("lxc.net.%d.%s", card, address_keys[family]);
+            g_autofree char *key =
+                g_strdup_printf("lxc.net.%d.%s", index, address_keys[family]);
             g_autofree char *address = lxc_config_find(config->str, key);
             if (!address ||
-                g_strcmp0(address, guest_fields_ip(before, card, family).address) != 0)
+                g_strcmp0(address,
+                          guest_nic_ip(guest_spec_nic(before, index), family).address) != 0)
                 continue;
-            lxc_fields_put_card(config, card, address_keys[family], NULL);
-            lxc_fields_put_card(config, card, gateway_keys[family], NULL);
+            lxc_spec_write_nic_key(config, index, address_keys[family], NULL);
+            lxc_spec_write_nic_key(config, index, gateway_keys[family], NULL);
             dropped = TRUE;
         }
     return dropped;
@@ -154,8 +155,9 @@ static gboolean check_unedited(const LxcRootfs *root, const char *path, const ch
                               path));
 }
 
-static gboolean write_files(const LxcRootfs *root, const Manager *manager, const json_t *before,
-                            const json_t *after, GString *config, GError **error)
+static gboolean write_files(const LxcRootfs *root, const Manager *manager,
+                            const GuestSpec *before, const GuestSpec *after, GString *config,
+                            GError **error)
 {
     g_autoptr(GHashTable) old = lxc_network_render(manager->format, before, FALSE);
     g_autoptr(GHashTable) legacy = lxc_network_render(manager->format, before, TRUE);
@@ -183,19 +185,13 @@ static gboolean write_files(const LxcRootfs *root, const Manager *manager, const
 
 /* ---- DNS ---- */
 
-static gboolean differs(const json_t *before, const json_t *after, const char *name)
-{
-    return g_strcmp0(wire_get_string(before, name, NULL), wire_get_string(after, name, NULL)) !=
-           0;
-}
-
 /* Only the lines that change. A link to a resolver that would not learn of them gives way. */
-static gboolean write_resolver(const LxcRootfs *root, const json_t *before, const json_t *after,
-                               GError **error)
+static gboolean write_resolver(const LxcRootfs *root, const GuestSpec *before,
+                               const GuestSpec *after, GError **error)
 {
-    gboolean servers = differs(before, after, "nameserver");
-    gboolean search = differs(before, after, "searchdomain");
-    const char *domains = wire_get_string(after, "searchdomain", NULL);
+    gboolean servers = g_strcmp0(before ? before->nameserver : NULL, after->nameserver) != 0;
+    gboolean search = g_strcmp0(before ? before->searchdomain : NULL, after->searchdomain) != 0;
+    const char *domains = after->searchdomain;
     if ((!servers && !search) || lxc_network_manages_resolver(root))
         return TRUE;
     g_autofree char *old = lxc_rootfs_read(root, RESOLVER, error);
@@ -203,7 +199,7 @@ static gboolean write_resolver(const LxcRootfs *root, const json_t *before, cons
         (lxc_rootfs_is_dangling(root, RESOLVER) && !lxc_rootfs_remove(root, RESOLVER, error)))
         return FALSE;
     g_auto(GStrv) lines = g_strsplit(old, "\n", -1);
-    g_auto(GStrv) addresses = g_strsplit(wire_get_string(after, "nameserver", ""), " ", -1);
+    g_auto(GStrv) addresses = g_strsplit(after->nameserver ? after->nameserver : "", " ", -1);
     g_autoptr(GString) text = g_string_new(NULL);
     for (char **line = lines; *line; line++)
         if (**line && !(servers && g_str_has_prefix(*line, "nameserver")) &&
@@ -237,8 +233,9 @@ char *lxc_network_node_nameservers(void)
     return servers->len ? g_strdup(servers->str) : NULL;
 }
 
-gboolean lxc_network_write(const LxcRootfs *root, const json_t *before, const json_t *after,
-                           GString *config, const Job *job, GError **error)
+gboolean lxc_network_write(const LxcRootfs *root, const GuestSpec *before,
+                           const GuestSpec *after, GString *config, const Job *job,
+                           GError **error)
 {
     const Manager *manager = find_manager(root);
     if (!manager)

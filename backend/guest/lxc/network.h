@@ -6,13 +6,15 @@
 #pragma once
 
 #include "backend/guest/lxc/rootfs.h"
+#include "backend/guest/spec.h"
 #include "backend/job/job.h"
 
-/* Writes what differs between the fields before (NULL: the container is new) and after, into
+/* Writes what differs between the specs before (NULL: the container is new) and after, into
  * the root file system or into config. WIRE_ERROR_CONFLICT, and nothing is written, when one of
  * the files has been edited by hand. */
-gboolean lxc_network_write(const LxcRootfs *root, const json_t *before, const json_t *after,
-                           GString *config, const Job *job, GError **error);
+gboolean lxc_network_write(const LxcRootfs *root, const GuestSpec *before,
+                           const GuestSpec *after, GString *config, const Job *job,
+                           GError **error);
 
 /* Whether DNS settings go through the network manager, and so wait for the next start. */
 gboolean lxc_network_manages_resolver(const LxcRootfs *root);

@@ -1,7 +1,5 @@
 #include "backend/guest/lxc/network_files.h"
 
-#include "backend/wire/message.h"
-
 #include <string.h>
 
 #define INTERFACES "etc/network/interfaces"
@@ -217,18 +215,23 @@ static void free_text(gpointer text)
     g_string_free(text, TRUE);
 }
 
-GHashTable *lxc_network_render(const LxcNetworkFormat *format, const json_t *fields,
+GHashTable *lxc_network_render(const LxcNetworkFormat *format, const GuestSpec *spec,
                                gboolean legacy)
 {
     GHashTable *files = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, free_text);
     if (format->path)
         g_string_assign(file_for(files, "%s", format->path), format->preamble);
-    for (int card = 0; card < GUEST_CARDS_MAX; card++) {
-        LxcNic nic = {.nameservers = wire_get_string(fields, "nameserver", NULL),
-                      .domains = wire_get_string(fields, "searchdomain", NULL)};
-        (void)g_snprintf(nic.name, sizeof nic.name, "eth%d", card);
+    for (int index = 0; index < GUEST_NICS_MAX; index++) {
+        const GuestNicSpec *given = guest_spec_nic(spec, index);
+        if (!given)
+            continue;
+        LxcNic nic = {.nameservers = spec->nameserver, .domains = spec->searchdomain};
+        (void)g_snprintf(nic.name, sizeof nic.name, "eth%d", index);
+        if (!legacy && given->ifname &&
+            g_regex_match_simple("^[\\w-]+$", given->ifname, G_REGEX_RAW, 0))
+            (void)g_strlcpy(nic.name, given->ifname, sizeof nic.name);
         for (GuestIpFamily family = 0; family < GUEST_IP_FAMILIES; family++) {
-            nic.ip[family] = guest_fields_ip(fields, card, family);
+            nic.ip[family] = guest_nic_ip(given, family);
             nic.ip[family].on_link &= !legacy;
         }
         if (nic.ip[GUEST_IPV4].mode || nic.ip[GUEST_IPV6].mode)

@@ -13,7 +13,7 @@
 #include <sys/types.h>
 
 typedef struct {
-    char name[8]; /* eth0 */
+    char name[16]; /* eth0 */
     GuestIp ip[GUEST_IP_FAMILIES];
     const char *nameservers, *domains; /* separated by spaces; NULL: none */
 } LxcNic;
@@ -29,7 +29,8 @@ typedef struct {
 extern const LxcNetworkFormat lxc_format_ifupdown, lxc_format_alpine, lxc_format_networkd,
     lxc_format_network_manager, lxc_format_network_scripts, lxc_format_wicked;
 
-/* The files for these fields: a new table from path to GString. legacy: as 0.1.0 wrote them,
- * with no route to a gateway outside the subnet. */
-GHashTable *lxc_network_render(const LxcNetworkFormat *format, const json_t *fields,
+/* The files for this spec, which may be NULL: a new table from path to GString. legacy: as
+ * 0.1.0 wrote them, with no route to a gateway outside the subnet, and every NIC called ethN.
+ */
+GHashTable *lxc_network_render(const LxcNetworkFormat *format, const GuestSpec *spec,
                                gboolean legacy);

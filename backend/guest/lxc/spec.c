@@ -409,7 +409,7 @@ static void write_disk(GString *config, const GuestDiskSpec *old, const GuestDis
 {
     const char *path = old ? old->path : disk->path;
     if (!old) {
-        g_autofree char *text = lxc_mounts_add(config->str, path, disk->source, NULL);
+        g_autofree char *text = lxc_mounts_add(config->str, path, disk->source);
         g_string_assign(config, text);
     }
     g_autoptr(GPtrArray) mounts = lxc_mounts_read(config->str);

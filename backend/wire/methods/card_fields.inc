@@ -1,6 +1,6 @@
 /* The fields of a network card: rows of WireParameter. See guest_fields.inc. */
     {"bridge", WIRE_TYPE_STRING, false, 1, 15, .page = "Network", .label = "Bridge",
-     .disturbs = true,
+
      .initial = "vmbr0",
      .names = WIRE_NAMES_BRIDGE, .help = "the node's bridge to connect the card to, another one if it has no vmbr0; 'none': no network"},
     {"model", WIRE_TYPE_STRING, false, .choices = "virtio|e1000|e1000e|rtl8139",

@@ -67,6 +67,19 @@ static const WireParameter create_parameters[] = {
 #include "backend/wire/methods/disk_fields.inc"
 
 #include "backend/wire/methods/guest_fields.inc"
+    {"spec", WIRE_TYPE_OBJECT, false, .secret = true, .since = "0.2.0",
+     .help =
+         "the whole guest as 'gantry guest spec' prints one, in place of the other settings"},
+    END_OF_PARAMETERS};
+
+static const WireParameter change_parameters[] = {
+    GUEST,
+    {"spec", WIRE_TYPE_OBJECT, true, .secret = true,
+     .help = "the guest as it is to be, in the form that 'gantry guest spec' prints"},
+    {"digest", WIRE_TYPE_STRING, false, 1, 32, .names = WIRE_NAMES_DIGEST,
+     .help = "apply only if the definition still has this digest from guest.spec"},
+    {"password", WIRE_TYPE_STRING, false, 1, 256, .secret = true,
+     .help = "a new password for the login user, in place of the spec's"},
     END_OF_PARAMETERS};
 
 static const WireParameter configure_parameters[] = {
@@ -140,6 +153,16 @@ const WireMethod wire_methods_create[] = {
     READ("guest.fields", fields_parameters, "a guest's settings and pending changes",
          "type, digest, fields (the values for the next start) and pending (the running values "
          "that still differ)"),
+    READ("guest.spec", fields_parameters,
+         "a guest's whole description, with its disks and NICs",
+         "type, digest, spec (as from the next start on) and running (while it runs); of "
+         "another "
+         "node's guest only type, spec and node"),
+    TASK_COMMAND(
+        "guest.change", OPERATOR, change_parameters,
+        "makes a guest what a spec says, all or nothing; operators may change only tags, "
+        "notes, the pool, the start at boot and CDs",
+        VERB("change", "Changing", "changed")),
     TASK_COMMAND("guest.nic_add", ADMIN, nic_add_parameters,
                  "adds a network card to a guest; a running VM gets it immediately"),
     TASK_COMMAND("guest.nic_set", ADMIN, nic_set_parameters,

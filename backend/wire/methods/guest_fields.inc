@@ -7,7 +7,7 @@
      .unless = {WINDOWS, "2"},
      .help = "cores per socket; for a container, how many it may use"},
     {"cpu", WIRE_TYPE_STRING, false, 1, 64, .label = "CPU type", .when = "type=vm",
-     .disturbs = true,
+
      .initial = "x86-64-v2-AES",
      .help =
          "x86-64-v2-AES (can migrate to nearly any node), host, or a libvirt CPU model"},
@@ -18,7 +18,7 @@
     {"cpuunits", WIRE_TYPE_INTEGER, false, 1, 10000, .label = "CPU units", .initial = "100",
      .help = "the guest's relative weight when CPU time is scarce"},
     {"memory", WIRE_TYPE_BYTES, false, 16 * MIB, 16 * TIB, .label = "Memory", .initial = "2G",
-     .disturbs = true,
+
      .unless = {WINDOWS, "4G"}, .help = "the guest's memory size"},
     {"balloon", WIRE_TYPE_BYTES, false, 16 * MIB, 16 * TIB, .label = "Balloon",
      .when = "type=vm", .help = "memory available to the VM at start; default: all its memory"},
@@ -26,27 +26,27 @@
      .initial = "512M", .help = "the container's swap limit"},
 
     {"bios", WIRE_TYPE_STRING, false, .choices = "seabios|ovmf", .page = "System",
-     .disturbs = true,
+
      .label = "BIOS", .when = "type=vm", .initial = "seabios", .unless = {WINDOWS_11, "ovmf"},
      .help = "SeaBIOS, or OVMF for UEFI"},
     {"secureboot", WIRE_TYPE_BOOLEAN, false, .label = "Secure Boot", .when = "type=vm",
-     .disturbs = true,
+
      .unless = {WINDOWS_11, "true"}, .help = "with OVMF: boot only signed software"},
     {"tpm", WIRE_TYPE_BOOLEAN, false, .label = "TPM 2.0", .when = "type=vm",
-     .disturbs = true,
+
      .unless = {WINDOWS_11, "true"}, .help = "a TPM, emulated by swtpm"},
     {"machine", WIRE_TYPE_STRING, false, .choices = "q35|pc", .label = "Machine",
-     .disturbs = true,
+
      .when = "type=vm", .initial = "q35", .help = "the chipset; its version is pinned in the definition"},
     {"vga", WIRE_TYPE_STRING, false, .choices = "std|virtio|qxl|none", .label = "Display",
-     .disturbs = true,
+
      .when = "type=vm", .initial = "std", .help = "the VM's graphics card"},
     {"serial", WIRE_TYPE_BOOLEAN, false, .label = "Serial port", .when = "type=vm",
      .initial = "true", .help = "a serial port, for its console"},
     {"agent", WIRE_TYPE_BOOLEAN, false, .label = "QEMU agent", .when = "type=vm",
      .initial = "true", .help = "a channel to qemu-guest-agent"},
     {"rng", WIRE_TYPE_BOOLEAN, false, .label = "VirtIO RNG", .when = "type=vm",
-     .disturbs = true,
+
      .initial = "true", .help = "random numbers from the node"},
     {"iothread", WIRE_TYPE_BOOLEAN, false, .label = "IO thread", .when = "type=vm",
      .help = "a dedicated I/O thread for scsi and virtio disks"},

@@ -1,0 +1,370 @@
+#include "agent/guest/change.h"
+
+#include "agent/guest/marks.h"
+#include "agent/guest/provide.h"
+#include "backend/guest/cloud_init.h"
+#include "backend/guest/fields.h"
+#include "backend/guest/spec_check.h"
+#include "backend/wire/error.h"
+#include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
+
+#include <string.h>
+
+/* seed: releases up to 0.1.0 wrote the definition first, and the seed afterwards. */
+#define CHANGE_JOURNAL(X) X(JSON, volumes) X(JSON, spec) X(STRING, definition) X(JSON, seed)
+WIRE_STRUCT(ChangeJournal, change_journal, CHANGE_JOURNAL)
+
+static void change_clear(GuestChange *change)
+{
+    guest_creation_clear(&change->task);
+    guest_spec_free(change->old);
+    guest_spec_free(change->running);
+    guest_spec_free(change->spec);
+    json_decref(change->asked);
+    json_decref(change->result);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(GuestChange, change_clear)
+
+static GuestSpec *read_spec(const GuestCreation *task, gboolean saved, GError **error)
+{
+    GuestSpec *spec = task->driver->spec(&task->settings, task->request->native, saved, error);
+    if (spec)
+        guest_spec_name_volumes(spec, task->volumes.catalog);
+    return spec;
+}
+
+/* ---- before the definition ---- */
+
+void guest_change_renew_seed(GuestSpec *spec, const char *storage)
+{
+    GuestDiskSpec *seed = guest_spec_seed(spec);
+    if (!seed) {
+        seed = guest_spec_add_disk(spec);
+        seed->seed = seed->readonly = true;
+    }
+    const char *colon = seed->volume && *seed->volume != '/' ? strchr(seed->volume, ':') : NULL;
+    if (storage)
+        seed->storage = storage;
+    else if (colon)
+        seed->storage =
+            guest_spec_take(spec, g_strndup(seed->volume, (gsize)(colon - seed->volume)));
+    guest_spec_set_address(spec, seed, NULL);
+}
+
+static void follow_with_seed(const GuestChange *change, const GuestChangeVariant *variant)
+{
+    if (!change->task.driver->seeded)
+        return;
+    const char *native = change->task.request->native;
+    const GuestDiskSpec *seed = guest_spec_seed(change->spec);
+    g_autoptr(json_t) before = cloud_init_files(change->old, native);
+    g_autoptr(json_t) after = cloud_init_files(change->spec, native);
+    g_autoptr(json_t) fields = guest_fields_of(change->spec, FALSE);
+    if (!json_equal(before, after) &&
+        (seed ? seed->source != NULL : variant->adds_seed && guest_fields_tell_inside(fields)))
+        guest_change_renew_seed(change->spec, seed ? seed->storage : NULL);
+}
+
+/* Whether the spec goes on with that disk of old. */
+static gboolean is_kept(const GuestChange *change, const GuestDiskSpec *before)
+{
+    const GuestDiskSpec *disk = change->spec->disks;
+    while (disk && guest_spec_disk_before(change->old, disk) != before)
+        disk = disk->next;
+    return disk != NULL;
+}
+
+static gboolean is_for_operators(const GuestChange *change, const char *field)
+{
+    const char *base = guest_field_base(field);
+    g_autofree char *device = g_strndup(field, (gsize)MAX(base - field - 1, 0));
+    const GuestDiskSpec *drive = guest_spec_disk(change->old, device);
+    return g_str_equal(field, "onboot") || g_str_equal(field, "remembered") ||
+           (drive && drive->cdrom &&
+            g_strv_contains((const char *const[]){"volume", "size", "format", NULL}, base));
+}
+
+static gboolean check_limits(const GuestChange *change, GError **error)
+{
+    const TaskRequest *request = change->task.request;
+    GuestChangeLimits limits = guest_change_limits(request->params);
+    g_autoptr(json_t) changed = guest_fields_diff(change->old, change->spec, TRUE);
+    const char *field, *forbidden = NULL;
+    gboolean disks = FALSE;
+    json_t *unused;
+    json_object_foreach(changed, field, unused)
+    {
+        forbidden = is_for_operators(change, field) ? forbidden : field;
+    }
+    for (const GuestDiskSpec *disk = change->spec->disks; disk; disk = disk->next) {
+        const GuestDiskSpec *before = guest_spec_disk_before(change->old, disk);
+        forbidden = before ? forbidden : "disks";
+        disks |= !disk->seed && (!before || g_strcmp0(before->volume, disk->volume) != 0);
+    }
+    for (const GuestDiskSpec *disk = change->old->disks; disk; disk = disk->next)
+        disks |= !is_kept(change, disk);
+    if (forbidden && limits.by_operator)
+        return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, forbidden,
+                               "changing %s needs the role admin, %s is operator", forbidden,
+                               request->owner);
+    return !disks || !limits.disks_refusal ||
+           wire_fail(error, WIRE_ERROR_STATE, "%s %s can't be given other disks: it %s",
+                     request->object, request->name, limits.disks_refusal);
+}
+
+static gboolean prepare(GuestChange *change, const GuestChangeVariant *variant, GError **error)
+{
+    change->old = read_spec(&change->task, TRUE, error);
+    change->running = change->old ? read_spec(&change->task, FALSE, error) : NULL;
+    if (!change->running)
+        return FALSE;
+    change->spec = guest_spec_copy(change->old);
+    if (!variant->edit(change, error))
+        return FALSE;
+    GuestSpec *spec = change->spec;
+    spec->given.onboot = spec->onboot != change->old->onboot || change->old->given.onboot;
+    guest_spec_complete(spec, change->old);
+    follow_with_seed(change, variant);
+    return check_limits(change, error) && guest_creation_check(spec, change->old, error) &&
+           guest_provide_volumes(&change->task, spec, change->old, error);
+}
+
+/* ---- the definition ---- */
+
+static gboolean write_journal(GuestChange *change, gboolean with_spec, GError **error)
+{
+    json_t *journal = change->task.volumes.note;
+    json_object_set_new(journal, "spec",
+                        with_spec ? guest_spec_to_json(change->spec) : json_null());
+    json_object_set_new(journal, "definition", wire_string(change->old->definition));
+    return job_note(change->task.job, journal, error);
+}
+
+/* The name changes last, by the driver's own action. */
+static gboolean write_definition(GuestChange *change, GError **error)
+{
+    const GuestCreation *task = &change->task;
+    const char *name = change->spec->name;
+    change->spec->name = change->old->name;
+    gboolean written = task->driver->change(&task->settings, task->request->native, change->old,
+                                            change->spec, task->job, error);
+    change->spec->name = name;
+    return written;
+}
+
+/* ---- after the definition: each step can be done again ---- */
+
+/* A field that was named goes to the running guest even where the saved one had that value. */
+static gboolean hotplug(const GuestChange *change, GError **error)
+{
+    const GuestCreation *task = &change->task;
+    g_autoptr(GuestSpec) from = guest_spec_copy(change->old);
+    g_autoptr(json_t) running = change->asked ? guest_fields_of(change->running, FALSE) : NULL;
+    g_autoptr(GError) failure = NULL;
+    const char *field;
+    json_t *unused;
+    json_object_foreach(change->asked, field, unused)
+    {
+        g_autoptr(json_t) one = json_pack("{s:O?}", field, json_object_get(running, field));
+        if (!g_str_equal(guest_field_base(field), "mac"))
+            guest_fields_overlay(from, one);
+    }
+    if (task->driver->hotplug(&task->settings, task->request->native, from, change->spec,
+                              task->job, &failure))
+        return TRUE;
+    if (guest_change_limits(task->request->params).transient) {
+        g_propagate_error(error, g_steal_pointer(&failure));
+        return FALSE;
+    }
+    job_warn(task->job, "%s; the change holds from the next start on", failure->message);
+    return TRUE;
+}
+
+static gboolean part_with_volumes(const GuestChange *change, const GuestChangeVariant *variant,
+                                  GError **error)
+{
+    const GuestCreation *task = &change->task;
+    g_autoptr(json_t) seeds = json_pack("{s:[]}", "volumes");
+    for (const GuestDiskSpec *before = change->old->disks; before; before = before->next) {
+        const GuestDiskSpec *disk = change->spec->disks;
+        while (disk && g_strcmp0(disk->source, before->source) != 0)
+            disk = disk->next;
+        if (!disk && before->source && before->seed && !variant->keeps_seed)
+            g_free(guest_volumes_name(task->volumes.catalog, &before->address,
+                                      json_object_get(seeds, "volumes")));
+        else if (!disk && before->volume && !before->cdrom)
+            guest_creation_keep_unused(task, before->volume);
+    }
+    const GuestDiskSpec *seed = guest_spec_seed(change->spec),
+                        *old = guest_spec_seed(change->old);
+    if (seed && (!old || g_strcmp0(old->source, seed->source) != 0))
+        job_log(task->job, "cloud-init sets the system up anew at its next boot");
+    return guest_volumes_release(task->request, seeds, task->job, error);
+}
+
+static gboolean finish(const GuestChange *change, const GuestChangeVariant *variant,
+                       GError **error)
+{
+    const GuestSpec *spec = change->spec;
+    gboolean onboot = guest_field_differs(&(const WireMember)GUEST_FIELD(GuestSpec, onboot),
+                                          change->old, spec);
+    return hotplug(change, error) && part_with_volumes(change, variant, error) &&
+           (!onboot || guest_creation_autostart(&change->task, spec->onboot, error)) &&
+           guest_marks_seal_template(&change->task, error);
+}
+
+static gboolean rename_guest(const GuestCreation *task, const char *name, GError **error)
+{
+    g_autoptr(json_t) params = guest_rename_params_json(&(GuestRenameParams){.name = name});
+    g_autoptr(json_t) unused = NULL;
+    if (task->driver->act(&task->settings, task->request->native, GUEST_ACT_RENAME, params,
+                          task->job, &unused, error))
+        return TRUE;
+    g_prefix_error(error, "%s is changed, but keeps its name: ", task->request->object);
+    return FALSE;
+}
+
+static json_t *tell_pending(const GuestChange *change)
+{
+    g_autoptr(GuestSpec) saved = read_spec(&change->task, TRUE, NULL);
+    g_autoptr(GuestSpec) running = saved ? read_spec(&change->task, FALSE, NULL) : NULL;
+    g_autoptr(json_t) waiting =
+        running ? guest_fields_diff(running, saved, !change->asked) : NULL;
+    g_autoptr(json_t) changed = change->asked
+                                    ? json_incref(change->asked)
+                                    : guest_fields_diff(change->old, change->spec, TRUE);
+    json_t *pending = json_array(), *unused;
+    const char *field;
+    json_object_foreach(changed, field, unused)
+    {
+        gboolean waits = json_object_get(waiting, field) != NULL;
+        if (waits)
+            json_array_append_new(pending, wire_string(field));
+        job_log(change->task.job, "%s: %s", field, waits ? "from the next start on" : "is set");
+    }
+    return json_pack("{s:o}", "pending", pending);
+}
+
+/* ---- the task ---- */
+
+static gboolean run(const TaskRequest *request, const GuestChangeVariant *variant,
+                    const Job *job, json_t **result, GError **error)
+{
+    g_auto(GuestChange) change = {0};
+    if (!guest_creation_begin(&change.task, request, job, error))
+        return FALSE;
+    if (!prepare(&change, variant, error) ||
+        !write_journal(&change, !guest_change_limits(request->params).transient, error) ||
+        !write_definition(&change, error)) {
+        if (change.old && write_journal(&change, FALSE, NULL) &&
+            guest_volumes_release(request, change.task.volumes.note, job, NULL))
+            (void)job_note(job, NULL, NULL);
+        return FALSE;
+    }
+    if (!finish(&change, variant, error))
+        return FALSE;
+    if (change.added)
+        job_log(job, "%s has the disk %s", request->object, change.added->name);
+    *result = change.result  ? json_incref(change.result)
+              : change.added ? json_pack("{s:o}", "disk", wire_string(change.added->name))
+                             : tell_pending(&change);
+    return (g_str_equal(change.spec->name, change.old->name) ||
+            rename_guest(&change.task, change.spec->name, error)) &&
+           job_note(job, NULL, error);
+}
+
+gboolean guest_change_run(const TaskRequest *request, const Job *job, json_t **result,
+                          GError **error)
+{
+    return run(request, request->variant, job, result, error);
+}
+
+static gboolean edit_seed(GuestChange *change, GError **error)
+{
+    g_autoptr(json_t) fields = guest_fields_of(change->spec, FALSE);
+    if (change->task.driver->seeded &&
+        (guest_spec_seed(change->spec) || guest_fields_tell_inside(fields)))
+        guest_change_renew_seed(change->spec, NULL);
+    return TRUE;
+}
+
+/* Makes change ready for finish(). *done: FALSE when the guest is as it was. */
+static gboolean resume(GuestChange *change, const ChangeJournal *journal, gboolean *done,
+                       GError **error)
+{
+    GuestCreation *task = &change->task;
+    g_autoptr(GuestSpec) now = read_spec(task, TRUE, error);
+    g_autoptr(GuestSpec) wanted =
+        now ? guest_spec_from_json(now->kind, journal->spec, error) : NULL;
+    if (!wanted)
+        return FALSE;
+    g_autoptr(json_t) definition = wire_string(now->definition);
+    g_autoptr(GError) failure = NULL;
+    if (g_strcmp0(json_string_value(definition), journal->definition) == 0) {
+        change->old = g_steal_pointer(&now);
+        change->spec = g_steal_pointer(&wanted);
+        guest_spec_complete(change->spec, change->old);
+        *done = guest_provide_volumes(task, change->spec, change->old, &failure) &&
+                write_definition(change, &failure);
+        if (!*done)
+            job_log(task->job, "the change cannot be finished: %s", failure->message);
+        return *done ||
+               (write_journal(change, FALSE, error) &&
+                guest_volumes_release(task->request, task->volumes.note, task->job, error));
+    }
+    if (!(change->old = task->driver->read_spec(journal->definition, error)))
+        return FALSE;
+    guest_spec_name_volumes(change->old, task->volumes.catalog);
+    change->old->name = guest_spec_keep(change->old, now->name);
+    GUEST_SET(change->old, onboot, now->onboot);
+    GUEST_SET(now, onboot, wanted->onboot);
+    now->name = guest_spec_keep(now, wanted->name);
+    change->spec = g_steal_pointer(&now);
+    *done = TRUE;
+    /* They stay if the definition has them: it may be somebody else's that has replaced the
+     * old. */
+    return guest_volumes_release(task->request, task->volumes.note, task->job, error);
+}
+
+/* The journal is the driver's: everything else is done. */
+static gboolean finish_rename(const GuestCreation *task, const json_t *journal, GError **error)
+{
+    g_autofree char *outcome = NULL;
+    const char *native = task->request->native;
+    if (!task->driver->recover(&task->settings, native, GUEST_ACT_RENAME, journal, task->job,
+                               &outcome, error))
+        return FALSE;
+    g_autofree char *still = task->driver->definition(&task->settings, native, TRUE, NULL);
+    return !still || rename_guest(task, guest_rename_params(task->request->params).name, error);
+}
+
+gboolean guest_change_recover(const TaskRequest *request, const json_t *note, const Job *job,
+                              char **outcome, GError **error)
+{
+    static const GuestChangeVariant reseed = {edit_seed};
+    g_auto(GuestChange) change = {0};
+    g_autoptr(json_t) unused = NULL;
+    ChangeJournal journal = change_journal(note);
+    gboolean done = !journal.volumes || journal.seed;
+    guest_provide_tidy(note);
+    if (!guest_creation_resume(&change.task, request, job, error))
+        return FALSE;
+    (void)json_object_update_new(change.task.volumes.note, json_deep_copy(note));
+    if (!journal.volumes) {
+        if (!finish_rename(&change.task, note, error))
+            return FALSE;
+    } else if (!json_is_object(journal.spec)) {
+        if (!guest_volumes_release(request, note, job, error) ||
+            (journal.seed && !run(request, &reseed, job, &unused, error)))
+            return FALSE;
+    } else if (!resume(&change, &journal, &done, error) ||
+               (done && (!finish(&change, request->variant, error) ||
+                         (!g_str_equal(change.spec->name, change.old->name) &&
+                          !rename_guest(&change.task, change.spec->name, error))))) {
+        return FALSE;
+    }
+    *outcome = g_strdup_printf(done ? "%s %s has the whole change" : "%s %s is as it was",
+                               request->object, request->name);
+    return job_note(job, NULL, error);
+}

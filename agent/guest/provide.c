@@ -1,0 +1,242 @@
+#include "agent/guest/provide.h"
+
+#include "agent/storage/images.h"
+#include "backend/guest/cloud_init.h"
+#include "backend/guest/spec_check.h"
+#include "backend/proc/program.h"
+#include "backend/wire/error.h"
+#include "backend/wire/message.h"
+
+#include <glib/gstdio.h>
+#include <string.h>
+
+enum { SEED_SECONDS = 60 };
+
+void guest_spec_name_volumes(GuestSpec *spec, const json_t *catalog)
+{
+    for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        char *volume = disk->source ? guest_volumes_at(catalog, disk->source) : NULL;
+        if (volume)
+            disk->volume = guest_spec_take(spec, volume);
+    }
+}
+
+void guest_spec_measure(GuestSpec *spec, const GuestOwner *guest)
+{
+    g_autoptr(json_t) disks = guest_disks_attached(guest, NULL);
+    for (size_t i = 0; i < json_array_size(disks); i++) {
+        const json_t *one = json_array_get(disks, i);
+        GuestDiskSpec *disk = guest_spec_disk(spec, wire_get_string(one, "disk", NULL));
+        if (disk && g_strcmp0(disk->source, wire_get_string(one, "where", NULL)) == 0)
+            disk->size = disk->path ? (gint64)guest_volumes_limit(guest->catalog, disk->source)
+                                    : wire_get_integer(one, "size", 0);
+    }
+}
+
+/* ---- what is there ---- */
+
+/* field: the parameter of guest.create for such a thing. */
+static gboolean find_medium(const GuestCreation *task, const char *text, const char *field,
+                            StorageContent content, gboolean downloads, StorageAddress *address,
+                            GError **error)
+{
+    gboolean root = task->request->uid == 0;
+    g_autoptr(GError) missing = NULL, unlisted = NULL;
+    if (guest_volumes_find(task->volumes.catalog, text, content, root, address, &missing))
+        return TRUE;
+    if (downloads && wire_error_code(missing) == WIRE_ERROR_NOT_FOUND && !strpbrk(text, ":/") &&
+        images_fetch(task->request, text, task->job, &unlisted))
+        return guest_volumes_find(task->volumes.catalog, text, content, root, address, error);
+    const GError *why =
+        unlisted && wire_error_code(unlisted) != WIRE_ERROR_NOT_FOUND ? unlisted : missing;
+    return wire_fail_field(error, wire_error_code(why), field, "%s: %s", field, why->message);
+}
+
+/* Whether the change takes the volume from where it is, to put it on another bus or path. */
+static gboolean is_released(const GuestSpec *spec, const GuestSpec *old, const char *volume)
+{
+    const GuestDiskSpec *before = old->disks, *disk = spec->disks;
+    while (before && g_strcmp0(before->volume, volume) != 0)
+        before = before->next;
+    while (disk && guest_spec_disk_before(old, disk) != before)
+        disk = disk->next;
+    return before && !disk;
+}
+
+/* Its snapshots may name a disk that a guest had: that does not keep it from having it again.
+ */
+static gboolean find_volume(const GuestCreation *task, const GuestSpec *spec, const char *text,
+                            const GuestSpec *old, StorageAddress *address, GError **error)
+{
+    const GuestOwner guest = guest_creation_owner(task);
+    g_autoptr(json_t) disks = old ? guest_disks_attached(&guest, error) : json_array();
+    g_autoptr(json_t) unused =
+        old && g_str_has_prefix(text, "unused") ? guest_unused_recorded(&guest, NULL) : NULL;
+    if (!disks || !guest_volumes_find_disk(guest.catalog, wire_get_string(unused, text, text),
+                                           address, error))
+        return FALSE;
+    if ((address->format == STORAGE_TREE) != (task->driver->volume_format == STORAGE_TREE))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "volume", "%s is %s", text,
+                               address->format == STORAGE_TREE
+                                   ? "a directory for containers: a VM is given a disk image"
+                                   : "a disk for VMs: a container is given a directory");
+    g_autofree char *name = guest_volumes_at(
+        guest.catalog,
+        address->path ? address->path : wire_get_string(address->network, "name", ""));
+    gboolean is_free =
+        old && name && !guest_volumes_is_of_snapshot(name) &&
+        (!guest_disks_use(guest.catalog, disks, name) || is_released(spec, old, name));
+    return (is_free ? guest_volumes_allow_own : guest_volumes_allow)(task->request, address,
+                                                                     error);
+}
+
+/* ---- what is new ---- */
+
+/* The one that was asked for, or that of the guest's first disk; NULL: the node's default. The
+ * caller frees it. */
+static char *choose_storage(const GuestCreation *task, const GuestSpec *spec,
+                            const GuestDiskSpec *disk)
+{
+    StoragePlace place;
+    for (const GuestDiskSpec *one = spec->disks; one && !disk->storage; one = one->next) {
+        char *storage = one->source && !one->cdrom && !one->seed
+                            ? guest_volumes_at(task->volumes.catalog, one->source)
+                            : NULL;
+        if (storage &&
+            guest_volumes_place(task->volumes.catalog, g_strdelimit(storage, ":", '\0'),
+                                one->path ? STORAGE_ROOTDIR : STORAGE_IMAGES, &place, NULL))
+            return storage;
+        g_free(storage);
+    }
+    return g_strdup(disk->storage);
+}
+
+/* A directory for a container belongs to its root user. */
+static gboolean find_owner(const GuestCreation *task, const GuestSpec *spec,
+                           const GuestSpec *old, VolumeSpec *volume, GError **error)
+{
+    const GuestDiskSpec *root = guest_spec_disk(old, "/");
+    struct stat status = {0};
+    if (old && (!root || stat(root->source, &status) < 0))
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "container '%s' gets no new disk: its root file system is no directory", old->name);
+    if (!old && spec->unprivileged &&
+        !task->driver->root_user(task->job, &status.st_uid, error))
+        return FALSE;
+    volume->uid = status.st_uid;
+    volume->gid = old ? status.st_gid : status.st_uid;
+    return TRUE;
+}
+
+static gboolean make_disk(GuestCreation *task, GuestSpec *spec, GuestDiskSpec *disk,
+                          const GuestSpec *old, StorageAddress *address, GError **error)
+{
+    VolumeSpec volume = {.format = task->driver->volume_format, .size = (guint64)disk->size};
+    gboolean tree = volume.format == STORAGE_TREE;
+    g_auto(StorageAddress) image = {0};
+    g_autofree char *storage = choose_storage(task, spec, disk);
+    if (disk->format)
+        (void)storage_format_from_name(disk->format, &volume.format);
+    if ((tree && !find_owner(task, spec, old, &volume, error)) ||
+        (disk->image &&
+         !find_medium(task, disk->image, tree ? "template" : "image",
+                      tree ? STORAGE_TEMPLATE : STORAGE_IMPORT, !old, &image, error)) ||
+        !guest_volumes_make(&task->volumes, storage, "disk", volume,
+                            disk->image && !tree ? &image : NULL, address, error))
+        return FALSE;
+    if (tree)
+        disk->archive = guest_spec_keep(spec, image.path);
+    if (disk->format && address->format != volume.format)
+        job_warn(task->job, "the disk is %s, not %s: its storage has no other format",
+                 storage_format_name(address->format), disk->format);
+    return TRUE;
+}
+
+static gboolean write_files(const char *directory, json_t *files, GError **error)
+{
+    const char *name;
+    json_t *text;
+    json_object_foreach(files, name, text)
+    {
+        g_autofree char *path = g_build_filename(directory, name, NULL);
+        if (!g_file_set_contents(path, json_string_value(text), -1, error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+void guest_provide_tidy(const json_t *journal)
+{
+    static const char *const names[] = {"meta-data", "user-data", "network-config", "seed.iso"};
+    const char *directory = wire_get_string(journal, "temporary", "");
+    if (!strstr(directory, "/gantry-seed-"))
+        return;
+    for (size_t i = 0; i < G_N_ELEMENTS(names); i++) {
+        g_autofree char *path = g_build_filename(directory, names[i], NULL);
+        (void)g_unlink(path);
+    }
+    (void)g_rmdir(directory);
+}
+
+/* The directory has a password's hash, so it is in the journal too. */
+static gboolean make_seed(GuestCreation *task, const GuestSpec *spec, const GuestDiskSpec *disk,
+                          StorageAddress *address, GError **error)
+{
+    g_autoptr(json_t) files = cloud_init_files(spec, task->request->native);
+    g_autofree char *storage = choose_storage(task, spec, disk);
+    g_autofree char *directory = g_dir_make_tmp("gantry-seed-XXXXXX", error);
+    if (!directory)
+        return FALSE;
+    g_autofree char *image = g_build_filename(directory, "seed.iso", NULL);
+    const char *argv[] = {"xorriso", "-as", "mkisofs", "-quiet", "-V",      CLOUD_INIT_VOLUME,
+                          "-J",      "-r",  "-o",      image,    directory, NULL};
+    const StorageAddress from = {STORAGE_AT_FILE, image, NULL, STORAGE_RAW};
+    json_object_set_new(task->volumes.note, "temporary", wire_string(directory));
+    gboolean made =
+        job_note(task->job, task->volumes.note, error) &&
+        write_files(directory, files, error) && program_run(argv, SEED_SECONDS, NULL, error) &&
+        guest_volumes_make(&task->volumes, storage, "cloudinit",
+                           (VolumeSpec){.format = STORAGE_RAW}, &from, address, error);
+    guest_provide_tidy(task->volumes.note);
+    return made;
+}
+
+gboolean guest_provide_volume(GuestCreation *task, GuestSpec *spec, GuestDiskSpec *disk,
+                              const GuestSpec *old, GError **error)
+{
+    g_auto(StorageAddress) address = {0};
+    if (disk->source ||
+        (!disk->volume && !disk->seed && (disk->cdrom || guest_spec_disk_before(old, disk))))
+        return TRUE;
+    if (!(disk->cdrom
+              ? find_medium(task, disk->volume, "iso", STORAGE_ISO, !old, &address, error)
+          : disk->volume ? find_volume(task, spec, disk->volume, old, &address, error)
+          : disk->seed   ? make_seed(task, spec, disk, &address, error)
+                         : make_disk(task, spec, disk, old, &address, error)))
+        return FALSE;
+    guest_spec_set_address(spec, disk, &address);
+    guest_spec_name_volumes(spec, task->volumes.catalog);
+    disk->image = disk->storage = NULL;
+    return job_continue(task->job, error);
+}
+
+gboolean guest_provide_volumes(GuestCreation *task, GuestSpec *spec, const GuestSpec *old,
+                               GError **error)
+{
+    for (int pass = 0; pass < 3; pass++)
+        for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+            if (pass == (disk->volume ? 0
+                         : disk->seed ? 2
+                                      : 1) &&
+                !guest_provide_volume(task, spec, disk, old, error))
+                return FALSE;
+    /* Two names may have meant one volume. */
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        for (const GuestDiskSpec *other = disk->next; other; other = other->next)
+            if (!disk->cdrom && disk->source && g_strcmp0(disk->source, other->source) == 0 &&
+                !guest_spec_disk_before(old, disk))
+                return wire_fail_field(error, WIRE_ERROR_PARAMS, "disks", "two disks are %s",
+                                       disk->volume);
+    return TRUE;
+}
