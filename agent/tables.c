@@ -44,6 +44,7 @@
     TABLE(backup_verify)                                                                       \
     TABLE(cluster)                                                                             \
     TABLE(guest)                                                                               \
+    TABLE(guest_change)                                                                        \
     TABLE(guest_disk)                                                                          \
     TABLE(ha)                                                                                  \
     TABLE(image)                                                                               \

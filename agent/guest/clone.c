@@ -1,9 +1,11 @@
 /* guest.clone: volumes are copied, then the driver copies the definition. See create.h. */
 #include "agent/guest/creation.h"
 
+#include "agent/guest/provide.h"
 #include "backend/guest/fields.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
 
 #include <string.h>
 #include <sys/stat.h>
@@ -28,41 +30,37 @@ static void add_source(const GuestVolume *volume, gpointer user)
 
 void guest_clone_locks(const TaskInfo *info, GPtrArray *objects)
 {
-    g_ptr_array_add(objects, g_strdup(wire_get_string(info->params, "guest", "")));
-    guest_name_locks(info, objects);
+    g_ptr_array_add(objects, g_strdup(guest_clone_params(info->params).guest));
+    guest_spec_locks(info, objects);
 }
 
-/* The fields in which the copy differs: its addresses. A new object. */
-static json_t *choose_addresses(const GuestCreation *creation, const json_t *original)
+static void choose_addresses(const GuestCreation *creation, GuestSpec *spec)
 {
-    json_t *own = json_object(),
-           *address = json_object_get(creation->request->params, "address");
-    if (address)
-        json_object_set(own, "address", address);
-    (void)json_object_set(own, "address6",
-                          json_object_get(creation->request->params, "address6"));
-    for (int card = 0; card < GUEST_CARDS_MAX; card++) {
-        const char *name = guest_field_of_card(card, "address");
-        const char *fixed = wire_get_string(original, name, "dhcp");
-        const char *fixed6 = guest_fields_ip(original, card, GUEST_IPV6).address;
-        if (fixed6 && !json_object_get(own, guest_field_of_card(card, "address6")))
+    GuestCloneParams params = guest_clone_params(creation->request->params);
+    for (GuestNicSpec *nic = spec->nics; nic; nic = nic->next) {
+        const char *fixed6 = guest_nic_ip(nic, GUEST_IPV6).address;
+        if (nic->mac)
+            nic->mac = guest_spec_take(spec, guest_mac_new());
+        if (nic->index == 0 && params.address6)
+            nic->address6 = params.address6;
+        else if (fixed6)
             job_warn(creation->job,
                      "the clone has the original's address %s: change it before both run",
                      fixed6);
-        g_autofree char *mac = guest_mac_new();
-        if (json_object_get(original, guest_field_of_card(card, "mac")))
-            json_object_set_new(own, guest_field_of_card(card, "mac"), json_string(mac));
-        if (strcmp(fixed, "dhcp") != 0 && !json_object_get(own, name))
+        if (nic->index == 0 && params.address)
+            nic->address = params.address;
+        else if (guest_nic_ip(nic, GUEST_IPV4).address)
             job_warn(creation->job,
                      "the copy has the address %s, as the original: change it before both run",
-                     fixed);
+                     nic->address);
     }
-    return own;
+    if ((params.address || params.address6) && !guest_spec_nic(spec, 0))
+        job_warn(creation->job, "the clone has no net0, so it does not get the address");
 }
 
 /* An empty disk that stands on the template's, in the same storage. */
 static gboolean link_volume(GuestCreation *creation, const Source *source, const char *storage,
-                            GError **error)
+                            StorageAddress *copy, GError **error)
 {
     StoragePlace place;
     const json_t *catalog = creation->volumes.catalog;
@@ -87,57 +85,66 @@ static gboolean link_volume(GuestCreation *creation, const Source *source, const
                                   error) &&
            guest_volumes_make(&creation->volumes, home, "disk",
                               (StorageWish){.format = STORAGE_QCOW2, .backing = volume}, NULL,
-                              guest_creation_add(creation, source->role), error);
+                              copy, error);
 }
 
-static gboolean clone_volume(GuestCreation *creation, const Source *source,
-                             const json_t *fields, GError **error)
+static gboolean copy_volume(GuestCreation *creation, const Source *source, const char *storage,
+                            StorageAddress *copy, GError **error)
 {
-    const char *storage = wire_get_string(creation->request->params, "storage", NULL);
-    if (!storage)
-        storage = guest_volumes_home(creation->volumes.catalog, &source->address);
-    if (source->role == GUEST_VOLUME_SEED)
-        return guest_creation_seed(creation, storage, fields, error);
-    if (wire_get_boolean(creation->request->params, "linked", FALSE))
-        return link_volume(creation, source, storage, error);
+    GuestCloneParams params = guest_clone_params(creation->request->params);
+    if (params.linked)
+        return link_volume(creation, source, storage, copy, error);
     struct stat status = {0};
     StorageFormat format = source->address.format;
     if (source->role == GUEST_VOLUME_ROOT)
         (void)stat(source->address.path, &status);
     else
-        (void)storage_format_from_name(wire_get_string(creation->request->params, "format", ""),
-                                       &format);
+        (void)storage_format_from_name(params.format ? params.format : "", &format);
     return guest_volumes_make(
         &creation->volumes, storage, "disk",
         (StorageWish){.format = format, .uid = status.st_uid, .gid = status.st_gid},
-        &source->address, guest_creation_add(creation, source->role), error);
+        &source->address, copy, error);
 }
+
+static gboolean clone_disk(GuestCreation *creation, const Source *source, GuestSpec *spec,
+                           GuestDiskSpec *disk, GError **error)
+{
+    g_auto(StorageAddress) copy = {0};
+    const char *storage = guest_clone_params(creation->request->params).storage;
+    disk->storage =
+        storage ? storage : guest_volumes_home(creation->volumes.catalog, &source->address);
+    if (!disk->seed && !copy_volume(creation, source, disk->storage, &copy, error))
+        return FALSE;
+    guest_spec_set_address(spec, disk, &copy);
+    return guest_provide_volume(creation, spec, disk, NULL, error) &&
+           job_continue(creation->job, error);
+}
+
+#define CLONE_TASK(X) X(STRING, source) /* the original's native identifier */
+WIRE_STRUCT(CloneTask, clone_task, CLONE_TASK)
 
 gboolean guest_clone_run(const TaskRequest *request, const Job *job, json_t **result,
                          GError **error)
 {
     g_auto(GuestCreation) creation = {0};
     g_autoptr(GArray) sources = g_array_new(FALSE, TRUE, sizeof(Source));
-    const char *source = wire_get_string(request->params, "source", "");
+    const char *source = WIRE_OR(clone_task(request->params), source, "");
     g_array_set_clear_func(sources, source_clear);
     if (!guest_creation_begin(&creation, request, job, error) ||
         !creation.driver->volumes(&creation.settings, source, add_source, sources, error))
         return FALSE;
-    if (sources->len > CREATION_VOLUMES_MAX)
-        return wire_fail(error, WIRE_ERROR_LIMIT,
-                         "a guest with more than %d disks is not copied", CREATION_VOLUMES_MAX);
-    g_autoptr(json_t) fields = creation.driver->fields(&creation.settings, source, TRUE, error);
-    if (!fields)
+    g_autoptr(GuestSpec) spec = creation.driver->spec(&creation.settings, source, TRUE, error);
+    if (!spec)
         return FALSE;
-    g_autoptr(json_t) own = choose_addresses(&creation, fields);
-    guest_fields_merge(fields, own);
-    for (guint i = 0; i < sources->len; i++)
-        if (!clone_volume(&creation, &g_array_index(sources, Source, i), fields, error) ||
-            !job_continue(job, error))
+    spec->name = request->name;
+    choose_addresses(&creation, spec);
+    guint next = 0; /* the driver has told of the own disks, in their order */
+    for (GuestDiskSpec *disk = spec->disks; disk && next < sources->len; disk = disk->next)
+        if (disk->own &&
+            !clone_disk(&creation, &g_array_index(sources, Source, next++), spec, disk, error))
             return FALSE;
     job_progress(job, -1, "writing its definition");
-    GuestWish wish = guest_creation_wish(&creation);
-    wish.fields = own;
-    return creation.driver->clone(&creation.settings, source, &wish, job, error) &&
+    return creation.driver->clone(&creation.settings, source, request->native, spec, job,
+                                  error) &&
            guest_creation_end(&creation, result, error);
 }

@@ -1,13 +1,11 @@
-/* guest/disks - changing the disks of a guest that is there: guest.disk_add and its like.
+/* guest/disks - resizing and moving the disks of a guest. They come and go by change.h.
  *
- * Volumes are made and removed here; the guest's driver gives them to the guest, while it runs
- * where that is possible (backend/guest/disks.h). The note of a task is
+ * The note of a task is
  *
  *   {"volumes": [{"storage": S, "volume": S}], "disk": NAME}
  *
  * Of a move it has both the new volume and the old one: when the task ends, whichever the
- * guest does not use any more goes. A disk that is only taken away from its guest stays where
- * it is, as an unused one (unused.h), and can be given to it again.
+ * guest does not use any more goes.
  */
 #pragma once
 

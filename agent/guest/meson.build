@@ -1,6 +1,7 @@
 agent_sources += files(
   'boot.c',
   'bridge.c',
+  'change.c',
   'clone.c',
   'configure.c',
   'copies.c',
@@ -26,6 +27,7 @@ agent_sources += files(
   'observation.c',
   'owners.c',
   'pools.c',
+  'provide.c',
   'removal.c',
   'reports.c',
   'sequence.c',

@@ -2,7 +2,7 @@
 
 #include "agent/guest/guests.h"
 #include "agent/guest/tasks.h"
-#include "backend/guest/fields.h"
+#include "backend/guest/spec.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -28,13 +28,12 @@ void net_bridge_add_guests(const Agent *agent, json_t *params)
     json_object_update_new(params, bridge_extras_json(&(BridgeExtras){.guests = list}));
 }
 
-static gboolean uses_bridge(const json_t *fields, const char *bridge)
+static gboolean uses_bridge(const GuestSpec *spec, const char *bridge)
 {
-    for (int card = 0; card < GUEST_CARDS_MAX; card++)
-        if (strcmp(wire_get_string(fields, guest_field_of_card(card, "bridge"), ""), bridge) ==
-            0)
-            return TRUE;
-    return FALSE;
+    const GuestNicSpec *nic = spec->nics;
+    while (nic && g_strcmp0(nic->bridge, bridge) != 0)
+        nic = nic->next;
+    return nic != NULL;
 }
 
 gboolean net_bridge_check_unused(const TaskRequest *request, const char *bridge, GError **error)
@@ -47,13 +46,13 @@ gboolean net_bridge_check_unused(const TaskRequest *request, const char *bridge,
     json_array_foreach(bridge_extras(request->params).guests, index, guest)
     {
         const char *id = wire_get_string(guest, "id", "");
-        g_autoptr(json_t) fields = guest_driver_of_id(id)->fields(
+        g_autoptr(GuestSpec) spec = guest_driver_of_id(id)->spec(
             &settings, wire_get_string(guest, "native", ""), TRUE, error);
-        if (!fields) {
+        if (!spec) {
             g_prefix_error(error, "cannot tell whether %s uses %s: ", id, bridge);
             return FALSE;
         }
-        if (uses_bridge(fields, bridge))
+        if (uses_bridge(spec, bridge))
             g_string_append_printf(users, "%s%s %s", users->len ? ", " : "", id,
                                    wire_get_string(guest, "name", ""));
     }

@@ -1,6 +1,5 @@
 /* guest/disks - the disks of a guest that is there already: one table a driver, beside its
- * GuestDriver. agent/guest/disks.h makes the volumes and removes them; here they are given to
- * the guest and taken from it, at once where it runs and its hardware allows that.
+ * GuestDriver. Disks come and go by GuestDriver.change.
  *
  * A disk is named as its definition names it: sda, vdb; in a container by the directory where
  * it is mounted, "/" for its root file system.
@@ -32,14 +31,6 @@ typedef struct GuestDisks {
     gboolean (*find)(const GuestSettings *settings, const char *native, const char *name,
                      GuestDisk *disk, GError **error);
 
-    /* Gives it one more. wish: {bus, path, label}, each may be absent. *name is its name, to be
-     * g_freed. */
-    gboolean (*attach)(const GuestSettings *settings, const char *native,
-                       const GuestVolume *volume, const json_t *wish, const Job *job,
-                       char **name, GError **error);
-    /* The volume stays as it is. */
-    gboolean (*detach)(const GuestSettings *settings, const char *native, const char *name,
-                       const Job *job, GError **error);
     /* Tells a VM that runs its disk's new size. NULL: a guest of this kind sees it by itself.
      */
     gboolean (*resize)(const GuestSettings *settings, const char *native, const GuestDisk *disk,
@@ -55,11 +46,6 @@ typedef struct GuestDisks {
     /* A move was cut off: its copying ends, and the disk is where it was before or after. */
     gboolean (*settle)(const GuestSettings *settings, const char *native, const char *name,
                        GError **error);
-
-    /* Puts a medium into a drive (name NULL: its first); medium NULL: takes out what is in it.
-     * NULL: no guest of this kind has drives. */
-    gboolean (*insert)(const GuestSettings *settings, const char *native, const char *name,
-                       const StorageAddress *medium, const Job *job, GError **error);
 
     /* One word of printable ASCII that stays with the guest: its record of unused volumes
      * (agent/guest/unused.h). NULL: it has none. The caller frees it. */

@@ -26,6 +26,8 @@ static const char *const examples[] = {
     "guest fields web",
     "guest spec web",
     "guest change web --spec web.json",
+    "guest spec web",
+    "guest change web --spec web.json",
     "guest edit web",
     "guest notes web",
     "guest rename web web1",

@@ -222,7 +222,8 @@ gboolean act_text(const Act *act, GError **error)
     if (act->options->format != OUTPUT_TABLE)
         return act_print(act, result);
     const json_t *value = json_object_get(result, act->command->key);
-    g_autoptr(GString) text = g_string_new(json_string_value(value));
+    g_autofree char *object = json_is_object(value) ? json_dumps(value, JSON_INDENT(2)) : NULL;
+    g_autoptr(GString) text = g_string_new(object ? object : json_string_value(value));
     size_t index;
     json_t *line;
     json_array_foreach(value, index, line)

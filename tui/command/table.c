@@ -243,6 +243,7 @@ static const Command commands[] = {
     {"guest", "nic-add", act_change, "guest.nic_add", .creates = "nic"},
     {"guest", "take", act_change, "guest.take", OWN(AT_NODE), .at_node = true},
     {"guest", "definition", act_text, "guest.definition", "text"},
+    {"guest", "spec", act_text, "guest.spec", "spec"},
     {"guest", "snapshots", act_list, "guest.snapshots", "snapshots", snapshot_columns},
     {"guest", "disks", act_list, "guest.disks", "disks", disk_columns},
     {"guest", "media", act_show, "guest.media", .object = OBJECT_GUEST},

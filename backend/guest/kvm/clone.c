@@ -3,7 +3,7 @@
 #include "backend/guest/kvm/kvm.h"
 #include "backend/guest/kvm/needs.h"
 
-#include "backend/guest/kvm/fields.h"
+#include "backend/guest/kvm/spec.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
@@ -23,44 +23,19 @@ gboolean kvm_volumes(const GuestSettings *settings, const char *native, GuestVol
             error, WIRE_ERROR_STATE,
             "vm %s can't be copied while it runs or its memory is saved: shut it down",
             virDomainGetName(domain));
-    g_autoptr(GPtrArray) disks = kvm_xml_disks(xml);
-    for (guint i = 0; i < disks->len; i++) {
-        const KvmXmlDisk *disk = disks->pdata[i];
-        g_auto(StorageAddress) address = {0};
-        if (!kvm_disk_is_own(disk))
+    g_autoptr(GuestSpec) spec = kvm_spec_read(xml);
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        if (!disk->own)
             continue;
-        kvm_disk_locate(connection, xml, disk, &address);
+        g_auto(StorageAddress) address = kvm_disk_address(connection, disk);
         if (!address.path && !address.network)
             return wire_fail(error, WIRE_ERROR_STATE,
                              "vm %s can't be copied: this node does not find its disk %s",
-                             virDomainGetName(domain), disk->target);
+                             virDomainGetName(domain), disk->name);
         found(&(GuestVolume){disk->seed ? GUEST_VOLUME_SEED : GUEST_VOLUME_DISK, &address},
               user);
     }
     return TRUE;
-}
-
-static void put_volumes(KvmXml *xml, const GuestWish *wish)
-{
-    g_autoptr(GPtrArray) disks = kvm_xml_disks(xml);
-    xmlNode *element = kvm_edit_find(kvm_edit_root(xml), "devices/disk");
-    size_t next = 0;
-    for (guint i = 0; i < disks->len && element && next < wish->volume_count; i++) {
-        const KvmXmlDisk *disk = disks->pdata[i];
-        if (kvm_disk_is_own(disk))
-            kvm_disk_replace_source(element, wish->volumes[next++].address);
-        element = kvm_edit_next(element);
-    }
-}
-
-/* The wish has the cards' new addresses, which cloud-init's seed tells, too. */
-static void forget_addresses(xmlNode *domain)
-{
-    xmlNode *card = kvm_edit_find(domain, "devices/interface");
-    for (; card; card = kvm_edit_next(card)) {
-        kvm_edit_remove(card, "mac", NULL, NULL);
-        kvm_edit_remove(card, "target", NULL, NULL);
-    }
 }
 
 /* The boot entries of the original are those of its disks, so they are copied. */
@@ -86,13 +61,11 @@ static gboolean copy_variables(KvmXml *xml, const char *before, const char *afte
                      failure->message);
 }
 
-/* What says who it is, but for its disks. */
-static void put_identity(xmlNode *domain, const GuestWish *wish)
+/* What says who the original is, and is no part of a spec. */
+static void forget_identity(xmlNode *domain)
 {
     xmlNode *metadata = kvm_edit_find(domain, "metadata");
     xmlNode *system = kvm_edit_find(domain, "sysinfo/system");
-    kvm_edit_text(domain, "name", "%s", wish->name);
-    kvm_edit_text(domain, "uuid", "%s", wish->native);
     if (kvm_edit_find(domain, "genid"))
         kvm_edit_text(domain, "genid", "%s", "");
     if (metadata) {
@@ -101,12 +74,13 @@ static void put_identity(xmlNode *domain, const GuestWish *wish)
     }
     if (system)
         kvm_edit_remove(system, "entry", "name", "uuid");
-    forget_addresses(domain);
-    kvm_fields_put(domain->doc, wish->fields);
+    for (xmlNode *nic = kvm_edit_find(domain, "devices/interface"); nic;
+         nic = kvm_edit_next(nic))
+        kvm_edit_remove(nic, "target", NULL, NULL);
 }
 
-gboolean kvm_clone(const GuestSettings *settings, const char *source, const GuestWish *wish,
-                   const Job *job, GError **error)
+gboolean kvm_clone(const GuestSettings *settings, const char *source, const char *native,
+                   GuestSpec *spec, const Job *job, GError **error)
 {
     g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
     g_autoptr(KvmDomain) domain =
@@ -114,18 +88,20 @@ gboolean kvm_clone(const GuestSettings *settings, const char *source, const Gues
     g_autoptr(KvmXml) xml =
         domain ? kvm_domain_xml(domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, error)
                : NULL;
-    if (!xml || !copy_variables(xml, virDomainGetName(domain), wish->name, error))
+    if (!xml || !copy_variables(xml, virDomainGetName(domain), spec->name, error))
         return FALSE;
-    put_volumes(xml, wish);
-    put_identity(kvm_edit_root(xml), wish);
+    g_autoptr(GuestSpec) old = kvm_spec_read(xml);
+    spec->uuid = guest_spec_keep(spec, native);
+    kvm_spec_write(xml, old, spec);
+    forget_identity(kvm_edit_root(xml));
     g_autofree char *text = kvm_edit_print(xml);
     g_autoptr(KvmDomain) made = kvm_define(connection, text, VIR_DOMAIN_DEFINE_VALIDATE);
     if (!made)
-        kvm_error_set(error, "libvirt does not take the definition of vm %s", wish->name);
-    else if (kvm_edit_find(kvm_edit_root(xml), "devices/tpm"))
+        kvm_error_set(error, "libvirt does not take the definition of vm %s", spec->name);
+    else if (spec->tpm)
         job_warn(job,
                  "%s has a new, empty TPM: disks that the original's TPM unlocks (BitLocker, "
                  "LUKS) need their recovery key",
-                 wish->name);
+                 spec->name);
     return made != NULL;
 }

@@ -2,10 +2,8 @@
  * told first, and the saved definition follows. */
 #include "backend/guest/disks.h"
 #include "backend/guest/kvm/disk.h"
-#include "backend/guest/kvm/fields.h"
 #include "backend/guest/kvm/image.h"
 #include "backend/guest/kvm/kvm.h"
-#include "backend/guest/kvm/monitor.h"
 #include "backend/guest/kvm/needs.h"
 #include "backend/guest/kvm/snapshots.h"
 
@@ -77,13 +75,6 @@ static unsigned affected(const Subject *subject)
 
 /* ---- what there is ---- */
 
-static const char *kind_of(const KvmXmlDisk *disk)
-{
-    return disk->seed                                                                  ? "seed"
-           : strcmp(disk->device, "cdrom") == 0 || strcmp(disk->device, "floppy") == 0 ? "cd"
-                                                                                       : "disk";
-}
-
 static guint64 size_of(KvmDomain *domain, const char *target)
 {
     virDomainBlockInfo info = {0};
@@ -127,14 +118,6 @@ static json_t *disks_list(const GuestSettings *settings, const char *native, GEr
     return list;
 }
 
-static const KvmXmlDisk *find_disk(const GPtrArray *disks, const char *name)
-{
-    for (guint i = 0; i < disks->len; i++)
-        if (g_strcmp0(((const KvmXmlDisk *)disks->pdata[i])->target, name) == 0)
-            return disks->pdata[i];
-    return NULL;
-}
-
 static void set_unknown(const Subject *subject, const char *name, GError **error)
 {
     wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "disk",
@@ -162,147 +145,6 @@ static gboolean disks_find(const GuestSettings *settings, const char *native, co
     found->size = size_of(subject.domain, disk->name);
     found->address = kvm_disk_address(subject.connection, disk);
     return TRUE;
-}
-
-/* ---- one more, one less ---- */
-
-/* That of its first disk, for which the system inside has a driver. */
-static const char *usual_bus(const Subject *subject)
-{
-    const xmlNode *disk = kvm_edit_find(kvm_edit_root(effective(subject)), "devices/disk");
-    while (disk && kvm_xml_child(disk, "readonly"))
-        disk = kvm_xml_next(disk);
-    const char *bus = kvm_xml_attribute(kvm_xml_child(disk, "target"), "bus");
-    return bus ? bus : "scsi";
-}
-
-static gboolean can_be_plugged(const char *bus)
-{
-    return strcmp(bus, "scsi") == 0 || strcmp(bus, "virtio") == 0 || strcmp(bus, "usb") == 0;
-}
-
-static const xmlNode *devices_of(KvmXml *xml)
-{
-    return xml ? kvm_edit_find(kvm_edit_root(xml), "devices") : NULL;
-}
-
-/* As the disks that it has are. */
-static void put_options(const Subject *subject, xmlNode *element)
-{
-    g_autoptr(json_t) fields = kvm_fields_read(effective(subject));
-    xmlNode *driver = kvm_edit_element(element, "driver");
-    kvm_edit_attribute(driver, "cache", wire_get_string(fields, "cache", NULL));
-    if (wire_get_boolean(fields, "discard", TRUE))
-        kvm_edit_attribute(driver, "discard", "unmap");
-    if (wire_get_boolean(fields, "iothread", FALSE) &&
-        g_strcmp0(kvm_xml_attribute(kvm_xml_child(element, "target"), "bus"), "virtio") == 0)
-        kvm_edit_attribute(driver, "iothread", "1");
-}
-
-static void put_label(xmlNode *element, const char *label)
-{
-    g_autofree char *alias = g_strconcat(KVM_ALIAS_PREFIX, label, NULL);
-    if (label)
-        (void)kvm_edit_add(element, "alias", "name", alias, NULL);
-}
-
-/* By itself libvirt would add a controller for which cloud images have no driver. */
-static void add_controller(const Subject *subject, unsigned flags)
-{
-    const xmlNode *one = kvm_xml_child(devices_of(effective(subject)), "controller");
-    while (one && g_strcmp0(kvm_xml_attribute(one, "type"), "scsi") != 0)
-        one = kvm_xml_next(one);
-    if (!one)
-        (void)virDomainAttachDeviceFlags(
-            subject->domain, "<controller type='scsi' index='0' model='virtio-scsi'/>", flags);
-}
-
-static gboolean disks_attach(const GuestSettings *settings, const char *native,
-                             const GuestVolume *volume, const json_t *wish, const Job *job,
-                             char **name, GError **error)
-{
-    g_auto(Subject) subject = {0};
-    if (!subject_open(&subject, settings, native, error))
-        return FALSE;
-    const char *bus = wire_get_string(wish, "bus", NULL);
-    if (!bus)
-        bus = volume->role == GUEST_VOLUME_DISK ? usual_bus(&subject)
-              : subject.runs                    ? "scsi"
-                                                : "sata";
-    unsigned flags = affected(&subject);
-    if (subject.live && subject.saved && !can_be_plugged(bus)) {
-        job_warn(job,
-                 "a disk on the bus %s can't be plugged in while the VM runs: it has it "
-                 "from its next start on",
-                 bus);
-        flags = VIR_DOMAIN_AFFECT_CONFIG;
-    }
-    g_autofree char *target =
-        kvm_disk_free_target(devices_of(subject.live), devices_of(subject.saved), bus);
-    g_autoptr(KvmXml) scratch = kvm_xml_parse("<domain/>", strlen("<domain/>"), error);
-    if (!scratch)
-        return FALSE;
-    xmlNode *element = kvm_disk_put(kvm_edit_root(scratch), volume, bus, target);
-    if (volume->role == GUEST_VOLUME_DISK)
-        put_options(&subject, element);
-    put_label(element, wire_get_string(wish, "label", NULL));
-    if (strcmp(bus, "scsi") == 0)
-        add_controller(&subject, flags);
-    g_autofree char *text = kvm_edit_print_element(element);
-    if (kvm_attach(subject.domain, native, text, flags)) {
-        *name = g_steal_pointer(&target);
-        return TRUE;
-    }
-    kvm_error_set(error, "vm %s does not get the disk %s", subject.name, target);
-    return FALSE;
-}
-
-/* A system takes its time to part with a disk, and may refuse. */
-static gboolean wait_until_gone(Subject *subject, const char *name, const Job *job,
-                                GError **error)
-{
-    gint64 end = g_get_monotonic_time() + (gint64)RELEASE_SECONDS * G_USEC_PER_SEC;
-    while (subject->live && kvm_disk_find(subject->live, name)) {
-        if (!job_continue(job, error))
-            return FALSE;
-        if (g_get_monotonic_time() > end)
-            return wire_fail(error, WIRE_ERROR_TIMEOUT,
-                             "the system in vm %s does not part with the disk %s: unmount it "
-                             "there, or do this while the VM is off",
-                             subject->name, name);
-        g_usleep((gulong)POLL * 1000);
-        if (!read_definitions(subject, error))
-            return FALSE;
-    }
-    return TRUE;
-}
-
-static gboolean take_away(const Subject *subject, KvmXml *xml, const char *name, unsigned flags,
-                          GError **error)
-{
-    xmlNode *element = xml ? kvm_disk_find(xml, name) : NULL;
-    g_autofree char *text = element ? kvm_edit_print_element(element) : NULL;
-    if (!text || virDomainDetachDeviceFlags(subject->domain, text, flags) == 0)
-        return TRUE;
-    kvm_error_set(error, "vm %s keeps the disk %s", subject->name, name);
-    return FALSE;
-}
-
-static gboolean disks_detach(const GuestSettings *settings, const char *native,
-                             const char *name, const Job *job, GError **error)
-{
-    g_auto(Subject) subject = {0};
-    if (!subject_open(&subject, settings, native, error))
-        return FALSE;
-    if ((!subject.live || !kvm_disk_find(subject.live, name)) &&
-        (!subject.saved || !kvm_disk_find(subject.saved, name))) {
-        set_unknown(&subject, name, error);
-        return FALSE;
-    }
-    job_progress(job, -1, "waiting for the guest to part with it");
-    return take_away(&subject, subject.live, name, VIR_DOMAIN_AFFECT_LIVE, error) &&
-           wait_until_gone(&subject, name, job, error) &&
-           take_away(&subject, subject.saved, name, VIR_DOMAIN_AFFECT_CONFIG, error);
 }
 
 /* ---- larger ---- */
@@ -481,82 +323,6 @@ static gboolean disks_settle(const GuestSettings *settings, const char *native,
     return read_definitions(&subject, error) && follow_live(&subject, name, error);
 }
 
-/* ---- media ---- */
-
-static char *first_drive(const Subject *subject)
-{
-    g_autoptr(GPtrArray) disks = kvm_xml_disks(effective(subject));
-    for (guint i = 0; i < disks->len; i++) {
-        const KvmXmlDisk *disk = disks->pdata[i];
-        if (strcmp(kind_of(disk), "cd") == 0)
-            return g_strdup(disk->target);
-    }
-    return NULL;
-}
-
-/* libvirt does not know that a drive has a tray which the VM was given while it runs. */
-static void move_tray(const Subject *subject, const char *alias, gboolean open)
-{
-    json_t *arguments = json_pack("{s:s}", "id", alias);
-    if (open)
-        json_object_set_new(arguments, "force", json_true());
-    (void)kvm_monitor_do(subject->domain, open ? "blockdev-open-tray" : "blockdev-close-tray",
-                         arguments, NULL);
-}
-
-/* A system may hold its drive shut. Nothing is written to a CD, so nothing is lost. */
-static gboolean force_change(const Subject *subject, const xmlNode *element, const char *text)
-{
-    const char *alias = kvm_xml_attribute(kvm_xml_child(element, "alias"), "name");
-    if (!alias)
-        return FALSE;
-    move_tray(subject, alias, TRUE);
-    gboolean done = virDomainUpdateDeviceFlags(subject->domain, text,
-                                               VIR_DOMAIN_AFFECT_LIVE |
-                                                   VIR_DOMAIN_DEVICE_MODIFY_FORCE) == 0;
-    move_tray(subject, alias, FALSE);
-    return done;
-}
-
-static gboolean change(const Subject *subject, KvmXml *xml, const char *name,
-                       const StorageAddress *medium, unsigned flags, GError **error)
-{
-    xmlNode *element = xml ? kvm_disk_find(xml, name) : NULL;
-    if (!element)
-        return TRUE;
-    kvm_disk_replace_source(element, medium);
-    g_autofree char *text = kvm_edit_print_element(element);
-    if (virDomainUpdateDeviceFlags(subject->domain, text, flags) == 0 ||
-        (flags == VIR_DOMAIN_AFFECT_LIVE && force_change(subject, element, text)))
-        return TRUE;
-    kvm_error_set(error, "the medium in the drive %s of vm %s can't be changed", name,
-                  subject->name);
-    return FALSE;
-}
-
-static gboolean disks_insert(const GuestSettings *settings, const char *native,
-                             const char *name, const StorageAddress *medium, const Job *job,
-                             GError **error)
-{
-    g_auto(Subject) subject = {0};
-    if (!subject_open(&subject, settings, native, error))
-        return FALSE;
-    g_autofree char *drive = name ? g_strdup(name) : first_drive(&subject), *made = NULL;
-    g_autoptr(GPtrArray) disks = kvm_xml_disks(effective(&subject));
-    const KvmXmlDisk *disk = drive ? find_disk(disks, drive) : NULL;
-    if (!name && !drive && medium) {
-        g_autoptr(json_t) none = json_object();
-        job_log(job, "it has no drive yet, and gets one");
-        return disks_attach(settings, native, &(GuestVolume){GUEST_VOLUME_CD, medium}, none,
-                            job, &made, error);
-    }
-    if (!disk || strcmp(kind_of(disk), "disk") == 0)
-        return wire_fail_field(error, WIRE_ERROR_PARAMS, "drive", "vm %s has no CD drive%s%s",
-                               subject.name, name ? " " : "", name ? name : "");
-    return change(&subject, subject.live, drive, medium, VIR_DOMAIN_AFFECT_LIVE, error) &&
-           change(&subject, subject.saved, drive, medium, VIR_DOMAIN_AFFECT_CONFIG, error);
-}
-
 /* ---- unused volumes: <unused volumes='WORD'/> in the metadata ---- */
 
 static char *disks_read_unused(const GuestSettings *settings, const char *native)
@@ -585,13 +351,10 @@ static gboolean disks_write_unused(const GuestSettings *settings, const char *na
 const GuestDisks guest_disks_kvm = {
     .list = disks_list,
     .find = disks_find,
-    .attach = disks_attach,
-    .detach = disks_detach,
     .resize = disks_resize,
     .movable = disks_movable,
     .move = disks_move,
     .settle = disks_settle,
-    .insert = disks_insert,
     .read_unused = disks_read_unused,
     .write_unused = disks_write_unused,
 };

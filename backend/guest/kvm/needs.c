@@ -1,7 +1,9 @@
 #include "backend/guest/kvm/needs.h"
 
 #include "backend/guest/kvm/image.h"
+#include "backend/storage/credentials.h"
 #include "backend/storage/handle.h"
+#include "backend/wire/message.h"
 
 #include <libxml/parser.h>
 #include <string.h>
@@ -26,6 +28,18 @@ StorageAddress kvm_disk_address(KvmConnection *connection, const GuestDiskSpec *
     }
     if (pool)
         (void)virStoragePoolFree(pool);
+    /* A Ceph disk without <auth> is reached with the key of the storage that has its pool. */
+    const char *config = wire_get_string(address.network, "config", NULL);
+    g_autofree char *user = NULL;
+    g_autofree char *storage =
+        config && disk->source && !json_object_get(address.network, "user")
+            ? storage_credential_find(config, disk->source, &user)
+            : NULL;
+    if (storage) {
+        json_t *network = json_pack("{s:s*,s:s}", "user", user, "credential", storage);
+        (void)json_object_update_missing_new(network, address.network);
+        address.network = network;
+    }
     return address;
 }
 

@@ -13,7 +13,7 @@ guest_sources += files(
   'describe.c',
   'disks.c',
   'driver.c',
-  'fields.c',
+  'hotplug.c',
   'identity.c',
   'inspect.c',
   'mounts.c',
