@@ -43,7 +43,7 @@ static json_t *random_value(const WireParameter *row)
                  {"genid", "43dc0cf8-809b-4adb-9bea-a9abb5f3d90e"},
                  {"keyboard", "de|en-us"},
                  {"remembered", "{\"a\":\"<b> & \\\\ ä\"}|two\nlines"}};
-    const char *values = row->choices ? row->choices : "one|b2|x.y-z";
+    const char *values = row->choices ? row->choices : "one|b2|x-y_z";
     for (size_t i = 0; i < G_N_ELEMENTS(forms); i++)
         if (g_str_equal(forms[i].name, row->name))
             values = forms[i].values;
