@@ -2,7 +2,7 @@
 
 #include "backend/net/link.h"
 #include "backend/wire/error.h"
-#include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
 
 #include <string.h>
 
@@ -54,33 +54,45 @@ static gboolean refuse(const GPtrArray *links, const char *missing, GError **err
                            missing ? " --name " : "", missing ? missing : "");
 }
 
-gboolean guest_bridge_resolve(json_t *params, gboolean with_default, GError **error)
+/* The bridge of that name, or for NULL the best one. The caller frees its name. */
+static char *find_bridge(const char *name, GError **error)
 {
-    const char *name = wire_get_string(params, "bridge", NULL);
-    if (name ? strcmp(name, "none") == 0 : !with_default)
-        return TRUE;
     g_autoptr(GPtrArray) links = net_links_read(error);
     const NetLink *best = NULL;
-    if (!links)
-        return FALSE;
-    for (guint i = 0; i < links->len; i++) {
+    for (guint i = 0; links && i < links->len; i++) {
         const NetLink *link = links->pdata[i];
         if (name ? link->type == NET_LINK_BRIDGE && strcmp(link->name, name) == 0
                  : rank_of(link) > (best ? rank_of(best) : 0))
             best = link;
     }
-    if (!best)
-        return refuse(links, name, error);
-    json_object_set_new(params, "bridge", wire_string(best->name));
-    return TRUE;
+    if (links && !best)
+        (void)refuse(links, name, error);
+    return best ? g_strdup(best->name) : NULL;
 }
 
-void guest_bridge_warn_of_nat(const json_t *params, const Job *job)
+gboolean guest_bridge_check(const char *name, GError **error)
 {
-    const char *name = wire_get_string(params, "bridge", "");
-    g_autoptr(json_t) unnamed = json_object();
-    if (is_nat(name) && guest_bridge_resolve(unnamed, TRUE, NULL) &&
-        is_nat(wire_get_string(unnamed, "bridge", "")))
+    if (!name || g_str_equal(name, "none"))
+        return TRUE;
+    g_autofree char *found = find_bridge(name, error);
+    return found != NULL;
+}
+
+gboolean guest_bridge_resolve(json_t *params, GError **error)
+{
+    const char *name = guest_nic_add_params(params).bridge;
+    if (name)
+        return guest_bridge_check(name, error);
+    g_autofree char *best = find_bridge(NULL, error);
+    json_object_update_new(params,
+                           guest_nic_add_params_json(&(GuestNicAddParams){.bridge = best}));
+    return best != NULL;
+}
+
+void guest_bridge_warn_of_nat(const char *name, const Job *job)
+{
+    g_autofree char *best = name && is_nat(name) ? find_bridge(NULL, NULL) : NULL;
+    if (best && is_nat(best))
         job_warn(
             job,
             "the guest is on %s, behind NAT, so only this node reaches it: 'gantry network "

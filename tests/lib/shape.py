@@ -34,6 +34,15 @@ class Rule(NamedTuple):
                     yield f"{name}:{line}: {' '.join(found[0].split())[:100]}"
 
 
+def folder_rules() -> Iterator[Rule]:
+    """agent/meson.build names the folders from the bottom up, so they form no circle."""
+    order = re.findall(r"^subdir\('(\w+)'\)", (ROOT / "agent/meson.build").read_text(), re.M)
+    for folder in sorted({name.split("/")[1] for name in SOURCES if re.match(r"agent/\w+/", name)}):
+        below = order[:order.index(folder) + 1] if folder in order else []
+        yield Rule(f"agent/{folder} includes only the folders before it in agent/meson.build",
+                   rf'#include "agent/(?!agent\.h|({"|".join(below)})/).*', (f"agent/{folder}/",))
+
+
 TEXT_TEST = r"\b(str(case)?str|strn?cmp|sscanf|g_strrstr|g_strcmp0|g_str_(equal|has_\w+)|g_(regex|pattern)_match\w*)"
 ARGUMENTS = r"""(?:[^;()"]|"(?:\\.|[^"\\])*"|\((?:[^;()]|\([^;()]*\))*\))*"""
 
@@ -42,11 +51,19 @@ RULES = [
          r'#include "(?!agent/(agent\.h|(local|core|store|rpc|task)/)|backend/(wire|store|job|proc)/|conf/|config\.h'
          r'|backend/storage/tree\.h).*',  # for tree_remove(), which knows subvolumes
          ("agent/local/", "agent/core/", "agent/store/", "agent/rpc/", "agent/task/")),
+    Rule("a method's parameters are read as a struct (backend/wire/struct.h), not by a string",
+         r'\b(wire_get_\w+|json_object_get)\(\s*[\w.>-]*\bparams,\s*(?![\w\[\]]+(->|\.)name[,)])\S.*',  # but by a row
+         ("agent/", "backend/"),
+         but=("backend/wire/", "backend/storage/drivers.c",  # by the rows of methods and of storage kinds
+              "backend/proxmox/", "agent/api/")),  # whose params are those of Proxmox's API
     Rule("methods are defined in backend/wire/methods",
          r"\bWireMethod \w+(\[\w*\])? *=|\(WireMethod\) *\{", ("agent/", "tui/")),
     Rule("whole reads and writes are backend/wire/io.h's, and removing a tree is tree_remove()",
          r"^\w[^;(=\n]*\b\w*((write|read|send)_(all|exactly)\(int |remove_(tree|directory)\((int|const char) )",
          but=("backend/wire/io.",)),
+    Rule("a task is waited for with backend/job/await.h",
+         r'"task\.wait"(?!, (serve|"params"))|(strcmp|g_strcmp0|g_str_equal)\([^;]*?"queued"\)',
+         ("agent/", "backend/"), but=("backend/job/await.c", "backend/wire/")),  # "params": a step of a sequence
     Rule("errors are told apart by their code and field, not by their text",
          rf'{TEXT_TEST}\((?={ARGUMENTS}?(->message\b|->error\b(?!->)|\(\w+, "(error|message)"))',
          # The first two read a tool's output, which has no other signal. The third only skips a repeated error.
@@ -59,7 +76,7 @@ RULES = [
 
 
 def main() -> int:
-    broken = [(rule, places) for rule in RULES if (places := list(rule.places()))]
+    broken = [(rule, places) for rule in (*folder_rules(), *RULES) if (places := list(rule.places()))]
     for rule, places in broken:
         print(f"{rule.title}:", *places, sep="\n")
     return 1 if broken else 0
