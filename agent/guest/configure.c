@@ -420,13 +420,13 @@ static gboolean check_fields(TaskStart *start, GError **error)
         return wire_fail(error, WIRE_ERROR_STATE,
                          "%s %s has no saved definition that could be changed", guest->id,
                          guest->summary->name);
-    return guest_bridge_resolve(start->params, FALSE, error) &&
+    return guest_bridge_check(guest_nic_set_params(start->params).bridge, error) &&
            guest_configure_prepare(start->params, error);
 }
 
 static gboolean check_new_nic(TaskStart *start, GError **error)
 {
-    return guest_bridge_resolve(start->params, TRUE, error) && check_fields(start, error);
+    return guest_bridge_resolve(start->params, error) && check_fields(start, error);
 }
 
 static gboolean check_configure(TaskStart *start, GError **error)

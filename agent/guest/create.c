@@ -64,9 +64,8 @@ gboolean guest_creation_check(const GuestSpec *spec, const GuestSpec *old, GErro
         return FALSE;
     for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next) {
         const GuestNicSpec *before = guest_spec_nic_before(old, spec, nic);
-        g_autoptr(json_t) named = json_pack("{s:s*}", "bridge", nic->bridge);
         if ((!before || g_strcmp0(before->bridge, nic->bridge) != 0) &&
-            !guest_bridge_resolve(named, FALSE, error))
+            !guest_bridge_check(nic->bridge, error))
             return FALSE;
     }
     return TRUE;
@@ -208,7 +207,7 @@ gboolean guest_create_run(const TaskRequest *request, const Job *job, json_t **r
     if (!job_note(job, creation.volumes.note, error) ||
         !guest_provide_volumes(&creation, spec, NULL, error))
         return FALSE;
-    guest_bridge_warn_of_nat(request->params, job);
+    guest_bridge_warn_of_nat(guest_create_params(request->params).bridge, job);
     job_progress(job, -1, "writing its definition");
     if (!creation.driver->create(&creation.settings, request->native, spec, job, error) ||
         !guest_creation_end(&creation, result, error))

@@ -69,7 +69,7 @@ static gboolean check_source(GuestKind kind, GuestCreateParams params, GError **
 static gboolean prepare_flat(Beginning *beginning, GError **error)
 {
     json_t *params = beginning->params;
-    if (!guest_bridge_resolve(params, TRUE, error))
+    if (!guest_bridge_resolve(params, error))
         return FALSE;
     wire_method_fill(beginning->request->method, params);
     return check_source(beginning->kind, guest_create_params(params), error) &&

@@ -98,11 +98,6 @@ static gpointer run_unused(gpointer data, GError **error)
     return unused ? json_pack("{s:o}", "unused", unused) : NULL;
 }
 
-static void on_listed(gpointer result, const GError *error, gpointer user)
-{
-    request_finish(user, result, error ? g_error_copy(error) : NULL);
-}
-
 static void serve(Request *request, WorkerFunction run)
 {
     const Agent *agent = request->agent;
@@ -127,7 +122,7 @@ static void serve(Request *request, WorkerFunction run)
                                                .data = listing,
                                                .free_data = listing_free,
                                                .free_result = wire_json_free,
-                                               .done = on_listed,
+                                               .done = request_on_worked,
                                                .user = request});
 }
 

@@ -1,5 +1,6 @@
 #include "agent/guest/disks.h"
 #include "agent/guest/subject.h"
+#include "backend/wire/params/guest.h"
 
 #include "agent/guest/creation.h"
 #include "agent/guest/unused.h"
@@ -14,28 +15,9 @@
 /* Of creation.h: the guest's driver, its settings and the volumes on the task's note. */
 typedef GuestCreation Work;
 
-static const char *field(const Work *work, const char *name)
+static gboolean find_disk(const Work *work, const char *name, GuestDisk *disk, GError **error)
 {
-    return wire_get_string(work->request->params, name, NULL);
-}
-
-static gboolean find_disk(const Work *work, GuestDisk *disk, GError **error)
-{
-    return work->driver->disks->find(&work->settings, work->request->native,
-                                     wire_get_string(work->request->params, "disk", ""), disk,
-                                     error);
-}
-
-static gboolean make_volume(Work *work, const char *use, StorageWish wish,
-                            const StorageAddress *from, StorageAddress *address, GError **error)
-{
-    if (!guest_volumes_make(&work->volumes, field(work, "storage"), use, wish, from, address,
-                            error))
-        return FALSE;
-    if (field(work, "format") && address->format != wish.format)
-        job_warn(work->job, "the disk is %s, not %s: its storage has no other format",
-                 storage_format_name(address->format), field(work, "format"));
-    return TRUE;
+    return work->driver->disks->find(&work->settings, work->request->native, name, disk, error);
 }
 
 /* ---- larger ---- */
@@ -64,10 +46,11 @@ static gboolean resize(const Work *work, const GuestDisk *disk, guint64 size, GE
 static gboolean run_resize(Work *work, json_t **result, GError **error)
 {
     g_auto(GuestDisk) disk = {0};
-    guint64 size = (guint64)wire_get_integer(work->request->params, "size", 0);
-    if (!find_disk(work, &disk, error))
+    const GuestDiskResizeParams params = guest_disk_resize_params(work->request->params);
+    guint64 size = (guint64)params.size;
+    if (!find_disk(work, params.disk, &disk, error))
         return FALSE;
-    if (wire_get_boolean(work->request->params, "grow", FALSE)) {
+    if (params.grow) {
         guint64 now = disk.address.format == STORAGE_TREE
                           ? guest_volumes_limit(work->volumes.catalog, disk.address.path)
                           : disk.size;
@@ -91,10 +74,10 @@ static gboolean run_resize(Work *work, json_t **result, GError **error)
 /* ---- elsewhere ---- */
 
 /* Empty and as large for one that runs, whose content the driver copies; else with it. */
-static gboolean make_target(Work *work, const GuestDisk *disk, StorageAddress *to,
-                            GError **error)
+static gboolean make_target(Work *work, const GuestDiskMoveParams *params,
+                            const GuestDisk *disk, StorageAddress *to, GError **error)
 {
-    const char *format = field(work, "format");
+    const char *format = params->format;
     struct stat status = {0};
     StorageWish wish = {.format = disk->address.format, .size = disk->runs ? disk->size : 0};
     if (format && disk->address.format != STORAGE_TREE)
@@ -103,8 +86,14 @@ static gboolean make_target(Work *work, const GuestDisk *disk, StorageAddress *t
         wish.uid = status.st_uid;
         wish.gid = status.st_gid;
     }
-    return make_volume(work, disk->role == GUEST_VOLUME_SEED ? "cloudinit" : "disk", wish,
-                       disk->runs ? NULL : &disk->address, to, error);
+    if (!guest_volumes_make(&work->volumes, params->storage,
+                            disk->role == GUEST_VOLUME_SEED ? "cloudinit" : "disk", wish,
+                            disk->runs ? NULL : &disk->address, to, error))
+        return FALSE;
+    if (format && to->format != wish.format)
+        job_warn(work->job, "the disk is %s, not %s: its storage has no other format",
+                 storage_format_name(to->format), format);
+    return TRUE;
 }
 
 /* What nobody uses any more of the old volume and the new one goes. */
@@ -113,27 +102,27 @@ static gboolean run_move(Work *work, json_t **result, GError **error)
     g_auto(GuestDisk) disk = {0};
     g_auto(StorageAddress) to = {0};
     const GuestDisks *disks = work->driver->disks;
+    const GuestDiskMoveParams params = guest_disk_move_params(work->request->params);
     const char *native = work->request->native;
-    if (!find_disk(work, &disk, error) ||
+    if (!find_disk(work, params.disk, &disk, error) ||
         !disks->movable(&work->settings, native, &disk, error))
         return FALSE;
-    gboolean keep = wire_get_boolean(work->request->params, "keep", FALSE);
     json_object_set_new(work->volumes.note, "disk", wire_string(disk.name));
-    if (!make_target(work, &disk, &to, error))
+    if (!make_target(work, &params, &disk, &to, error))
         return FALSE;
     StoragePlace place;
-    if (storage_place_find(work->volumes.catalog, field(work, "storage"), &place, NULL))
+    if (storage_place_find(work->volumes.catalog, params.storage, &place, NULL))
         disk.limit = storage_place_limit(&place);
     json_t *list = json_object_get(work->volumes.note, "volumes");
     g_autofree char *old =
-        guest_volumes_name(work->volumes.catalog, &disk.address, keep ? NULL : list);
+        guest_volumes_name(work->volumes.catalog, &disk.address, params.keep ? NULL : list);
     if (!job_note(work->job, work->volumes.note, error) ||
         !disks->move(&work->settings, native, &disk, &to, work->job, error))
         return FALSE;
     json_array_remove(list, 0); /* the new one, which is in use */
     g_autofree char *new = guest_volumes_name(work->volumes.catalog, &to, NULL);
     job_log(work->job, "the disk %s is %s now, until now it was %s", disk.name, new, old);
-    if (keep)
+    if (params.keep)
         guest_creation_keep_unused(work, old);
     *result = json_pack("{s:o}", "volume", wire_string(new));
     return job_note(work->job, work->volumes.note, error) &&

@@ -64,11 +64,6 @@ static gpointer run_look(gpointer data, GError **error)
     return json_pack("{s:O}", "guests", look->guests);
 }
 
-static void on_looked(gpointer result, const GError *error, gpointer user)
-{
-    request_finish(user, result, error ? g_error_copy(error) : NULL);
-}
-
 static gboolean is_managed(const Agent *agent, const char *id)
 {
     GuestKind kind;
@@ -126,7 +121,7 @@ static void serve_look(Request *request)
                                                .data = look,
                                                .free_data = look_free,
                                                .free_result = wire_json_free,
-                                               .done = on_looked,
+                                               .done = request_on_worked,
                                                .user = request});
 }
 

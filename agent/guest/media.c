@@ -36,11 +36,6 @@ static gpointer run_list(gpointer catalog, GError **error)
     return media;
 }
 
-static void on_listed(gpointer media, const GError *error, gpointer user)
-{
-    request_finish(user, media, error ? g_error_copy(error) : NULL);
-}
-
 void guest_media_serve(Request *request)
 {
     worker_submit(request->agent->workers, &(WorkerJob){.key = "media of all storages",
@@ -49,6 +44,6 @@ void guest_media_serve(Request *request)
                                                         .data = storage_catalog(request->agent),
                                                         .free_data = wire_json_free,
                                                         .free_result = wire_json_free,
-                                                        .done = on_listed,
+                                                        .done = request_on_worked,
                                                         .user = request});
 }

@@ -427,11 +427,6 @@ static gpointer run_agent(gpointer data, GError **error)
     return result ? json_pack("{s:o}", "result", result) : NULL;
 }
 
-static void on_agent(gpointer result, const GError *error, gpointer user)
-{
-    request_finish(user, result, error ? g_error_copy(error) : NULL);
-}
-
 static void serve_agent(Request *request)
 {
     GError *error = NULL;
@@ -441,7 +436,7 @@ static void serve_agent(Request *request)
         wire_error_set(&error, WIRE_ERROR_STATE, "QEMU guest agent is not running in %s %s",
                        guest->id, guest->summary->name);
     if (guest && !error)
-        read_in_worker(request, guest, run_agent, on_agent);
+        read_in_worker(request, guest, run_agent, request_on_worked);
     else
         request_fail(request, error);
 }

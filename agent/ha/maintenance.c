@@ -46,11 +46,6 @@ static StoreTransaction *build(const Store *store, gpointer user, GError **error
     return document_replace(store, path, object);
 }
 
-static void on_written(guint64 revision, const GError *error, gpointer user)
-{
-    request_finish(user, error ? NULL : json_object(), error ? g_error_copy(error) : NULL);
-}
-
 void ha_maintenance_serve(Request *request)
 {
     const Agent *agent = request->agent;
@@ -58,5 +53,5 @@ void ha_maintenance_serve(Request *request)
     if (is == ha_maintain_params(request->params).on)
         request_answer(request, json_object());
     else
-        document_change(agent->store, NULL, build, on_written, request);
+        document_change(agent->store, NULL, build, request_on_stored, request);
 }

@@ -153,10 +153,8 @@ static void on_reach(const json_t *answers, gpointer user)
     HaManager *manager = adding->manager;
     const Guest *guest = guest_table_find(manager->agent->guests, id);
     if (!guest || ha_manager_has(manager, guest)) {
-        GError *error = NULL;
-        wire_error_set(&error, WIRE_ERROR_STATE, "%s %s meanwhile", id,
+        request_refuse(adding->request, WIRE_ERROR_STATE, NULL, "%s %s meanwhile", id,
                        guest ? "was put under high availability" : "has gone");
-        request_fail(adding->request, error);
         return;
     }
     HaGuestDocument *document =
@@ -284,16 +282,11 @@ static StoreTransaction *build_removal(const Store *store, gpointer user, GError
     return transaction;
 }
 
-static void on_changed(guint64 revision, const GError *error, gpointer user)
-{
-    request_finish(user, error ? NULL : json_object(), error ? g_error_copy(error) : NULL);
-}
-
 static void change(const HaManager *manager, Request *request, DocumentBuild build)
 {
     GError *error = NULL;
     if (resolve(manager, request, &error))
-        document_change(manager->agent->store, NULL, build, on_changed, request);
+        document_change(manager->agent->store, NULL, build, request_on_stored, request);
     else
         request_fail(request, error);
 }

@@ -108,11 +108,6 @@ static gpointer run_check(gpointer data, GError **error)
     return verdict ? migration_verdict_json(verdict) : NULL;
 }
 
-static void on_answer(gpointer result, const GError *error, gpointer user)
-{
-    request_finish(user, result, error ? g_error_copy(error) : NULL);
-}
-
 static void serve_check(Request *request)
 {
     GError *error = NULL;
@@ -125,7 +120,7 @@ static void serve_check(Request *request)
     question->offer = offer;
     g_autoptr(json_t) catalog = storage_catalog(request->agent);
     question->settings.storages = question->catalog = json_deep_copy(catalog);
-    ask(request, question, run_check, CHECK_DEADLINE, on_answer);
+    ask(request, question, run_check, CHECK_DEADLINE, request_on_worked);
 }
 
 static gpointer run_look(gpointer data, GError **error)

@@ -153,18 +153,13 @@ static gpointer run_list(gpointer data, GError **error)
     return images ? json_pack("{s:o}", "images", images) : NULL;
 }
 
-static void on_list(gpointer result, const GError *error, gpointer user)
-{
-    request_finish(user, result, error ? g_error_copy(error) : NULL);
-}
-
 void images_serve(Request *request)
 {
     worker_submit(request->agent->workers, &(WorkerJob){.key = "lists of images",
                                                         .deadline = DEADLINE,
                                                         .run = run_list,
                                                         .free_result = wire_json_free,
-                                                        .done = on_list,
+                                                        .done = request_on_worked,
                                                         .user = request});
 }
 

@@ -51,11 +51,6 @@ static gpointer run_scan(gpointer data, GError **error)
     return storage_ask("scan", name, catalog, SCAN_SECONDS, error);
 }
 
-static void on_scan(gpointer result, const GError *error, gpointer user)
-{
-    request_finish(user, result, error ? g_error_copy(error) : NULL);
-}
-
 static void serve_scan(Request *request)
 {
     g_autofree char *key =
@@ -66,7 +61,7 @@ static void serve_scan(Request *request)
                                                         .data = json_incref(request->params),
                                                         .free_data = wire_json_free,
                                                         .free_result = wire_json_free,
-                                                        .done = on_scan,
+                                                        .done = request_on_worked,
                                                         .user = request});
 }
 
@@ -187,11 +182,6 @@ static StoreTransaction *build_remove(const Store *store, gpointer user, GError 
     return NULL;
 }
 
-static void on_written(guint64 revision, const GError *error, gpointer user)
-{
-    request_finish(user, error ? NULL : json_object(), error ? g_error_copy(error) : NULL);
-}
-
 static gpointer run_prepare(gpointer catalog, GError **error)
 {
     return storage_ask("prepare", json_object_iter_key(json_object_iter(catalog)), catalog,
@@ -204,7 +194,8 @@ static void on_prepared(gpointer result, const GError *error, gpointer user)
     GError *refusal = NULL;
     json_decref(result);
     if (!error) {
-        document_change(request->agent->store, request->params, build_add, on_written, request);
+        document_change(request->agent->store, request->params, build_add, request_on_stored,
+                        request);
         return;
     }
     wire_error_set(&refusal, wire_error_code(error),
@@ -272,7 +263,8 @@ static void serve_settings(Request *request)
 static void serve_remove(Request *request)
 {
     request->object = g_strdup(asked(request));
-    document_change(request->agent->store, request->params, build_remove, on_written, request);
+    document_change(request->agent->store, request->params, build_remove, request_on_stored,
+                    request);
 }
 
 const HandlerRow handlers_storage[] = {

@@ -596,10 +596,8 @@ void storage_table_show(StorageTable *table, const char *name, Request *request)
 {
     const Entry *entry = g_hash_table_lookup(table->entries, name);
     if (!entry) {
-        GError *error = NULL;
-        wire_error_set_field(&error, WIRE_ERROR_NOT_FOUND, "storage",
-                             "there is no storage %s on %s", name, table->agent->node);
-        request_fail(request, error);
+        request_refuse(request, WIRE_ERROR_NOT_FOUND, "storage", "there is no storage %s on %s",
+                       name, table->agent->node);
         return;
     }
     g_autofree char *key = g_strdup_printf("storage %s", name);
