@@ -9,6 +9,7 @@ import subprocess
 import lib
 from lib import becomes, check, done, eventually, holds, same
 from making import MIB, inside
+from terminal import Terminal
 
 CACHE = os.path.join(os.environ.get("VMLAB", "/var/tmp/gantry-vmlab"), "container")
 PACKAGES = ("systemd-sysv,dbus,iproute2,iputils-ping,libcap2-bin,openssh-server,sudo,procps,ifupdown,"
@@ -78,6 +79,11 @@ def system(lab, rpc, name):
     same("free shows the container's memory", "256", inside(lab, name, "free -m | awk '/^Mem/ {print $2}'"))
     same("the password is root's", "right", inside(
         lab, name, "printf 'geheim\\0' | /sbin/unix_chkpwd root nonull && echo right"))
+    with Terminal("-H", "node1", "guest", "console", name) as console, lib.proves("root logs in at its console"):
+        console.shows("Ctrl-]")
+        console.go("Enter", "login:")
+        console.go(("root", "Enter"), "Password:")
+        console.go(("geheim", "Enter"), f"root@{name}:~#")
     done("its address is changed", rpc, "guest.configure", guest=name, address="203.0.113.99/32")
     same("which is pending", ["address"], list(rpc.call("guest.fields", guest=name)["pending"]))
     done("it reboots", rpc, "guest.reboot", guest=name)

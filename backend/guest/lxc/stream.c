@@ -18,6 +18,7 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
+#include <termios.h>
 #include <unistd.h>
 
 enum { HANGUP_SECONDS = 2, EXEC_SECONDS = 60, PASSWD_MAX = 65536 };
@@ -30,9 +31,17 @@ static gboolean has_ttys(LxcHandle *handle)
     return ttys && g_ascii_strtoll(ttys, NULL, 10) > 0;
 }
 
-static int open_console(LxcHandle *handle, gboolean take, int *terminal)
+static gboolean runs_systemd(LxcHandle *handle)
 {
-    int number = has_ttys(handle) ? 1 : 0;
+    g_autofree char *link = g_strdup_printf("/proc/%d/exe", (int)handle->init_pid(handle));
+    g_autofree char *program = g_file_read_link(link, NULL);
+    return program && (g_str_has_suffix(program, "/systemd") ||
+                       g_str_has_suffix(program, "/systemd (deleted)"));
+}
+
+/* number: of a tty, or 0 for /dev/console. */
+static int open_console(LxcHandle *handle, int number, gboolean take, int *terminal)
+{
     gint64 deadline = g_get_monotonic_time() + (gint64)LXC_STREAM_TAKE * G_USEC_PER_SEC;
     for (;;) {
         int wanted = number;
@@ -60,14 +69,22 @@ static gboolean run_console(const char *path, const char *name,
     g_autoptr(LxcHandle) handle = lxc_act_open(path, name, GUEST_ACT_CONSOLE, error);
     if (!handle)
         return FALSE;
-    int terminal = -1, hold = open_console(handle, request->take, &terminal);
+    int number = has_ttys(handle) ? 1 : 0, terminal = -1;
+    int hold = open_console(handle, number, request->take, &terminal);
+    /* systemd always has a login on /dev/console, but on tty1 only if the template asks. */
+    if (hold >= 0 && number == 1 && tcgetsid(terminal) < 0 && runs_systemd(handle)) {
+        close(terminal);
+        close(hold);
+        number = 0;
+        hold = open_console(handle, number, request->take, &terminal);
+    }
     if (hold < 0)
         return wire_fail(
             error, WIRE_ERROR_BUSY, "the console of container '%s' is in use%s", name,
             request->take ? " by somebody outside Gantry, as lxc-console; 'pgrep -a "
                             "lxc-console' finds it"
                           : "; it can be taken over");
-    if (!has_ttys(handle))
+    if (number == 0)
         show_log(handle, request->data);
     lxc_pump_resize(terminal, request->rows, request->columns);
     LxcPump pump = {.data = request->data,

@@ -1,9 +1,9 @@
 /* guest/lxc/stream - a container's console, a shell in it, a program in it.
  *
  *   console  the container's tty1, where getty asks for a login, as lxc-console
- *            shows it; /dev/console of a container without ttys (lxc.tty.max 0),
- *            after what its ring buffer kept. Nothing comes until something is
- *            written to it: pressing Enter brings the prompt again.
+ *            shows it. /dev/console, after what its ring buffer kept, of a container without
+ *            ttys (lxc.tty.max 0) or whose systemd runs nothing on tty1. Nothing comes until
+ *            something is written to it: pressing Enter brings the prompt again.
  *            One at a time: WIRE_ERROR_BUSY while another has it. liblxc can't take
  *            it from somebody: with `take` it is waited for LXC_STREAM_TAKE seconds,
  *            which is enough when the agent ends the stream that has it; a foreign
