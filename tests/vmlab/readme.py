@@ -145,6 +145,8 @@ def first_day():
         else:
             type_line(line)
     lib.same("there are a VM and a container", ["ct", "vm"], sorted(guest["type"] for guest in guests().values()))
+    lib.same("no unit of the container has failed", "running",
+             ask("lxc-attach -n box -- systemctl is-system-running --wait"))
     type_line("gantry backup verify")
     lib.holds("the backup is listed", "vm/100/", machine("gantry backup ls"))
 

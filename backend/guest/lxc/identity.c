@@ -137,6 +137,19 @@ static gboolean renew_machine_id(const LxcRootfs *root, GError **error)
            lxc_rootfs_remove(root, "var/lib/systemd/random-seed", error);
 }
 
+/* Root in a user namespace has the capabilities that these units ask for, but the kernel
+ * refuses them, and systemd would call every container degraded. Nothing else depends on it, so
+ * a failure is no error. */
+static void mask_kernel_units(const LxcRootfs *root)
+{
+    static const char *const units[] = {"etc/systemd/system/sys-kernel-config.mount",
+                                        "etc/systemd/system/sys-kernel-debug.mount",
+                                        "etc/systemd/system/systemd-modules-load.service"};
+    for (size_t i = 0; i < G_N_ELEMENTS(units) && lxc_rootfs_has(root, "lib/systemd/systemd");
+         i++)
+        (void)lxc_rootfs_symlink(root, units[i], "/dev/null", NULL);
+}
+
 static gboolean has_sshd(const LxcRootfs *root)
 {
     return lxc_rootfs_has(root, "usr/sbin/sshd");
@@ -173,6 +186,7 @@ gboolean lxc_identity_renew(const LxcRootfs *root, const char *name, const Job *
 {
     if (!lxc_rootfs_has(root, "etc"))
         return TRUE;
+    mask_kernel_units(root);
     g_autofree char *old = read_hostname(root, error);
     job_progress(job, -1, "generating its machine ID and SSH host keys");
     return old && write_hostname(root, old, name, job, error) &&
