@@ -29,6 +29,9 @@ static gboolean run(const TaskRequest *request, const Job *job, json_t **result,
     BackupExportParams params = backup_export_params(request->params);
     g_autofree char *group = NULL;
     gint64 time;
+    if (vzdump_name_split(params.backup, &group, &time, NULL))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "backup",
+                               "%s is a vzdump archive already: copy its file", params.backup);
     if (!backup_name_split(params.backup, &group, &time, error))
         return FALSE;
     g_autoptr(BackupStore) store =

@@ -17,8 +17,9 @@ static gint newest_first(gconstpointer a, gconstpointer b)
     return (first < second) - (first > second);
 }
 
-/* The rows of backup.list to restore, borrowed, each with "was": its guest's id. The newest
- * come first: where two guests had one number or one name in turn, the later one gets it. */
+/* The rows of backup.list to restore, borrowed, each with "was", its guest's id, and "label",
+ * that with its name if it is known. The newest come first: where two guests had one number or
+ * one name in turn, the later one gets it. */
 static GPtrArray *choose(const BackupRestoreAllParams *params, const json_t *rows,
                          const Job *job)
 {
@@ -47,6 +48,8 @@ static GPtrArray *choose(const BackupRestoreAllParams *params, const json_t *row
         }
         g_hash_table_add(seen, (gpointer)(gintptr)id);
         json_object_set_new(row, "was", json_string(id));
+        const char *name = wire_get_string(row, "name", "");
+        json_object_set_new(row, "label", json_sprintf("%s%s%s", id, *name ? " " : "", name));
         g_ptr_array_add(chosen, row);
     }
     return chosen;
@@ -56,6 +59,7 @@ static GPtrArray *choose(const BackupRestoreAllParams *params, const json_t *row
 static gboolean is_there(const json_t *row, const json_t *guests, const Job *job)
 {
     const char *id = wire_get_string(row, "was", ""), *name = wire_get_string(row, "name", "");
+    const char *label = wire_get_string(row, "label", "");
     size_t index;
     const json_t *guest;
     json_array_foreach(guests, index, guest)
@@ -65,12 +69,12 @@ static gboolean is_there(const json_t *row, const json_t *guests, const Job *job
         gboolean number = g_strcmp0(strchr(its_id, '/'), strchr(id, '/')) == 0;
         gboolean named = g_str_equal(its_name, name);
         if (number && named)
-            job_log(job, "%s %s is there already", id, name);
+            job_log(job, "%s is there already", label);
         else if (number || named)
             job_warn(job,
-                     "%s %s is not restored, since there is %s %s: restore %s by itself if you "
+                     "%s is not restored, since there is %s %s: restore %s by itself if you "
                      "need it",
-                     id, name, its_id, its_name, wire_get_string(row, "id", ""));
+                     label, its_id, its_name, wire_get_string(row, "id", ""));
         if (number || named)
             return TRUE;
     }
@@ -91,7 +95,8 @@ static gboolean restore_one(const TaskRequest *request, const BackupRestoreAllPa
     g_auto(TaskWatch) watch = task_watch(request, wire_get_string(begun, "task", ""));
     watch.owned = TRUE;
     gboolean done = task_await(&watch, 0, job, error);
-    task_pass_warnings(&watch, job, wire_get_string(row, "name", ""));
+    task_pass_warnings(&watch, job,
+                       wire_get_string(row, "name", wire_get_string(row, "was", "")));
     return done;
 }
 
@@ -114,21 +119,20 @@ gboolean backup_restore_all_run(const TaskRequest *request, const Job *job, json
             "against 'gantry backup ls'");
     for (guint i = 0; i < chosen->len && job_continue(job, NULL); i++) {
         const json_t *row = chosen->pdata[i];
-        const char *id = wire_get_string(row, "was", ""),
-                   *name = wire_get_string(row, "name", "");
+        const char *label = wire_get_string(row, "label", "");
         g_autoptr(GError) failure = NULL;
         g_autoptr(json_t) cluster = task_ask(request, "cluster.guests", json_object(), error);
         if (!cluster)
             return FALSE;
         if (is_there(row, json_object_get(cluster, "guests"), job))
             continue;
-        job_progress(job, 100.0 * i / chosen->len, name);
-        job_log(job, "restoring %s %s from %s", id, name, wire_get_string(row, "id", ""));
+        job_progress(job, 100.0 * i / chosen->len, label);
+        job_log(job, "restoring %s from %s", label, wire_get_string(row, "id", ""));
         if (restore_one(request, &params, row, job, &failure))
-            json_array_append_new(remarks, json_sprintf("%s %s is restored from %s", id, name,
+            json_array_append_new(remarks, json_sprintf("%s is restored from %s", label,
                                                         wire_get_string(row, "id", "")));
         else
-            g_string_append_printf(failures, "; %s %s: %s", id, name, failure->message);
+            g_string_append_printf(failures, "; %s: %s", label, failure->message);
     }
     if (!job_continue(job, error))
         return FALSE;

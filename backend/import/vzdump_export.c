@@ -7,6 +7,7 @@
 #include "backend/import/tar.h"
 #include "backend/import/vma.h"
 #include "backend/import/vzdump.h"
+#include "backend/proxmox/config.h"
 #include "backend/wire/error.h"
 #include "backend/wire/io.h"
 
@@ -95,6 +96,14 @@ static gboolean write_vm(Export *export, gint64 time, GError **error)
 {
     GuestSource *source = export->source;
     g_autoptr(GArray) devices = g_array_new(FALSE, FALSE, sizeof(VmaDevice));
+    for (const GuestDiskSpec *disk = source->spec->disks; disk; disk = disk->next) {
+        g_autofree char *key = proxmox_disk_key(source->spec, disk);
+        if (!key && is_exported(source, disk))
+            return wire_fail(error, WIRE_ERROR_STATE,
+                             "the VM can't be exported: its disk %s is on a bus that Proxmox "
+                             "VE does not have",
+                             disk->name);
+    }
     if (!backup_source_read_state(source, error))
         return FALSE;
     GBytes *efi = source->nvram && proxmox_is_efi_drive(source->nvram) ? source->nvram : NULL;
