@@ -315,6 +315,7 @@ static void test_key_files(void)
 {
     static const char *const rows[][3] = {
         {"UTF-8", "\ufeffssh-ed25519 " KEY " anna\r\n", " anna"},
+        {"UTF-8", "# mine\rssh-ed25519 " KEY " anna\r", " anna"},
         {"UTF-16", "ssh-ed25519 " KEY " anna\r\n", " anna"},
         {"ISO-8859-1", "ssh-ed25519 " KEY " ren\u00e9\n", " ren\u00e9"},
         {"UTF-8",
