@@ -26,8 +26,6 @@ static const char *const examples[] = {
     "guest fields web",
     "guest spec web",
     "guest change web --spec web.json",
-    "guest spec web",
-    "guest change web --spec web.json",
     "guest edit web",
     "guest notes web",
     "guest rename web web1",
