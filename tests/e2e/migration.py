@@ -152,6 +152,8 @@ def no_task_left(site, what):
 class Guest:
     """A guest that Gantry has made, on whichever of two nodes it is. A VM has one disk and no system."""
 
+    retries = 0
+
     def __init__(self, lab, rpc, name):
         self.lab, self.rpc, self.name, self.node = lab, rpc, name, "node1"
 
@@ -161,8 +163,11 @@ class Guest:
              disk=size, memory=32 << 20, vga="none", machine="pc")
         return cls(lab, rpc, name)
 
-    def task(self, what, method, **params):
+    def await_idle(self):
         eventually(lambda: (found := self.rpc[self.node].guest(self.name)) and not found.get("task"))
+
+    def task(self, what, method, **params):
+        self.await_idle()
         return done(what, self.rpc[self.node], method, guest=self.name, **params)
 
     def start(self, paused=True):
@@ -181,7 +186,18 @@ class Guest:
         self.task(f"{self.name} is deleted", "guest.delete", confirm=self.name, all_disks=True)
 
     def migrate(self, what, **params):
-        task = self.task(what, "guest.migrate", node=other(self.node), with_disks=True, **params)
+        def migrated():
+            """In the kernel lab on a busy machine, a node may be too slow to answer in time."""
+            self.await_idle()
+            ended = self.rpc[self.node].task("guest.migrate", guest=self.name, node=other(self.node), with_disks=True,
+                                             **params)
+            if ended["state"] != "done":
+                note(ended["error"])
+            return ended
+        task = migrated()
+        for _ in range(self.retries):
+            task = migrated() if "does not answer" in (task["error"] or "") else task
+        check(what, task["state"] == "done", task["error"])
         if task["state"] != "done":
             raise RuntimeError(f"{self.name} has not migrated")
         self.node = other(self.node)

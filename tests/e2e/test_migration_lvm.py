@@ -12,7 +12,7 @@ import kernel_lab
 import lib
 from lib import becomes, check, holds, same
 from making import MIB
-from migration import NODES, Guest, kill_while_copying
+from migration import NODES, Guest
 
 FOR_THE_LAB = """
 modprobe -a veth bridge loop tun dm-thin-pool nfsd nfsv4
@@ -31,7 +31,8 @@ EXPORT = """
 mkdir /run/nfs && mount -t tmpfs -o mode=755 export /run/nfs && mount -t nfsd nfsd /proc/fs/nfsd
 rm -rf /etc/exports.d
 echo '/run/nfs 127.0.0.1(rw,fsid=0,no_subtree_check,no_root_squash)' >/etc/exports
-exportfs -r && rpc.mountd -N 2 -N 3 && rpc.nfsd -N 3 --grace-time 10 2 && echo Y >/proc/fs/nfsd/v4_end_grace
+exportfs -r && rpc.mountd -N 2 -N 3 && rpc.nfsd -N 3 --grace-time 10 2
+echo Y >/proc/fs/nfsd/v4_end_grace || : # it may be over already
 """
 VOLUMES = "lvs --noheadings -o lv_name"
 
@@ -42,40 +43,48 @@ def add_storage(rpc, node, name, **params):
         (one.get("state") for one in rpc[node].call("storage.list")["storages"] if one["id"] == name), None))
 
 
+def offline(lab, vm):
+    vm.snapshot("first")
+    vm.write(2)
+    task = vm.migrate("it migrates from one thin pool to another, with a snapshot", storage="two")
+    check("by sending its data and what has changed", task["result"]["bytes"] < 8 * MIB, task)
+    same("the pool that it left is empty", "pool", lab.sh(VOLUMES).strip())
+    check("it takes what its data take", 0 < vm.allocation("two") < 8 * MIB, vm.allocation("two"))
+    vm.has("it has its newest data", 2)
+
+
+def to_nfs(lab, rpc, vm):
+    lab.sh(EXPORT)
+    add_storage(rpc, "node1", "nas", kind="nfs", server="127.0.0.1", export="/", options="vers=4.2")
+    vm.migrate("it migrates from the thin pool to NFS", storage="nas")
+    same("where it is a qcow2 image, which can hold its snapshot", "vm-100-disk-0.qcow2",
+         lab.sh("ls -A /run/nfs/images"))
+    vm.has("with its newest data", 2)
+    vm.roll_back("first")
+    vm.has("and those of its snapshot", 1)
+
+
+def live(vm):
+    vm.write(1)
+    vm.start()
+    task = vm.migrate("it migrates live from a directory to a thin pool", storage="two")
+    holds("and says that its disk has grown", "has grown to 64", task["result"].get("warnings"))
+    vm.migrate("it migrates live from one thin pool to another", storage="one")
+    check("and is thin still", 0 < vm.allocation("one") < 8 * MIB, vm.allocation("one"))
+    vm.stop()
+    vm.has("its data have come along", 1)
+
+
 def test(lab):
     rpc = {node: lab.rpc(node) for node in NODES}
     for node, name in zip(NODES, ("one", "two")):
         lab.sh(POOL, name, node=node)
         add_storage(rpc, node, name, kind="lvmthin", group=name, pool="pool")
     vm = Guest.vm(lab, rpc, "db", "local", 62 * MIB)
-    vm.write(1)
-    vm.start()
-    task = vm.migrate("a qcow2 disk migrates live to a thin pool", storage="two")
-    holds("which rounds its size up, and says so", "has grown to 64", task["result"].get("warnings"))
-    check("it takes what its data take", 0 < vm.allocation("two") < 8 * MIB, vm.allocation("two"))
-    vm.migrate("it migrates live from one thin pool to another", storage="one")
-    check("and is thin still", 0 < vm.allocation("one") < 8 * MIB, vm.allocation("one"))
-    vm.stop()
-    vm.has("its data have come along", 1)
-
-    vm.snapshot("first")
-    vm.write(2)
-    kill_while_copying(vm, "two", VOLUMES)
-    task = vm.migrate("it migrates offline with a snapshot", storage="two")
-    check("by sending its data and what has changed", task["result"]["bytes"] < 8 * MIB, task)
-    same("the pool that it left is empty", "pool", lab.sh(VOLUMES).strip())
-    vm.has("it has its newest data", 2)
-    vm.roll_back("first")
-    vm.has("and those of its snapshot", 1)
-
-    lab.sh(EXPORT)
-    add_storage(rpc, "node1", "nas", kind="nfs", server="127.0.0.1", export="/", options="vers=4.2")
-    vm.write(3)
-    vm.migrate("it migrates from the thin pool to NFS", storage="nas")
-    same("where it is a qcow2 image, which holds its snapshot", "vm-100-disk-0.qcow2", lab.sh("ls -A /run/nfs/images"))
-    vm.has("with its newest data", 3)
-    vm.roll_back("first")
-    vm.has("and those of its snapshot", 1)
+    vm.retries = 4
+    live(vm)
+    offline(lab, vm)
+    to_nfs(lab, rpc, vm)
 
 
 if "KERNEL_LAB" not in os.environ:

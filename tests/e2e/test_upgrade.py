@@ -181,6 +181,22 @@ def mixed(site):
         site.migrates("a running VM migrates from new to old", "roam", "node1", "node3")
         site.migrates("and one with its disk", "heavy", "node1", "node3", "--with-disks")
         site.migrates("and back", "heavy", "node3", "node1", "--with-disks")
+        stopped_guests(site)
+
+
+def stopped_guests(site):
+    """From old to new and back: a VM's disk goes as a file, a container's files by rsync."""
+    lab = site.lab
+    lab("guest", "node3", "vm", "cold")
+    lab("guest", "node3", "ct", "crate")
+    for guest, path in [("cold", "/var/lib/libvirt/images/cold.qcow2"), ("crate", "/var/lib/lxc/crate/rootfs/bin/busybox")]:
+        before = lab.run("md5sum", path, node="node3")
+        for source, target, program in [("node3", "node1", site.old), ("node1", "node3", site.new)]:
+            until(lambda: (found := lab.rpc(source).guest(guest)) and not found.get("task"), f"{guest} is known")
+            with proves(f"{site.name}: {guest} migrates from {source} to {target} while it is off"):
+                site.run(program, source, f"guest migrate {guest} {target} --yes --with-disks")
+                assert lab.run("md5sum", path, node=target) == before
+                assert lab.try_run("test", "-e", path, node=source).returncode
 
 
 def between_new_nodes(site):
