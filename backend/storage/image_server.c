@@ -12,6 +12,7 @@
 #include <signal.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -85,10 +86,14 @@ static char *options_of(const StorageAddress *image, const char *format, gboolea
     return g_string_free(options, FALSE);
 }
 
-/* A whole disk that is written once would only push the guests' files out of the page cache. */
+/* A whole disk that is written once would only push the guests' files out of the page cache.
+ * But QEMU writes past the cache only to a file that ends with a whole block. */
 static const char *cache_of(const StorageAddress *image)
 {
-    int file = image->path ? open(image->path, O_RDONLY | O_DIRECT | O_CLOEXEC) : -1;
+    struct stat status;
+    int file = image->path && stat(image->path, &status) == 0 && status.st_size % 4096 == 0
+                   ? open(image->path, O_RDONLY | O_DIRECT | O_CLOEXEC)
+                   : -1;
     return file >= 0 && close(file) == 0 ? "--cache=none" : "--cache=writeback";
 }
 
