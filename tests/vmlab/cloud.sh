@@ -21,6 +21,8 @@ echo debian >"$root/etc/hostname"
 : >"$root/etc/machine-id"
 rm -f "$root"/etc/ssh/ssh_host_*
 mkdir -p "$root/boot/grub"
-printf '%s\n' "linux /vmlinuz root=LABEL=root $KERNEL_WORDS" 'initrd /initrd.img' boot >"$root/boot/grub/grub.cfg"
+# In a machine that is emulated itself, systemd would give up on the serial port, and with it on the login.
+patience='systemd.default_timeout_start_sec=3600 systemd.default_device_timeout_sec=3600 systemd.service_watchdogs=0'
+printf '%s\n' "linux /vmlinuz root=LABEL=root $KERNEL_WORDS $patience" 'initrd /initrd.img' boot >"$root/boot/grub/grub.cfg"
 image_bootable "$root" 1000 "$work/cloud.qcow2"
 mv "$work/cloud.qcow2" "$place"
