@@ -189,7 +189,8 @@ def stopped_guests(site):
     lab = site.lab
     lab("guest", "node3", "vm", "cold")
     lab("guest", "node3", "ct", "crate")
-    for guest, path in [("cold", "/var/lib/libvirt/images/cold.qcow2"), ("crate", "/var/lib/lxc/crate/rootfs/bin/busybox")]:
+    for guest, path in [("cold", "/var/lib/libvirt/images/cold.qcow2"),
+                        ("crate", "/var/lib/lxc/crate/rootfs/bin/busybox")]:
         before = lab.run("md5sum", path, node="node3")
         for source, target, program in [("node3", "node1", site.old), ("node1", "node3", site.new)]:
             until(lambda: (found := lab.rpc(source).guest(guest)) and not found.get("task"), f"{guest} is known")
