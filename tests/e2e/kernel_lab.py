@@ -9,8 +9,10 @@ run() starts the test's file again inside that kernel, so the test is root on th
 are the node's. Of lib.Lab it has what runs commands and opens sessions: run, sh, try_run and rpc.
 """
 import os
+import shutil
 import subprocess
 import sys
+import tempfile
 import traceback
 
 import lib
@@ -27,7 +29,13 @@ class KernelLab(lib.Lab):
         os.makedirs(f"{lib.LAB_DIRECTORY}/node1")
         with open(f"{lib.LAB_DIRECTORY}/node1/enter", "w") as script:
             script.write('exec "$@"\n')
-        os.environ["PATH"] = f"{lib.BUILD}/agent:{lib.BUILD}/tui:{os.environ['PATH']}"
+        # A copy, since this kernel does not notice when a build replaces a file that it has cached.
+        programs = tempfile.mkdtemp(dir="/run")
+        for program in ("agent/gantryd", "tui/gantry"):
+            if os.path.exists(f"{lib.BUILD}/{program}"):
+                shutil.copy(f"{lib.BUILD}/{program}", programs)
+        os.chmod(programs, 0o755)
+        os.environ["PATH"] = f"{programs}:{lib.BUILD}/agent:{lib.BUILD}/tui:{os.environ['PATH']}"
 
     def start_agent(self, config="{}"):
         """Starts gantryd with that text as its gantryd.yaml; a session with it."""

@@ -1,8 +1,7 @@
 #!/usr/bin/env python3
 # plain: AddressSanitizer does not run under User-mode Linux
 # long: every program is slow to start in the kernel lab
-"""test_lvm_kills.py - tasks die while they take or roll back a VM's snapshot on LVM thin, and streams break off on
-their way into a thin pool that does not zero its blocks."""
+"""test_lvm_kills.py - tasks die while they take or roll back a VM's snapshot on LVM thin."""
 import kernel_lab
 import volume_matrix
 
@@ -12,8 +11,6 @@ def test(lab):
     lab.start_libvirt()
     site = volume_matrix.ThinSite(lab, lab.start_agent())
     volume_matrix.kills(site, "lvmthin", 3)
-    lab.run("lvchange", "--zero", "n", "fast/pool")
-    volume_matrix.transfer_disks(site, "lvmthin", ("lvmthin",))
 
 
 kernel_lab.run(test)

@@ -39,6 +39,8 @@ class Site:
 
     def __init__(self, lab, rpc, **parameters):
         self.lab, self.rpc, self.parameters = lab, rpc, parameters
+        if "local" not in (one["id"] for one in rpc.call("storage.list")["storages"]):
+            rpc.call("storage.add", storage="local", kind="dir", path="/var/lib/libvirt/images")
         for kind, more in parameters.items():
             rpc.call("storage.add", storage=kind, kind=kind, **more)
 
