@@ -3,6 +3,7 @@
 
 #include "agent/guest/provide.h"
 #include "backend/guest/fields.h"
+#include "backend/storage/handle.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
@@ -22,9 +23,7 @@ static void source_clear(gpointer data)
 
 static void add_source(const GuestVolume *volume, gpointer user)
 {
-    const StorageAddress *at = volume->address;
-    Source source = {(int)volume->role,
-                     {at->kind, g_strdup(at->path), json_incref(at->network), at->format}};
+    Source source = {(int)volume->role, storage_address_copy(volume->address)};
     g_array_append_val((GArray *)user, source);
 }
 
@@ -62,30 +61,26 @@ static void choose_addresses(const GuestCreation *creation, GuestSpec *spec)
 static gboolean link_volume(GuestCreation *creation, const Source *source, const char *storage,
                             StorageAddress *copy, GError **error)
 {
-    StoragePlace place;
-    const json_t *catalog = creation->volumes.catalog;
-    const char *home = guest_volumes_home(catalog, &source->address);
-    const StorageDriver *driver =
-        home ? storage_place_find(catalog, home, &place, error) : NULL;
-    g_autofree char *volume =
-        driver && source->address.path ? driver->volume_at(&place, source->address.path) : NULL;
+    g_auto(StorageHandle) base = {0};
+    if (!storage_handle_at(creation->volumes.catalog, &source->address, &base, error))
+        return FALSE;
     const char *why = NULL;
     if (source->role == GUEST_VOLUME_ROOT)
         why =
             "a container is copied whole, which takes no room where files share blocks (btrfs, "
             "XFS)";
-    else if (!volume)
+    else if (base.adhoc)
         why = "the template's disk is in no storage of this node";
-    else if (storage && strcmp(storage, home) != 0)
+    else if (storage && strcmp(storage, base.place.name) != 0)
         why = "its disks can only be in the storage of the template";
     if (why)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "linked",
                                "no linked clone is made: %s", why);
-    return storage_driver_permits(driver, STORAGE_QCOW2, STORAGE_CAN_LINKED_CLONE, FALSE,
+    return storage_driver_permits(base.driver, STORAGE_QCOW2, STORAGE_CAN_LINKED_CLONE, FALSE,
                                   error) &&
-           guest_volumes_make(&creation->volumes, home, "disk",
-                              (StorageWish){.format = STORAGE_QCOW2, .backing = volume}, NULL,
-                              copy, error);
+           guest_volumes_make(&creation->volumes, base.place.name, "disk",
+                              (VolumeSpec){.format = STORAGE_QCOW2, .backing = base.volume},
+                              NULL, copy, error);
 }
 
 static gboolean copy_volume(GuestCreation *creation, const Source *source, const char *storage,
@@ -102,7 +97,7 @@ static gboolean copy_volume(GuestCreation *creation, const Source *source, const
         (void)storage_format_from_name(params.format ? params.format : "", &format);
     return guest_volumes_make(
         &creation->volumes, storage, "disk",
-        (StorageWish){.format = format, .uid = status.st_uid, .gid = status.st_gid},
+        (VolumeSpec){.format = format, .uid = status.st_uid, .gid = status.st_gid},
         &source->address, copy, error);
 }
 

@@ -50,6 +50,13 @@ static gboolean run_resize(Work *work, json_t **result, GError **error)
     guint64 size = (guint64)params.size;
     if (!find_disk(work, params.disk, &disk, error))
         return FALSE;
+    /* libvirt knows the size of a Ceph image only while a QEMU has it open. */
+    g_autofree char *volume =
+        disk.size || !disk.address.network
+            ? NULL
+            : guest_volumes_at(work->volumes.catalog, storage_address_where(&disk.address));
+    if (volume)
+        disk.size = guest_volumes_size(work->volumes.catalog, volume);
     if (params.grow) {
         guint64 now = disk.address.format == STORAGE_TREE
                           ? guest_volumes_limit(work->volumes.catalog, disk.address.path)
@@ -79,18 +86,18 @@ static gboolean make_target(Work *work, const GuestDiskMoveParams *params,
 {
     const char *format = params->format;
     struct stat status = {0};
-    StorageWish wish = {.format = disk->address.format, .size = disk->runs ? disk->size : 0};
+    VolumeSpec spec = {.format = disk->address.format, .size = disk->runs ? disk->size : 0};
     if (format && disk->address.format != STORAGE_TREE)
-        (void)storage_format_from_name(format, &wish.format);
+        (void)storage_format_from_name(format, &spec.format);
     if (disk->address.format == STORAGE_TREE && stat(disk->address.path, &status) == 0) {
-        wish.uid = status.st_uid;
-        wish.gid = status.st_gid;
+        spec.uid = status.st_uid;
+        spec.gid = status.st_gid;
     }
     if (!guest_volumes_make(&work->volumes, params->storage,
-                            disk->role == GUEST_VOLUME_SEED ? "cloudinit" : "disk", wish,
+                            disk->role == GUEST_VOLUME_SEED ? "cloudinit" : "disk", spec,
                             disk->runs ? NULL : &disk->address, to, error))
         return FALSE;
-    if (format && to->format != wish.format)
+    if (format && to->format != spec.format)
         job_warn(work->job, "the disk is %s, not %s: its storage has no other format",
                  storage_format_name(to->format), format);
     return TRUE;

@@ -3,13 +3,11 @@
 #include "agent/guest/task_needs.h"
 #include "agent/guest/tasks.h"
 #include "agent/storage/catalog.h"
-#include "backend/storage/files.h"
 #include "backend/storage/handle.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
-#include <sys/stat.h>
 
 enum { VOLUMES_MAX = 1000 /* of one use, of one guest */ };
 
@@ -141,24 +139,6 @@ gboolean guest_volumes_make(GuestVolumes *volumes, const char *storage, const ch
     return FALSE;
 }
 
-static gboolean resize(const json_t *catalog, const char *storage, const char *name,
-                       guint64 size, GError **error)
-{
-    g_auto(StorageHandle) volume = {0};
-    return storage_handle_open(catalog, storage, name, &volume, error) &&
-           storage_driver_permits(volume.driver, volume.address.format, STORAGE_CAN_RESIZE,
-                                  FALSE, error) &&
-           volume.driver->resize(&volume, size, error);
-}
-
-gboolean guest_volumes_resize_last(const GuestVolumes *volumes, guint64 size, GError **error)
-{
-    const json_t *made = json_object_get(volumes->note, "volumes");
-    const json_t *last = json_array_get(made, json_array_size(made) - 1);
-    return resize(volumes->catalog, wire_get_string(last, "storage", ""),
-                  wire_get_string(last, "volume", ""), size, error);
-}
-
 /* Whether somebody has begun to use it since. An error when that is not known. */
 static gboolean is_used(const TaskRequest *request, const StorageDriver *driver,
                         const StoragePlace *place, const char *volume, GError **error)
@@ -259,67 +239,4 @@ char *guest_volumes_at(const json_t *catalog, const char *where)
     g_autofree char *volume = NULL;
     const char *storage = storage_name_at(catalog, where, &volume);
     return storage ? g_strdup_printf("%s:%s", storage, volume) : NULL;
-}
-
-static const StorageDriver *storage_at(const TaskRequest *request, const char *path,
-                                       StoragePlace *place, char **volume, GError **error)
-{
-    const json_t *catalog = json_object_get(request->settings, "storages");
-    const char *found = storage_name_at(catalog, path, volume);
-    if (!found)
-        wire_error_set(error, WIRE_ERROR_NOT_FOUND, "%s is in no storage of this node", path);
-    const StorageDriver *driver =
-        found ? storage_place_find(catalog, found, place, error) : NULL;
-    return driver && driver->activate(place, error) ? driver : NULL;
-}
-
-gboolean guest_volumes_prepare_at(const TaskRequest *request, const char *path, GError **error)
-{
-    StoragePlace place;
-    g_autofree char *volume = NULL;
-    g_autoptr(GError) failure = NULL;
-    if (storage_at(request, path, &place, &volume, &failure))
-        return storage_files_make_parent(path, &(VolumeSpec){.format = STORAGE_RAW}, error);
-    if (volume)
-        g_propagate_error(error, g_steal_pointer(&failure));
-    return !volume;
-}
-
-gboolean guest_volumes_make_at(const TaskRequest *request, const char *path, unsigned owner,
-                               GError **error)
-{
-    StoragePlace place;
-    g_autofree char *volume = NULL, *made = NULL, *name = g_path_get_basename(path);
-    const StorageDriver *driver = storage_at(request, path, &place, &volume, error);
-    const VolumeSpec spec = {.name = name, .format = STORAGE_TREE, .uid = owner, .gid = owner};
-    g_autofree char *planned = driver ? driver->name(&spec) : NULL;
-    if (!driver || strcmp(planned, volume) == 0)
-        return driver && driver->allocate(&place, &spec, &made, error);
-    return wire_fail(error, WIRE_ERROR_STATE, "storage %s keeps no container's files at %s",
-                     place.name, path);
-}
-
-void guest_volumes_limit_at(const TaskRequest *request, const char *path, guint64 size,
-                            const Job *job)
-{
-    StoragePlace place;
-    g_autofree char *volume = NULL;
-    g_autoptr(GError) failure = NULL;
-    const StorageDriver *driver = storage_at(request, path, &place, &volume, &failure);
-    if (!driver || !resize(json_object_get(request->settings, "storages"), place.name, volume,
-                           size, &failure))
-        job_warn(job, "%s has lost its size limit: %s", path, failure->message);
-}
-
-gboolean guest_volumes_remove_at(const TaskRequest *request, const char *path, GuestFile meant,
-                                 GError **error)
-{
-    struct stat status;
-    StoragePlace place;
-    g_autofree char *volume = NULL;
-    if (lstat(path, &status) < 0 || !S_ISDIR(status.st_mode) || status.st_dev != meant.device ||
-        status.st_ino != meant.inode)
-        return guest_file_remove(path, meant, error);
-    const StorageDriver *driver = storage_at(request, path, &place, &volume, error);
-    return driver && driver->release(&place, volume, error);
 }

@@ -36,8 +36,6 @@ char *guest_volumes_name(const json_t *catalog, const StorageAddress *address, j
 gboolean guest_volumes_make(GuestVolumes *volumes, const char *storage, const char *use,
                             VolumeSpec spec, const StorageAddress *from,
                             StorageAddress *address, GError **error);
-/* Grows the one that was made last, or sets its size limit. */
-gboolean guest_volumes_resize_last(const GuestVolumes *volumes, guint64 size, GError **error);
 /* Warns the job if a container's new volume was to have a size that its storage cannot enforce.
  */
 void guest_volumes_warn_unlimited(const Job *job, const StorageDriver *driver,
@@ -45,21 +43,6 @@ void guest_volumes_warn_unlimited(const Job *job, const StorageDriver *driver,
 /* Releases all that stand in a note, but for what somebody uses by now. */
 gboolean guest_volumes_release(const TaskRequest *request, const json_t *note, const Job *job,
                                GError **error);
-
-/* For guests that come from another node, or leave, and whose volumes keep their paths.
- *
- * Where a file's path is in a storage, that must be online, and gets the file's folder. */
-gboolean guest_volumes_prepare_at(const TaskRequest *request, const char *path, GError **error);
-/* Has the storage make a container's empty volume there; owner is the container's root. */
-gboolean guest_volumes_make_at(const TaskRequest *request, const char *path, unsigned owner,
-                               GError **error);
-/* Gives it a size limit, or warns the job. */
-void guest_volumes_limit_at(const TaskRequest *request, const char *path, guint64 size,
-                            const Job *job);
-/* Removes such a volume or a file, if it is still the one that was meant. The caller has asked
- * who needs it. */
-gboolean guest_volumes_remove_at(const TaskRequest *request, const char *path, GuestFile meant,
-                                 GError **error);
 
 /* These go by names alone, and ask no storage. A volume is STORAGE:VOLUME here.
  *

@@ -216,7 +216,7 @@ gboolean images_place(const json_t *catalog, const char *storage, const char *na
                       StoragePlace *place, char **volume, char **path, GError **error)
 {
     int kind = kind_of(name);
-    const StorageWish wish = {.format = STORAGE_RAW};
+    const VolumeSpec spec = {.format = STORAGE_RAW};
     if (kind < 0 || !conf_check_name(name))
         return wire_fail_field(
             error, WIRE_ERROR_PARAMS, "image",
@@ -232,8 +232,8 @@ gboolean images_place(const json_t *catalog, const char *storage, const char *na
     g_autofree char *made = g_strdup_printf("%s/%s", kinds[kind].folder, name);
     g_autofree char *full = g_build_filename(top, made, NULL);
     g_autofree char *folder = g_path_get_dirname(full);
-    if (!storage_files_make_parent(folder, &wish, error) ||
-        !storage_files_make_parent(full, &wish, error))
+    if (!storage_files_make_parent(folder, &spec, error) ||
+        !storage_files_make_parent(full, &spec, error))
         return FALSE;
     *volume = g_steal_pointer(&made);
     *path = g_steal_pointer(&full);

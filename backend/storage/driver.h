@@ -93,7 +93,6 @@ typedef struct {
     guint64 reserve;     /* bytes that must be free for a thin volume; 0: all of its size */
     const char *volume;  /* of the kind dir: its exact name, in place of name; or NULL */
 } VolumeSpec;
-typedef VolumeSpec StorageWish;
 
 /* How a guest reaches a volume. */
 typedef struct {

@@ -15,6 +15,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 /* The encodings that every kind has; the others are named by StorageDriver.stream. */
@@ -146,10 +147,19 @@ gboolean storage_send_check(const StorageHandle *volume, const StorageSendOption
 
 static gboolean send_tree(const char *path, StorageStream *stream, GError **error)
 {
-    const char *argv[] = {
-        "tar",       "--create", "--directory",    path,
-        TAR_OPTIONS, "--sparse", "--format=posix", "--warning=no-file-ignored",
-        ".",         NULL};
+    /* tar warns of each file where the file system has no attributes, as NFS 3. */
+    gboolean bare = listxattr(path, NULL, 0) < 0 && errno == ENOTSUP;
+    const char *argv[] = {"tar",
+                          "--create",
+                          "--directory",
+                          path,
+                          TAR_OPTIONS,
+                          "--sparse",
+                          "--format=posix",
+                          "--warning=no-file-ignored",
+                          bare ? "--no-xattrs" : "--xattrs",
+                          ".",
+                          NULL};
     g_autoptr(json_t) extras = tree_extras_read(path, stream->channel->job, error);
     return extras && storage_stream_put_json(stream, extras, error) &&
            storage_stream_from_program(stream, argv, TRUE, error);

@@ -1,3 +1,0 @@
-#pragma once
-
-#include "backend/storage/image_server.h"
