@@ -113,6 +113,20 @@ static gboolean check_limits(const GuestChange *change, GError **error)
                      request->object, request->name, limits.disks_refusal);
 }
 
+/* The rename comes last, so what would refuse it is asked first. The agent's own check passes a
+ * guest whose state it is not sure of. */
+static gboolean check_rename(const GuestChange *change, GError **error)
+{
+    const GuestCreation *task = &change->task;
+    GuestPresence here = {0};
+    if (g_str_equal(change->spec->name, change->old->name))
+        return TRUE;
+    return task->driver->mover->look(&task->settings, task->request->native, &here, error) &&
+           (!here.active || wire_fail_field(error, WIRE_ERROR_STATE, "name",
+                                            "%s %s can't be renamed: it is running",
+                                            task->request->object, change->old->name));
+}
+
 static gboolean prepare(GuestChange *change, const GuestChangeVariant *variant, GError **error)
 {
     change->old = read_spec(&change->task, TRUE, error);
@@ -126,7 +140,8 @@ static gboolean prepare(GuestChange *change, const GuestChangeVariant *variant, 
     spec->given.onboot = spec->onboot != change->old->onboot || change->old->given.onboot;
     guest_spec_complete(spec, change->old);
     follow_with_seed(change, variant);
-    return check_limits(change, error) && guest_creation_check(spec, change->old, error) &&
+    return check_limits(change, error) && check_rename(change, error) &&
+           guest_creation_check(spec, change->old, error) &&
            guest_provide_volumes(&change->task, spec, change->old, error);
 }
 
@@ -345,6 +360,7 @@ gboolean guest_change_recover(const TaskRequest *request, const json_t *note, co
     static const GuestChangeVariant reseed = {edit_seed};
     g_auto(GuestChange) change = {0};
     g_autoptr(json_t) unused = NULL;
+    g_autoptr(GError) refusal = NULL;
     ChangeJournal journal = change_journal(note);
     gboolean done = !journal.volumes || journal.seed;
     guest_provide_tidy(note);
@@ -359,10 +375,12 @@ gboolean guest_change_recover(const TaskRequest *request, const json_t *note, co
             (journal.seed && !run(request, &reseed, job, &unused, error)))
             return FALSE;
     } else if (!resume(&change, &journal, &done, error) ||
-               (done && (!finish(&change, request->variant, error) ||
-                         (!g_str_equal(change.spec->name, change.old->name) &&
-                          !rename_guest(&change.task, change.spec->name, error))))) {
+               (done && !finish(&change, request->variant, error))) {
         return FALSE;
+    } else if (done && !g_str_equal(change.spec->name, change.old->name) &&
+               !rename_guest(&change.task, change.spec->name, &refusal)) {
+        *outcome = g_strdup(refusal->message); /* another attempt would meet the same */
+        return job_note(job, NULL, error);
     }
     *outcome = g_strdup_printf(done ? "%s %s has the whole change" : "%s %s is as it was",
                                request->object, request->name);

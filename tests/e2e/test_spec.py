@@ -101,6 +101,9 @@ def change(lab, rpc):
          sorted((nic["index"], nic.get("disconnect", False)) for nic in now["running"]["nics"]))
     same("the cores wait", (True, 1, 2),
          ("cores" in task["result"]["pending"], now["running"]["cores"], now["spec"]["cores"]))
+    refused("it is not renamed while it runs", "state", "can't be renamed", rpc, "guest.change", guest="web",
+            spec={**now["spec"], "name": "base", "cores": 3})
+    same("and nothing else of that is done", 2, read(rpc, "web")["cores"])
     rpc.task("guest.stop", guest="web")
     done("it is renamed and becomes a template in one task", rpc, "guest.change", guest="web",
          spec={**read(rpc, "web"), "name": "base", "is_template": True})

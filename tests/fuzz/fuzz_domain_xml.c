@@ -1,5 +1,5 @@
 /* Domain XML of any bytes: read, described, compared with itself. */
-#include "backend/guest/kvm/xml.h"
+#include "backend/guest/kvm/spec.h"
 
 #include <stdlib.h>
 
@@ -12,7 +12,7 @@ int LLVMFuzzerTestOneInput(const unsigned char *data, size_t size)
         return 0;
     (void)kvm_xml_brief(xml);
     json_decref(kvm_xml_hardware(xml));
-    g_ptr_array_unref(kvm_xml_disks(xml));
+    guest_spec_free(kvm_spec_read(xml));
     if (kvm_xml_differ(xml, xml))
         abort();
     return 0;

@@ -4,7 +4,7 @@
 #include "backend/guest/kvm/figures.h"
 #include "backend/guest/kvm/keys.h"
 #include "backend/guest/kvm/kvm.h"
-#include "backend/guest/kvm/xml.h"
+#include "backend/guest/kvm/spec.h"
 
 #include "backend/wire/message.h"
 
@@ -81,15 +81,16 @@ static void test_hardware(void)
 static void test_disks(void)
 {
     g_autoptr(KvmXml) live = sample("domain_live.xml");
-    g_autoptr(GPtrArray) disks = kvm_xml_disks(live);
-    g_assert_cmpuint(disks->len, ==, 2);
-    const KvmXmlDisk *first = disks->pdata[0], *second = disks->pdata[1];
-    g_assert_cmpstr(first->target, ==, "vda");
+    g_autoptr(GuestSpec) spec = kvm_spec_read(live);
+    const GuestDiskSpec *first = spec->disks, *second = first->next;
+    g_assert_null(second->next);
+    g_assert_cmpstr(first->name, ==, "vda");
     g_assert_false(first->readonly);
-    g_assert_cmpuint(first->backing->len, ==, 1);
+    g_assert_nonnull(first->backing);
+    g_assert_null(first->backing->backing);
     g_assert_cmpstr(second->device, ==, "cdrom");
     g_assert_true(second->readonly);
-    g_assert_null(second->path);
+    g_assert_null(second->source);
 }
 
 static void test_differ(void)

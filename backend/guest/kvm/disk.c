@@ -112,39 +112,6 @@ xmlNode *kvm_disk_find(KvmXml *xml, const char *target)
     return (xmlNode *)(gintptr)find(kvm_edit_find(kvm_edit_root(xml), "devices"), target);
 }
 
-/* pool/image of RBD, as its driver tells it. A disk without <auth> is reached with the key of
- * the storage that has its pool. */
-static json_t *network_of(const xmlNode *disk)
-{
-    const xmlNode *source = kvm_xml_child(disk, "source"), *auth = auth_of(disk);
-    const char *image = kvm_xml_attribute(source, "name");
-    const char *config = kvm_xml_attribute(kvm_xml_child(source, "config"), "file");
-    const char *usage = kvm_disk_secret(disk);
-    g_autofree char *user = g_strdup(kvm_xml_attribute(auth, "username")), *storage = NULL;
-    if (usage && g_str_has_prefix(usage, STORAGE_CREDENTIAL_USAGE))
-        storage = g_strdup(usage + strlen(STORAGE_CREDENTIAL_USAGE));
-    else if (!auth && config && image)
-        storage = storage_credential_find(config, image, &user);
-    return json_pack("{s:o,s:o,s:s*,s:s*,s:s*}", "protocol",
-                     wire_string(kvm_xml_attribute(source, "protocol")), "name",
-                     wire_string(image), "config", config, "user", user, "credential", storage);
-}
-
-void kvm_disk_locate(KvmConnection *connection, KvmXml *xml, const KvmXmlDisk *disk,
-                     StorageAddress *address)
-{
-    gboolean file = TRUE;
-    address->format = g_strcmp0(disk->format, "qcow2") == 0 ? STORAGE_QCOW2 : STORAGE_RAW;
-    if (disk->network) {
-        address->kind = STORAGE_AT_NETWORK;
-        address->network = network_of(kvm_disk_find(xml, disk->target));
-        return;
-    }
-    address->path = kvm_disk_path(connection, disk, &file);
-    address->kind =
-        file && g_strcmp0(disk->type, "block") != 0 ? STORAGE_AT_FILE : STORAGE_AT_BLOCK;
-}
-
 gboolean kvm_disk_grow_to(KvmDomain *domain, const GuestDisk *disk, const StorageAddress *to,
                           const Job *job, GError **error)
 {

@@ -20,10 +20,6 @@ const char *kvm_disk_secret(const xmlNode *disk);
 /* Gives each Ceph disk without <auth> the libvirt secret of the storage that has its pool.
  * FALSE: there was no such disk. */
 gboolean kvm_disks_add_auth(xmlNode *domain);
-/* The way back. Of an empty drive the address has neither path nor network. */
-void kvm_disk_locate(KvmConnection *connection, KvmXml *xml, const KvmXmlDisk *disk,
-                     StorageAddress *address);
-
 /* QEMU mirrors a running VM's disk only to one of the same size, and LVM and ZFS round a new
  * volume up: so the disk grows to the size of such a device first, with a warning. */
 gboolean kvm_disk_grow_to(KvmDomain *domain, const GuestDisk *disk, const StorageAddress *to,

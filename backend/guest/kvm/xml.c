@@ -130,66 +130,6 @@ KvmXmlBrief kvm_xml_brief(const KvmXml *xml)
     return brief;
 }
 
-static void disk_free(gpointer pointer)
-{
-    KvmXmlDisk *disk = pointer;
-    g_free(disk->target);
-    g_free(disk->device);
-    g_free(disk->type);
-    g_free(disk->format);
-    g_free(disk->path);
-    g_free(disk->pool);
-    g_free(disk->volume);
-    g_free(disk->network);
-    g_ptr_array_unref(disk->backing);
-    g_free(disk);
-}
-
-static const char *source_path(const xmlNode *source)
-{
-    const char *path = kvm_xml_attribute(source, "file");
-    if (!path)
-        path = kvm_xml_attribute(source, "dev");
-    return path ? path : kvm_xml_attribute(source, "dir");
-}
-
-static KvmXmlDisk *disk_read(const xmlNode *node)
-{
-    KvmXmlDisk *disk = g_new0(KvmXmlDisk, 1);
-    const xmlNode *source = kvm_xml_child(node, "source");
-    const char *device = kvm_xml_attribute(node, "device");
-    disk->target = g_strdup(kvm_xml_attribute(kvm_xml_child(node, "target"), "dev"));
-    disk->device = g_strdup(device ? device : "disk");
-    disk->type = g_strdup(kvm_xml_attribute(node, "type"));
-    disk->format = g_strdup(kvm_xml_attribute(kvm_xml_child(node, "driver"), "type"));
-    disk->path = g_strdup(source_path(source));
-    disk->pool = g_strdup(kvm_xml_attribute(source, "pool"));
-    disk->volume = g_strdup(kvm_xml_attribute(source, "volume"));
-    if (kvm_xml_attribute(source, "protocol"))
-        disk->network = g_strdup(kvm_xml_attribute(source, "name"));
-    disk->readonly = kvm_xml_child(node, "readonly") != NULL;
-    disk->shareable = kvm_xml_child(node, "shareable") != NULL;
-    disk->seed =
-        g_strcmp0(kvm_xml_attribute(kvm_xml_child(node, "alias"), "name"), KVM_SEED_ALIAS) == 0;
-    disk->backing = g_ptr_array_new_with_free_func(g_free);
-    const xmlNode *below = kvm_xml_child(node, "backingStore");
-    for (; below; below = kvm_xml_child(below, "backingStore")) {
-        const char *path = source_path(kvm_xml_child(below, "source"));
-        if (path)
-            g_ptr_array_add(disk->backing, g_strdup(path));
-    }
-    return disk;
-}
-
-GPtrArray *kvm_xml_disks(const KvmXml *xml)
-{
-    GPtrArray *disks = g_ptr_array_new_with_free_func(disk_free);
-    const xmlNode *node = kvm_xml_child(kvm_xml_child(kvm_xml_root(xml), "devices"), "disk");
-    for (; node; node = kvm_xml_next(node))
-        g_ptr_array_add(disks, disk_read(node));
-    return disks;
-}
-
 char *kvm_xml_nvram(const KvmXml *xml, const char *name)
 {
     static const char *const endings[] = {"_VARS.fd", "_VARS.qcow2"};

@@ -55,23 +55,6 @@ gboolean kvm_xml_cpu_differs(const KvmXml *migratable, const KvmXml *saved);
 /* libvirt keeps the names that people give to devices if they begin so. */
 #define KVM_ALIAS_PREFIX "ua-"
 
-/* A disk as far as deleting it is concerned. Strings may be NULL. */
-typedef struct {
-    char *target;        /* vda */
-    char *device;        /* disk, cdrom, floppy, lun */
-    char *type;          /* file, block, dir, network, volume, ... */
-    char *format;        /* qcow2, raw */
-    char *path;          /* of a file, block or dir */
-    char *pool, *volume; /* of a volume */
-    char *network;       /* of what QEMU reaches by itself: pool/image */
-    gboolean readonly, shareable;
-    gboolean seed;      /* cloud-init's CD, which Gantry has made for this VM alone */
-    GPtrArray *backing; /* of char *: paths of the chain below, as far as the XML says */
-} KvmXmlDisk;
-
-/* The disks in their order: of KvmXmlDisk *, freed with the array. */
-GPtrArray *kvm_xml_disks(const KvmXml *xml);
-
 /* Where the firmware of the domain of that name keeps its variables; NULL when it has none.
  * Those of a firmware that libvirt chooses lie where libvirt puts them, which it does not
  * write into the saved definition. Caller frees. */
