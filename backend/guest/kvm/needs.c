@@ -43,17 +43,6 @@ StorageAddress kvm_disk_address(KvmConnection *connection, const GuestDiskSpec *
     return address;
 }
 
-char *kvm_disk_path(KvmConnection *connection, const KvmXmlDisk *disk, gboolean *file_volume)
-{
-    if (disk->path || !disk->pool || !disk->volume)
-        return g_strdup(disk->path);
-    StorageAddress address = kvm_disk_address(
-        connection, &(GuestDiskSpec){.pool = disk->pool, .source = disk->volume});
-    if (file_volume)
-        *file_volume = address.path && address.kind == STORAGE_AT_FILE;
-    return address.path;
-}
-
 /* An image and what its header says that it stands on. */
 static void add_chain(GuestNeeds *needs, const char *path, const char *format)
 {
@@ -144,12 +133,6 @@ gboolean kvm_definition_needs(const char *definition, GuestNeeds *needs, GError 
 }
 
 /* ---- what is reached ---- */
-
-gboolean kvm_disk_is_own(const KvmXmlDisk *disk)
-{
-    return disk->seed ||
-           (!disk->readonly && (!disk->device || strcmp(disk->device, "disk") == 0));
-}
 
 gboolean kvm_unreached(const GuestSettings *settings, const GuestNeeds *here,
                        const char *definition, GPtrArray *disks, GError **error)

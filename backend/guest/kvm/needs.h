@@ -18,8 +18,6 @@ gboolean kvm_definition_needs(const char *definition, GuestNeeds *needs, GError 
 /* GuestDriver.unreached. */
 gboolean kvm_unreached(const GuestSettings *settings, const GuestNeeds *here,
                        const char *definition, GPtrArray *disks, GError **error);
-/* What the VM has alone: disks that it writes to, and its seed. */
-gboolean kvm_disk_is_own(const KvmXmlDisk *disk);
 
 /* One disk and the images below it; connection may be NULL. */
 void kvm_needs_disk(GuestNeeds *needs, KvmConnection *connection, const GuestDiskSpec *disk);
@@ -28,10 +26,6 @@ void kvm_needs_disk(GuestNeeds *needs, KvmConnection *connection, const GuestDis
  * path nor network when a drive is empty, or the pool is not active. connection may be NULL. */
 StorageAddress kvm_disk_address(KvmConnection *connection, const GuestDiskSpec *disk);
 
-/* The path of a disk of any type that has one: a volume's is asked for. NULL when
- * it has none; *file_volume (may be NULL) is FALSE for a volume that is not a
- * file. */
-char *kvm_disk_path(KvmConnection *connection, const KvmXmlDisk *disk, gboolean *file_volume);
 /* Paths of snapshots' definitions, of which disks were taken that lie outside of them: a new
  * array of char *. */
 GPtrArray *kvm_snapshot_layers(KvmDomain *domain);
