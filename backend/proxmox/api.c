@@ -113,20 +113,25 @@ json_t *proxmox_act(const ProxmoxCall *call, const char *method, GError **error)
     return proxmox_start(call, method, given(call), call->guest, error);
 }
 
-json_t *proxmox_finish(const ProxmoxCall *call, const char *method, json_t *params,
-                       GError **error)
+json_t *proxmox_await(const ProxmoxCall *call, json_t *started, GError **error)
 {
     g_autoptr(GError) failure = NULL;
-    g_autoptr(json_t) result = proxmox_ask(call, method, params, error);
-    const char *id = wire_get_string(result, "task", NULL);
+    const char *id = wire_get_string(started, "task", NULL);
     if (!id)
-        return g_steal_pointer(&result);
+        return json_incref(started);
     g_auto(TaskWatch) watch = proxmox_task_watch(call->agents, call->node, id);
     if (task_await(&watch, FINISH_SECONDS, NULL, &failure) ||
         !task_state_has_ended(watch.state))
         return watch.result ? json_deep_copy(watch.result) : json_object();
     g_propagate_error(error, g_steal_pointer(&failure));
     return NULL;
+}
+
+json_t *proxmox_finish(const ProxmoxCall *call, const char *method, json_t *params,
+                       GError **error)
+{
+    g_autoptr(json_t) started = proxmox_ask(call, method, params, error);
+    return proxmox_await(call, started, error);
 }
 
 /* ---- objects ---- */

@@ -1,5 +1,4 @@
 /* The whole cluster: /cluster. */
-#include "backend/proxmox/keys.h"
 #include "backend/proxmox/objects.h"
 
 #include <string.h>

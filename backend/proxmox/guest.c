@@ -1,6 +1,4 @@
 /* VMs and containers: /nodes/{node}/qemu and /nodes/{node}/lxc. */
-#include "backend/proxmox/config.h"
-#include "backend/proxmox/keys.h"
 #include "backend/proxmox/objects.h"
 
 #include <string.h>
@@ -167,142 +165,6 @@ static json_t *current(const ProxmoxCall *call, GError **error)
     return made;
 }
 
-/* ---- definitions ---- */
-
-/* 40 hexadecimal digits that are others when anything else is read. */
-static void add_digest(json_t *made)
-{
-    char *text = json_dumps(made, JSON_COMPACT | JSON_SORT_KEYS);
-    char *digest = g_compute_checksum_for_string(G_CHECKSUM_SHA1, text, -1);
-    json_object_set_new(made, "digest", json_string(digest));
-    g_free(digest);
-    free(text);
-}
-
-/* What Gantry keeps beside the definition. */
-static void add_words(json_t *made, const json_t *guest)
-{
-    static const ProxmoxField words[] = {{"tags", "tags", PROXMOX_WORDS},
-                                         {"description", "notes", PROXMOX_COPY},
-                                         {"onboot", "autostart", PROXMOX_FLAG},
-                                         PROXMOX_FIELDS_END};
-    const json_t *detail = json_object_get(guest, "detail");
-    gint64 order = wire_get_integer(detail, "autostart_order", 0),
-           delay = wire_get_integer(detail, "autostart_delay", 0);
-    proxmox_fields_add(made, guest, words);
-    if (order || delay)
-        json_object_set_new(made, "startup",
-                            json_sprintf("order=%d,up=%d", (int)order, (int)delay));
-    if (state_of(guest) == GUEST_STATE_TEMPLATE)
-        json_object_set_new(made, "template", json_integer(1));
-    if (!*wire_get_string(made, "description", "-"))
-        json_object_del(made, "description");
-}
-
-/* What will hold after the next start, or with current what holds now. */
-json_t *proxmox_guest_config(const ProxmoxCall *call, gboolean now, json_t *disks,
-                             GError **error)
-{
-    ProxmoxQuestion questions[] = {
-        {.node = call->node,
-         .method = "guest.definition",
-         .params = json_pack("{s:s,s:b}", "guest", call->guest, "saved", !now)},
-        {.node = call->node,
-         .method = "guest.show",
-         .params = json_pack("{s:s}", "guest", call->guest)},
-        {.node = call->node, .method = "storage.list"},
-        {.node = call->node,
-         .method = "guest.fields",
-         .params = json_pack("{s:s}", "guest", call->guest)},
-        {.node = call->node,
-         .method = "guest.unused",
-         .params = json_pack("{s:s}", "guest", call->guest)}};
-    call->agents->ask(questions, G_N_ELEMENTS(questions), call->agents->user);
-    const ProxmoxFacts facts = {
-        .guest = questions[1].result,
-        .storages = json_object_get(questions[2].result, "storages"),
-        .disks = disks,
-    };
-    const char *text = wire_get_string(questions[0].result, "text", "");
-    json_t *made = NULL;
-    for (size_t i = 0; i < 2 && !*error; i++)
-        if (questions[i].error)
-            g_propagate_error(error, g_steal_pointer(&questions[i].error));
-    if (!*error)
-        made = call->kind == GUEST_KIND_CT ? proxmox_config_ct(text, &facts)
-                                           : proxmox_config_vm(text, &facts, error);
-    if (made) {
-        json_t *set = json_object_get(questions[3].result, "fields");
-        if (now)
-            (void)json_object_update(set, json_object_get(questions[3].result, "pending"));
-        proxmox_keys_write(call->kind, set, made);
-        (void)json_object_update(made, json_object_get(questions[4].result, "unused"));
-        add_words(made, facts.guest);
-        add_digest(made);
-    }
-    for (size_t i = 0; i < G_N_ELEMENTS(questions); i++)
-        proxmox_question_clear(&questions[i]);
-    const json_t *digest = json_object_get(call->params, "digest");
-    if (!made || !digest || json_equal(digest, json_object_get(made, "digest")))
-        return made;
-    json_decref(made);
-    return wire_fail_null(
-        error, WIRE_ERROR_FAILED,
-        "detected modified configuration - file changed by other user? Try again.");
-}
-
-static json_t *config(const ProxmoxCall *call, GError **error)
-{
-    return proxmox_guest_config(call, wire_get_boolean(call->params, "current", FALSE), NULL,
-                                error);
-}
-
-/* One entry a key: what holds now, and what will if that is something else. */
-static json_t *pending(const ProxmoxCall *call, GError **error)
-{
-    g_autoptr(json_t) now = proxmox_guest_config(call, TRUE, NULL, error);
-    g_autoptr(json_t) then = now ? proxmox_guest_config(call, FALSE, NULL, error) : NULL;
-    const char *key;
-    json_t *value;
-    if (!then)
-        return NULL;
-    json_object_del(now, "digest");
-    json_object_del(then, "digest");
-    json_t *made = json_array();
-    json_object_foreach(now, key, value)
-    {
-        json_t *entry = json_pack("{s:s,s:O}", "key", key, "value", value);
-        json_t *next = json_object_get(then, key);
-        if (!next)
-            json_object_set_new(entry, "delete", json_integer(1));
-        else if (!json_equal(next, value))
-            json_object_set(entry, "pending", next);
-        json_array_append_new(made, entry);
-    }
-    json_object_foreach(then, key, value)
-    {
-        if (!json_object_get(now, key))
-            json_array_append_new(made, json_pack("{s:s,s:O}", "key", key, "pending", value));
-    }
-    return made;
-}
-
-static json_t *pending_inside(const ProxmoxCall *call, GError **error)
-{
-    json_t *all = pending(call, error);
-    for (size_t i = json_array_size(all); i-- > 0;)
-        if (!g_regex_match_simple("^(ci|ipconfig|sshkeys|nameserver|searchdomain)",
-                                  wire_get_string(json_array_get(all, i), "key", ""), 0, 0))
-            json_array_remove(all, i);
-    return all;
-}
-
-/* The seed is written with each change, so there is never anything left to write. */
-static json_t *write_seed(const ProxmoxCall *call, GError **error)
-{
-    return proxmox_act(call, "guest.fields", error);
-}
-
 /* ---- acts ---- */
 
 static json_t *suspend(const ProxmoxCall *call, GError **error)
@@ -368,7 +230,7 @@ static json_t *destroy(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) guest = proxmox_ask_guest(call, "guest.show", error);
     g_autoptr(json_t) disks = guest ? proxmox_ask_guest(call, "guest.disks", error) : NULL;
-    if (!disks)
+    if (!disks || !proxmox_guest_permits(call, "remove", error))
         return NULL;
     json_t *params = json_pack("{s:s,s:b}", "confirm", wire_get_string(guest, "name", ""),
                                "all_disks", TRUE);
@@ -394,19 +256,19 @@ static gboolean is_shared(const json_t *storages, const char *volume)
 /* The disks that no other node has, as far as their storages tell: a new array. */
 static json_t *local_disks(const ProxmoxCall *call)
 {
-    g_autoptr(GError) unknown = NULL;
-    g_autoptr(json_t) keys = proxmox_guest_config(call, TRUE, NULL, &unknown);
+    g_auto(ProxmoxGuest) guest = {0};
     g_autoptr(json_t) found = proxmox_ask(call, "storage.list", NULL, NULL);
-    json_t *disks = json_array(), *value;
-    const char *key;
-    json_object_foreach(keys, key, value)
-    {
-        const char *text = json_string_value(value);
-        if (proxmox_key_is_disk(key) &&
-            (!strstr(text, "media=cdrom") || strstr(text, "cloudinit")) &&
-            !is_shared(json_object_get(found, "storages"), text))
-            json_array_append_new(disks, json_pack("{s:s#,s:s}", "volid", text,
-                                                   (int)strcspn(text, ","), "drivename", key));
+    json_t *disks = json_array();
+    for (const GuestDiskSpec *disk = proxmox_guest_read(call, &guest, NULL) ? guest.spec->disks
+                                                                            : NULL;
+         disk; disk = disk->next) {
+        if (!disk->volume || disk->cdrom ||
+            is_shared(json_object_get(found, "storages"), disk->volume))
+            continue;
+        g_autofree char *volume = proxmox_volume_id(disk->volume, TRUE),
+                        *key = proxmox_disk_key(guest.spec, disk);
+        json_array_append_new(disks,
+                              json_pack("{s:s,s:s*}", "volid", volume, "drivename", key));
     }
     return disks;
 }
@@ -502,8 +364,6 @@ static json_t *children(const ProxmoxCall *call, GError **error)
 
 static const ProxmoxParameter list_parameters[] = {{"full", PROXMOX_BOOLEAN}, PROXMOX_END};
 
-static const ProxmoxParameter config_parameters[] = {{"current", PROXMOX_BOOLEAN}, PROXMOX_END};
-
 #define SKIPLOCK                                                                               \
     {                                                                                          \
         "skiplock", PROXMOX_BOOLEAN                                                            \
@@ -565,10 +425,6 @@ const ProxmoxRow proxmox_rows_guest[] = {
     {"GET", GUEST_PATH, .answer = children, .help = "what there is of a guest"},
     {"GET", GUEST_PATH "/status", .answer = children, .help = "what can be done with a guest"},
     {"GET", GUEST_PATH "/status/current", .answer = current, .help = "how a guest is"},
-    {"GET", GUEST_PATH "/config", config_parameters, .answer = config,
-     .help = "the definition of a guest"},
-    {"GET", GUEST_PATH "/pending", .answer = pending,
-     .help = "the definition, and what of it waits for the next start"},
     {"POST", GUEST_PATH "/status/start", start_parameters, .answer = start,
      .help = "starts a guest", .needs = PROXMOX_STOPPED},
     {"POST", GUEST_PATH "/status/stop", stop_parameters, .answer = stop,
@@ -585,9 +441,6 @@ const ProxmoxRow proxmox_rows_guest[] = {
      .help = "the nodes that a guest could go to"},
     {"GET", CT_PATH "/interfaces", .answer = container_interfaces,
      .help = "the network interfaces in a container"},
-    {"GET", VM_PATH "/cloudinit", .answer = pending_inside, .help = "what cloud-init is told"},
-    {"PUT", VM_PATH "/cloudinit", .answer = write_seed,
-     .help = "sees to it that cloud-init's seed says that"},
     {"POST", VM_PATH "/status/reset", skip_parameters, "guest.reset",
      .help = "presses a VM's reset button", .needs = PROXMOX_RUNNING},
     {"POST", GUEST_PATH "/status/suspend", suspend_parameters, .answer = suspend,

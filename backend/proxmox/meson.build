@@ -3,7 +3,7 @@
 proxmox_config = declare_dependency(dependencies: spec, link_with: static_library('proxmox-config',
   'config.c', 'config_file.c', 'property.c', 'schema.c',
   include_directories: root_inc, dependencies: spec))
-proxmox_deps = [proxmox_config, job, dependency('libxml-2.0')]
+proxmox_deps = [proxmox_config, job]
 proxmox_lib = static_library('proxmox',
   'absent.c',
   'access.c',
@@ -13,13 +13,11 @@ proxmox_lib = static_library('proxmox',
   'cluster.c',
   'copy.c',
   'create.c',
-  'ct_config.c',
   'disk.c',
   'guest.c',
   'ha.c',
   'history.c',
   'image.c',
-  'keys.c',
   'node.c',
   'objects.c',
   'parameters.c',
@@ -31,6 +29,5 @@ proxmox_lib = static_library('proxmox',
   'storage.c',
   'task.c',
   'upid.c',
-  'vm_config.c',
   include_directories: root_inc, dependencies: proxmox_deps)
 proxmox = declare_dependency(link_with: proxmox_lib, dependencies: proxmox_deps)

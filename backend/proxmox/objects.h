@@ -5,6 +5,7 @@
  */
 #pragma once
 
+#include "backend/proxmox/config.h"
 #include "backend/proxmox/row.h"
 
 /* guest: of guest.list; node: of node.list, or NULL; cpus: what the number of processors is
@@ -24,6 +25,23 @@ json_t *proxmox_storage_make(const json_t *storage);
 
 /* The tasks of the path's node, or of all: an answer of a row. */
 json_t *proxmox_tasks_answer(const ProxmoxCall *call, GError **error);
+
+/* ---- the configuration of the path's guest (create.c) ---- */
+
+typedef struct {
+    GuestSpec *spec;    /* as from its next start on */
+    const char *digest; /* of that, for guest.change */
+    json_t *config;     /* its keys, with unusedN and Proxmox's digest */
+    json_t *current;    /* the same as it runs now */
+} ProxmoxGuest;
+
+/* Also an error when the call has the digest of other keys. guest is to be cleared either way.
+ */
+gboolean proxmox_guest_read(const ProxmoxCall *call, ProxmoxGuest *guest, GError **error);
+void proxmox_guest_clear(ProxmoxGuest *guest);
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(ProxmoxGuest, proxmox_guest_clear)
+/* FALSE when its key `protection` forbids what would lose data. act: "remove". */
+gboolean proxmox_guest_permits(const ProxmoxCall *call, const char *act, GError **error);
 
 /* ---- asking all nodes ---- */
 

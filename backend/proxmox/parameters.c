@@ -21,7 +21,8 @@ static const ProxmoxParameter of_paths[] = {
     {"volume", PROXMOX_STRING, .min = 1, .max = 1024},
     PROXMOX_END};
 
-static const ProxmoxParameter *find(const ProxmoxParameter *parameters, const char *name)
+const ProxmoxParameter *proxmox_parameter_find(const ProxmoxParameter *parameters,
+                                               const char *name)
 {
     for (const ProxmoxParameter *p = parameters; p && p->name; p++)
         if (proxmox_name_fits(p->name, name))
@@ -33,7 +34,7 @@ static const ProxmoxParameter *find(const ProxmoxParameter *parameters, const ch
 static const char *complete(const ProxmoxParameter *parameters, const char *name)
 {
     const char *found = NULL;
-    if (find(parameters, name))
+    if (proxmox_parameter_find(parameters, name))
         return name;
     for (const ProxmoxParameter *p = parameters; p && p->name; p++) {
         if (g_ascii_strncasecmp(p->name, name, strlen(name)) != 0)
@@ -47,7 +48,7 @@ static const char *complete(const ProxmoxParameter *parameters, const char *name
 
 const ProxmoxParameter *proxmox_parameter_of_path(const char *name)
 {
-    return find(of_paths, name);
+    return proxmox_parameter_find(of_paths, name);
 }
 
 static json_t *read_boolean(const json_t *value)
@@ -125,10 +126,24 @@ static json_t *read_string(const json_t *value, const ProxmoxParameter *paramete
     return json_string(text);
 }
 
+/* A list is one of tags. */
+static json_t *read_key(const json_t *value, const ProxmoxParameter *parameter)
+{
+    if (json_is_boolean(value))
+        return json_string(json_is_true(value) ? "1" : "0");
+    if (strcmp(parameter->name, "tags") != 0)
+        return read_string(value, parameter);
+    g_autoptr(json_t) list = read_list(value);
+    g_auto(GStrv) tags = wire_strings_dup(wire_strings(list));
+    g_autofree char *text = g_strjoinv(";", tags);
+    return list ? json_string(text) : NULL;
+}
+
 static json_t *read_value(const json_t *value, const ProxmoxParameter *parameter)
 {
     /* A form has an array only where a key is repeated. */
-    if (json_is_array(value) && json_array_size(value) == 1 && parameter->type < PROXMOX_LIST)
+    if (json_is_array(value) && json_array_size(value) == 1 &&
+        parameter->type != PROXMOX_LIST && parameter->type != PROXMOX_ARRAY)
         value = json_array_get(value, 0);
     switch (parameter->type) {
     case PROXMOX_BOOLEAN:
@@ -139,6 +154,8 @@ static json_t *read_value(const json_t *value, const ProxmoxParameter *parameter
         return read_list(value);
     case PROXMOX_ARRAY:
         return read_array(value);
+    case PROXMOX_KEY:
+        return read_key(value, parameter);
     case PROXMOX_STRING:
     default:
         return read_string(value, parameter);
@@ -160,6 +177,7 @@ static char *expectation(const ProxmoxParameter *parameter)
     case PROXMOX_ARRAY:
         return g_strdup("it must be a list of words");
     case PROXMOX_STRING:
+    case PROXMOX_KEY:
     default: {
         if (!parameter->choices)
             return g_strdup_printf(
@@ -187,7 +205,7 @@ static gboolean has_effect(const ProxmoxRow *row, const ProxmoxParameter *parame
 static void check_one(const ProxmoxRow *row, const char *name, const json_t *value,
                       json_t *params, json_t *errors)
 {
-    const ProxmoxParameter *parameter = find(row->parameters, name);
+    const ProxmoxParameter *parameter = proxmox_parameter_find(row->parameters, name);
     const json_t *of_path = json_object_get(params, name);
     if (!parameter && of_path)
         parameter = proxmox_parameter_of_path(name);

@@ -168,10 +168,9 @@ GStrv proxmox_api_children(const char *path)
 static void add_usage(GString *text, const ProxmoxRow *row)
 {
     static const char *const types[] = {
-        [PROXMOX_STRING] = "<string>",
-        [PROXMOX_INTEGER] = "<integer>",
-        [PROXMOX_BOOLEAN] = "<boolean>",
-        [PROXMOX_LIST] = "<list>",
+        [PROXMOX_STRING] = "<string>",   [PROXMOX_INTEGER] = "<integer>",
+        [PROXMOX_BOOLEAN] = "<boolean>", [PROXMOX_LIST] = "<list>",
+        [PROXMOX_ARRAY] = "<list>",      [PROXMOX_KEY] = "<string>",
     };
     g_string_append_printf(text, "%s %s", row->verb, row->path);
     for (const ProxmoxParameter *p = row->parameters; p && p->name; p++)

@@ -19,6 +19,7 @@ typedef enum {
     PROXMOX_BOOLEAN,
     PROXMOX_LIST,  /* cut at commas, semicolons and blanks: an array of strings */
     PROXMOX_ARRAY, /* the same, and only a single word is cut: as a shell would */
+    PROXMOX_KEY,   /* of a guest's configuration: any value, as a text for config.h */
 } ProxmoxType;
 
 typedef struct {
@@ -99,6 +100,9 @@ const ProxmoxRow *proxmox_row_find(const char *verb, const char *path, json_t *p
  * the reasons by parameter. */
 gboolean proxmox_parameters_check(const ProxmoxRow *row, const ProxmoxRequest *request,
                                   json_t *params, json_t *errors);
+/* NULL: none has that name. */
+const ProxmoxParameter *proxmox_parameter_find(const ProxmoxParameter *parameters,
+                                               const char *name);
 const ProxmoxParameter *proxmox_parameter_of_path(const char *name);
 
 /* ---- asking ---- */
@@ -121,6 +125,9 @@ json_t *proxmox_start(const ProxmoxCall *call, const char *method, json_t *param
 json_t *proxmox_finish(const ProxmoxCall *call, const char *method, json_t *params,
                        GError **error);
 
+/* The same for what a method has answered already, which may be NULL. */
+json_t *proxmox_await(const ProxmoxCall *call, json_t *started, GError **error);
+
 /* ---- one call of theirs that is several of ours (steps.c) ---- */
 
 /* Adds a call on that guest to steps, an array. Steals params; with NULL nothing is added. */
@@ -128,8 +135,6 @@ void proxmox_steps_add(json_t *steps, const char *guest, const char *method, jso
 /* Starts them, and answers with one task, whose type is that of the method `as`. */
 json_t *proxmox_steps_start(const ProxmoxCall *call, const json_t *steps, const char *as,
                             GError **error);
-/* The same, and waits as proxmox_finish() does. */
-gboolean proxmox_steps_finish(const ProxmoxCall *call, const json_t *steps, GError **error);
 /* The UPID of what a method has answered, or NULL. */
 json_t *proxmox_task_name(const ProxmoxCall *call, const char *method, const char *object,
                           const json_t *result);

@@ -1,5 +1,5 @@
-/* Calls that are several methods. Clients follow one task, so the node runs them as one:
- * task.sequence. */
+/* Calls that are several methods, as a clone to another node. Clients follow one task, so the
+ * node runs them as one: task.sequence. */
 #include "backend/proxmox/row.h"
 #include "backend/wire/method.h"
 
@@ -49,17 +49,4 @@ json_t *proxmox_steps_start(const ProxmoxCall *call, const json_t *steps, const 
     }
     g_autoptr(json_t) all = proxmox_ask(call, "task.sequence", sequence_of(call, rest), error);
     return proxmox_task_name(call, as, call->guest, all);
-}
-
-gboolean proxmox_steps_finish(const ProxmoxCall *call, const json_t *steps, GError **error)
-{
-    const json_t *first = json_array_get(steps, 0);
-    if (!first)
-        return TRUE;
-    g_autoptr(json_t) done =
-        json_array_size(steps) == 1
-            ? proxmox_finish(call, method_of(first)->name,
-                             json_incref(json_object_get(first, "params")), error)
-            : proxmox_finish(call, "task.sequence", sequence_of(call, steps), error);
-    return done != NULL;
 }

@@ -24,6 +24,7 @@ static const struct {
     {"guest.create", "qmcreate", "vzcreate"},
     {"guest.clone", "qmclone", "vzclone"},
     {"guest.template", "qmtemplate", "vztemplate"},
+    {"guest.change", "qmconfig", "vzconfig"},
     {"guest.configure", "qmconfig", "vzconfig"},
     {"guest.rename", "qmconfig", "vzconfig"},
     {"guest.autostart", "qmconfig", "vzconfig"},

@@ -69,7 +69,7 @@ def recipes(lab):
         vzdump 171 --storage local; qmrestore $(pvesm list local --content backup --vmid 171 | grep -o '^local:[^ ]*') 172
         qm config 172 | sed 's/^/restored /'; qm destroy 172; qm destroy 171 --destroy-unref""")
     same("a recipe runs to its end, though it stops a stopped VM", (0, ""), (ended.returncode, ended.stderr))
-    for words in ("unused0: successfully imported disk", "scsi0: local:171/vm-171-disk-0.raw,size=16M",
+    for words in ("unused0: successfully imported disk 'local:171/vm-171-disk-0.raw'", "scsi0: local:171/vm-171-disk-0.raw,size=16M",
                   "memory: 64", " 0.02 ", "created 'local:171/vm-171-disk-5.qcow2'", "pve-manager/", "restored cores: 2"):
         holds(f"and says {words}", words, ended.stdout)
     holds("an unknown subcommand is named", "unknown command 'disk shrink'", lab.try_run("qm", "disk", "shrink").stderr)

@@ -1,7 +1,7 @@
-/* What Proxmox's API reads from outside: definitions of guests, property strings, identifiers
+/* What Proxmox's API reads from outside: configuration files, property strings, identifiers
  * of tasks, and whole requests, "VERB PATH JSON". The first byte says which. */
 #include "backend/proxmox/api.h"
-#include "backend/proxmox/keys.h"
+#include "backend/proxmox/config.h"
 #include "backend/proxmox/upid.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
@@ -11,21 +11,22 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static const ProxmoxFacts facts = {NULL, NULL};
+/* Whatever is taken from a file can be written again. */
+static void try_file(GuestKind kind, const char *text)
+{
+    g_autoptr(GPtrArray) skipped = g_ptr_array_new_with_free_func(g_free);
+    g_autoptr(GuestSpec) spec = proxmox_config_parse(kind, text, skipped);
+    g_free(proxmox_config_print(spec));
+}
 
 static void try_vm(const char *text)
 {
-    g_autoptr(GError) error = NULL;
-    g_autoptr(json_t) made = proxmox_config_vm(text, &facts, &error);
-    if ((made == NULL) != (error != NULL))
-        __builtin_trap();
+    try_file(GUEST_KIND_VM, text);
 }
 
 static void try_ct(const char *text)
 {
-    g_autoptr(json_t) made = proxmox_config_ct(text, &facts);
-    if (!json_is_object(made))
-        __builtin_trap();
+    try_file(GUEST_KIND_CT, text);
 }
 
 /* What was read is written so that it is read as the same. */

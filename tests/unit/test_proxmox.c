@@ -1,7 +1,7 @@
 /* Proxmox's API in Gantry's words: backend/proxmox, with an agent that notes what it is asked
  * and answers from a table. */
 #include "backend/proxmox/api.h"
-#include "backend/proxmox/keys.h"
+#include "backend/proxmox/config.h"
 #include "backend/proxmox/upid.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
@@ -96,16 +96,15 @@ static void test_act(void)
     g_free(agent.asked);
 }
 
-/* Configuration keys become the parameters of guest.create; one without a counterpart is named.
- */
+/* Configuration keys become one call of guest.create; one without a counterpart is named. */
 static void test_create(void)
 {
     static const struct {
-        const char *path, *params, *asked, *refused;
+        const char *path, *params, *asked /* a pattern */, *refused;
     } cases[] = {
         {"/nodes/n1/qemu", "{\"vmid\":\"105\",\"name\":\"web\",\"machine\":\"pc-q35-7.2\"}",
-         "guest.create {\"bridge\":\"none\",\"disk\":0,\"machine\":\"q35\",\"name\":\"web\","
-         "\"number\":105,\"type\":\"vm\"}@n1",
+         "guest.create {\"name\":\"web\",\"number\":105,*\"disks\":[],*\"machine\":\"q35\","
+         "\"machine_type\":\"pc-q35-7.2\",*\"nics\":[],*\"type\":\"vm\"}@n1",
          NULL},
         /* As Ansible does. */
         {"/nodes/n1/lxc",
@@ -113,15 +112,17 @@ static void test_create(void)
          "\"storage\":\"fast\",\"rootfs\":\"1\",\"swap\":\"0\",\"unprivileged\":\"0\","
          "\"force\":\"0\",\"password\":\"x\",\"cores\":\"1\"}",
          "guest.create "
-         "{\"bridge\":\"none\",\"cores\":1,\"disk\":1073741824,\"name\":\"box\",\"number\":106,"
-         "\"password\":\"x\",\"storage\":\"fast\",\"swap\":0,\"template\":"
-         "\"local:b.tar.gz\",\"type\":\"ct\",\"unprivileged\":false}@n1",
+         "{\"name\":\"box\",\"number\":106,\"password\":\"x\",\"spec\":{\"cores\":1,*"
+         "\"image\":\"local:b.tar.gz\",\"path\":\"/\",*\"size\":1073741824}*\"swap\":0,"
+         "\"unprivileged\":false},\"storage\":\"fast\",\"type\":\"ct\"}@n1",
          NULL},
-        {"/nodes/n1/qemu", "{\"vmid\":105,\"scsi0\":\"fast:8,mbps_rd=10\"}", NULL, "scsi0"},
+        {"/nodes/n1/qemu", "{\"vmid\":105,\"scsi0\":\"fast:8,mbps_rd=10\"}",
+         "guest.create *\"read_bps\":10485760,*", NULL},
         {"/nodes/n1/qemu", "{\"vmid\":105,\"scsi0\":\"fast:8\",\"scsi1\":\"fast:8,backup=0\"}",
          NULL, "scsi1"},
-        {"/nodes/n1/qemu", "{\"vmid\":105,\"scsi0\":\"fast:8\",\"net0\":\"virtio,firewall=1\"}",
-         NULL, "net0"},
+        {"/nodes/n1/qemu",
+         "{\"vmid\":105,\"onboot\":\"True\",\"net0\":\"virtio,bridge=b,firewall=1\"}",
+         "guest.create *\"onboot\":true,*firewall=1*", NULL},
         {"/nodes/n1/qemu", "{\"vmid\":105,\"cores\":9999}", NULL, "cores"},
     };
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
@@ -129,7 +130,9 @@ static void test_create(void)
                        .result = "{\"task\":\"20261123T101500.000042-n1\"}"};
         g_auto(ProxmoxAnswer) answer = {0};
         call(&agent, "POST", cases[i].path, cases[i].params, &answer);
-        g_assert_cmpstr(agent.asked, ==, cases[i].asked);
+        if (!agent.asked || !cases[i].asked ||
+            !g_pattern_match_simple(cases[i].asked, agent.asked))
+            g_assert_cmpstr(agent.asked, ==, cases[i].asked);
         g_assert_cmpuint(answer.status, ==, cases[i].refused ? 400 : 200);
         if (cases[i].refused)
             g_assert_nonnull(json_object_get(answer.errors, cases[i].refused));
@@ -210,101 +213,6 @@ static void test_children(void)
     g_assert_null(proxmox_api_children("/nothing"));
 }
 
-/* Definitions are kept with the fuzzer's examples: its first byte is not theirs. */
-static char *read_example(const char *name)
-{
-    g_autofree char *path =
-        g_build_filename(g_getenv("SOURCE_ROOT"), "tests/fuzz/corpus/proxmox", name, NULL);
-    char *text;
-    g_assert_true(g_file_get_contents(path, &text, NULL, NULL));
-    char *rest = g_strdup(text + 1);
-    g_free(text);
-    return rest;
-}
-
-typedef struct {
-    const char *key, *value; /* as JSON; NULL: it must be absent */
-} Expected;
-
-static void compare(const json_t *config, const Expected *expected)
-{
-    for (; expected->key; expected++) {
-        const json_t *value = json_object_get(config, expected->key);
-        char *text = value ? json_dumps(value, JSON_ENCODE_ANY | JSON_COMPACT) : NULL;
-        g_assert_cmpstr(text, ==, expected->value);
-        free(text);
-    }
-}
-
-static const ProxmoxFacts *known_facts(void)
-{
-    static ProxmoxFacts facts;
-    if (!facts.guest) {
-        facts.guest = json_loads(
-            "{\"detail\":{\"disks\":[{\"target\":\"sda\",\"capacity\":34359738368}]}}", 0,
-            NULL);
-        facts.storages = json_loads("[{\"id\":\"local\",\"path\":\"/srv/images\"}]", 0, NULL);
-    }
-    return &facts;
-}
-
-static void test_vm_config(void)
-{
-    static const Expected expected[] = {
-        {"name", "\"web\""},
-        {"memory", "2048"},
-        {"balloon", "1024"},
-        {"sockets", "2"},
-        {"cores", "2"},
-        {"vcpus", "2"},
-        {"cpu", "\"host\""},
-        {"cpulimit", "\"1.5\""},
-        {"cpuunits", "512"},
-        {"bios", "\"ovmf\""},
-        {"ostype", "\"l26\""},
-        {"kvm", NULL},
-        {"acpi", NULL},
-        {"agent", "\"1\""},
-        {"vga", "\"std\""},
-        {"scsihw", "\"virtio-scsi-pci\""},
-        {"serial0", "\"socket\""},
-        {"boot", "\"order=sata1;scsi0\""},
-        {"scsi0",
-         "\"local:web.qcow2,aio=native,cache=writeback,discard=on,iops_wr=300,iothread=1,"
-         "mbps_rd=10,serial=X1,size=32G,ssd=1\""},
-        {"sata1", "\"none,media=cdrom\""},
-        {"net0", "\"virtio=52:54:00:AA:BB:CC,bridge=vmbr0,link_down=1,mtu=1400,tag=7\""},
-        {"net1", "\"e1000=52:54:00:AA:BB:CD,bridge=default\""},
-        {"hostpci0", "\"0000:01:00.1\""},
-        {NULL, NULL}};
-    g_autofree char *xml = read_example("vm");
-    g_autoptr(GError) error = NULL;
-    g_autoptr(json_t) config = proxmox_config_vm(xml, known_facts(), &error);
-    g_assert_no_error(error);
-    compare(config, expected);
-    g_assert_null(
-        proxmox_config_vm("<!DOCTYPE d [<!ENTITY a \"a\">]><d>&a;</d>", known_facts(), &error));
-    g_assert_error(error, WIRE_ERROR, WIRE_ERROR_PARSE);
-}
-
-static void test_ct_config(void)
-{
-    static const Expected expected[] = {
-        {"hostname", "\"web\""},
-        {"arch", "\"amd64\""},
-        {"memory", "512"},
-        {"cpulimit", "\"1.5\""},
-        {"unprivileged", "1"},
-        {"rootfs", "\"local:web\""},
-        {"net0", "\"bridge=vmbr0,ip=192.0.2.5/24,name=eth0,type=veth\""},
-        {"mp0", "\"/srv/data,mp=/srv/data,ro=1\""},
-        {"lxc", "[[\"lxc.idmap\",\"u 0 100000 65536\"],[\"lxc.signal.halt\",\"SIGUSR2\"]]"},
-        {NULL, NULL}};
-    g_autofree char *text = read_example("ct");
-    g_autoptr(json_t) config = proxmox_config_ct(text, known_facts());
-    compare(config, expected);
-}
-
 static void test_property(void)
 {
     g_autoptr(GError) error = NULL;
@@ -328,8 +236,6 @@ int main(int argc, char **argv)
     g_test_add_func("/proxmox/refusals", test_refusals);
     g_test_add_func("/proxmox/parameters", test_parameters);
     g_test_add_func("/proxmox/children", test_children);
-    g_test_add_func("/proxmox/vm-config", test_vm_config);
-    g_test_add_func("/proxmox/ct-config", test_ct_config);
     g_test_add_func("/proxmox/property", test_property);
     return g_test_run();
 }

@@ -1,6 +1,7 @@
 /* Between Proxmox's configuration keys and a guest's spec: backend/proxmox/config.h, with the
  * drivers' own readers and writers in the place of a node. */
 #include "backend/guest/kvm/spec.h"
+#include "backend/guest/lxc/cgroup.h"
 #include "backend/guest/lxc/spec.h"
 #include "backend/guest/spec_check.h"
 #include "backend/proxmox/config.h"
@@ -369,6 +370,93 @@ static void test_file(void)
     g_assert_true(g_pattern_match_simple("scsi0: *wwn*\nscsi1: */dev/sda*\nargs: *", all));
 }
 
+/* ---- guests that were not made by keys ---- */
+
+typedef struct {
+    const char *key, *value; /* as JSON; NULL: it must be absent */
+} Expected;
+
+static void expect(const json_t *config, const Expected *expected)
+{
+    for (; expected->key; expected++) {
+        const json_t *value = json_object_get(config, expected->key);
+        char *text = value ? json_dumps(value, JSON_ENCODE_ANY | JSON_COMPACT) : NULL;
+        g_assert_cmpstr(text, ==, expected->value);
+        free(text);
+    }
+}
+
+static void test_vm_config(void)
+{
+    static const Expected expected[] = {
+        {"name", "\"web\""},
+        {"memory", "2048"},
+        {"balloon", "1024"},
+        {"sockets", "2"},
+        {"cores", "2"},
+        {"vcpus", "2"},
+        {"cpu", "\"host\""},
+        {"cpulimit", "\"1.5\""},
+        {"cpuunits", "512"},
+        {"bios", "\"ovmf\""},
+        {"ostype", "\"l26\""},
+        {"kvm", NULL},
+        {"acpi", NULL},
+        {"agent", "\"1\""},
+        {"vga", "\"std\""},
+        {"scsihw", "\"virtio-scsi-pci\""},
+        {"serial0", "\"socket\""},
+        {"boot", "\"order=sata1;scsi0\""},
+        {"scsi0",
+         "\"local:web.qcow2,aio=native,cache=writeback,discard=on,iops_wr=300,iothread=1,"
+         "mbps_rd=10,serial=X1,size=32G,ssd=1\""},
+        {"sata1", "\"none,media=cdrom\""},
+        {"net0", "\"virtio=52:54:00:AA:BB:CC,bridge=vmbr0,link_down=1,mtu=1400,tag=7\""},
+        {"net1", "\"e1000=52:54:00:AA:BB:CD,bridge=default\""},
+        {"hostpci0", "\"0000:01:00.1\""},
+        {NULL, NULL}};
+    g_autofree char *path = g_build_filename(g_getenv("SOURCE_ROOT"),
+                                             "tests/unit/data/domain_foreign.xml", NULL),
+                    *xml = NULL;
+    g_assert_true(g_file_get_contents(path, &xml, NULL, NULL));
+    g_autoptr(GuestSpec) spec = kvm_spec_parse(xml, NULL);
+    /* As the node tells them, whichever control groups it has. */
+    spec->disks->volume = "local:web.qcow2";
+    spec->disks->size = G_GINT64_CONSTANT(32) << 30;
+    spec->cpuunits = kvm_spec_shares(spec->cpuunits);
+    g_autoptr(json_t) config = proxmox_config_write(spec);
+    expect(config, expected);
+}
+
+static void test_ct_config(void)
+{
+    static const Expected expected[] = {
+        {"hostname", "\"web\""},
+        {"arch", "\"amd64\""},
+        {"memory", "512"},
+        {"cpulimit", "\"1.5\""},
+        {"unprivileged", "1"},
+        {"rootfs", "\"local:web\""},
+        {"net0", "\"bridge=vmbr0,ip=192.0.2.5/24,name=eth0,type=veth\""},
+        {"mp0", "\"/srv/data,mp=/srv/data,ro=1\""},
+        {"lxc", "[[\"lxc.idmap\",\"u 0 100000 65536\"],[\"lxc.signal.halt\",\"SIGUSR2\"]]"},
+        {NULL, NULL}};
+    g_autofree char *text = g_strconcat(
+        "lxc.uts.name = web\nlxc.arch = x86_64\n# a comment\nlxc.idmap = u 0 100000 65536\n"
+        "lxc.rootfs.path = dir:/srv/images/web\nlxc.net.0.type = veth\nlxc.net.0.link = vmbr0\n"
+        "lxc.mount.entry = /srv/data srv/data none bind,ro,create=dir 0 0\nlxc.signal.halt = "
+        "SIGUSR2\n",
+        lxc_cgroup_is_v1("memory")
+            ? "lxc.cgroup.memory.limit_in_bytes = 512M\nlxc.cgroup.cpu.cfs_quota_us = 150000\n"
+            : "lxc.cgroup2.memory.max = 512M\nlxc.cgroup2.cpu.max = 150000 100000\n",
+        NULL);
+    g_autoptr(GuestSpec) spec = lxc_spec_read(text);
+    spec->disks->volume = "local:web";
+    spec->nics->address = "192.0.2.5/24";
+    g_autoptr(json_t) config = proxmox_config_write(spec);
+    expect(config, expected);
+}
+
 /* ---- the manual ---- */
 
 typedef enum { REMEMBERED, LIMITED, REFUSED, IMPLEMENTED } Class;
@@ -437,6 +525,8 @@ int main(int argc, char **argv)
     g_test_init(&argc, &argv, NULL);
     g_test_add_func("/proxmox-config/manual", test_manual);
     g_test_add_func("/proxmox-config/changed-elsewhere", test_changed_elsewhere);
+    g_test_add_func("/proxmox-config/vm", test_vm_config);
+    g_test_add_func("/proxmox-config/container", test_ct_config);
     g_test_add_func("/proxmox-config/refusals", test_refusals);
     g_test_add_func("/proxmox-config/file", test_file);
     g_test_add_data_func("/proxmox-config/reads-back/vm", GINT_TO_POINTER(GUEST_KIND_VM),
