@@ -52,17 +52,6 @@ static gboolean take_own(ApiCommand *command, const char *name, const char *valu
     return TRUE;
 }
 
-static void add_value(json_t *params, const char *name, const char *value)
-{
-    json_t *before = json_object_get(params, name);
-    if (!before)
-        json_object_set_new(params, name, wire_string(value));
-    else if (json_is_array(before))
-        json_array_append_new(before, wire_string(value));
-    else
-        json_object_set_new(params, name, json_pack("[O,o]", before, wire_string(value)));
-}
-
 /* "-1" is a value. */
 static gboolean is_option(const char *word)
 {
@@ -99,7 +88,7 @@ gboolean api_command_options(ApiCommand *command, char **argv, json_t *params,
         if (!take_own(command, key, value, &taken, error))
             return FALSE;
         if (!taken)
-            add_value(params, key, value);
+            proxmox_params_add(params, key, value);
     }
     return TRUE;
 }

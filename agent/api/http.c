@@ -1,5 +1,6 @@
 #include "agent/api/http.h"
 
+#include "backend/proxmox/api.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -20,17 +21,6 @@ static char *decode(const char *text, gboolean form)
     return NULL;
 }
 
-static void add(json_t *params, const char *name, const char *value)
-{
-    json_t *before = json_object_get(params, name);
-    if (!before)
-        json_object_set_new(params, name, json_string(value));
-    else if (json_is_array(before))
-        json_array_append_new(before, json_string(value));
-    else
-        json_object_set_new(params, name, json_pack("[O,s]", before, value));
-}
-
 static json_t *read_form(const char *text, GError **error)
 {
     g_auto(GStrv) pairs = g_strsplit(text, "&", API_PARAMS_MAX + 1);
@@ -46,7 +36,7 @@ static json_t *read_form(const char *text, GError **error)
         if (!name || !value || pair - pairs >= API_PARAMS_MAX)
             return wire_fail_null(error, WIRE_ERROR_PARAMS,
                                   "the parameters are no form in UTF-8");
-        add(params, name, value);
+        proxmox_params_add(params, name, value);
     }
     return g_steal_pointer(&params);
 }

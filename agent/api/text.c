@@ -1,5 +1,6 @@
 #include "agent/api/text.h"
 
+#include "backend/proxmox/property.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
@@ -31,33 +32,7 @@ static char *cell(const json_t *value)
         return g_strdup(json_string_value(value));
     if (json_is_real(value))
         return g_strdup_printf("%.4g", json_real_value(value));
-    char *text = json_dumps(value, WIRE_DUMP | JSON_ENCODE_ANY | JSON_SORT_KEYS);
-    char *made = g_strdup(text);
-    free(text);
-    return made;
-}
-
-static gint by_text(gconstpointer a, gconstpointer b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
-/* The keys that any of the objects has, sorted; borrowed from them. */
-static GPtrArray *columns_of(const json_t *rows)
-{
-    g_autoptr(GHashTable) seen = g_hash_table_new(g_str_hash, g_str_equal);
-    GPtrArray *columns = g_ptr_array_new();
-    for (size_t i = 0; i < json_array_size(rows); i++) {
-        const char *key;
-        json_t *value;
-        json_object_foreach(json_array_get(rows, i), key, value)
-        {
-            if (g_hash_table_add(seen, (gpointer)(gintptr)key))
-                g_ptr_array_add(columns, (gpointer)(gintptr)key);
-        }
-    }
-    g_ptr_array_sort(columns, by_text);
-    return columns;
+    return json_dumps(value, WIRE_DUMP | JSON_ENCODE_ANY | JSON_SORT_KEYS);
 }
 
 static void add_padded(GString *text, const char *word, glong width, gboolean last)
@@ -69,37 +44,35 @@ static void add_padded(GString *text, const char *word, glong width, gboolean la
 
 static void add_table(GString *text, const json_t *rows)
 {
-    g_autoptr(GPtrArray) columns = columns_of(rows);
-    g_autofree glong *widths = g_new0(glong, columns->len + 1);
-    for (guint c = 0; c < columns->len; c++) {
-        widths[c] = g_utf8_strlen(columns->pdata[c], -1);
-        for (size_t i = 0; i < json_array_size(rows); i++) {
-            g_autofree char *word =
-                cell(json_object_get(json_array_get(rows, i), columns->pdata[c]));
-            widths[c] = MAX(widths[c], g_utf8_strlen(word, -1));
+    g_autoptr(json_t) all = json_object();
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        (void)json_object_update(all, json_array_get(rows, i));
+    g_auto(GStrv) columns = proxmox_sorted_keys(all);
+    g_autofree glong *widths = g_new0(glong, g_strv_length(columns) + 1);
+    /* The first pass measures, the second prints. Line 0 is the heading. */
+    for (int pass = 0; pass < 2; pass++)
+        for (size_t i = 0; i <= json_array_size(rows); i++) {
+            for (guint c = 0; columns[c]; c++) {
+                g_autofree char *word =
+                    i ? cell(json_object_get(json_array_get(rows, i - 1), columns[c]))
+                      : g_strdup(columns[c]);
+                widths[c] = MAX(widths[c], g_utf8_strlen(word, -1));
+                if (pass)
+                    add_padded(text, word, widths[c], !columns[c + 1]);
+            }
+            g_string_append(text, pass ? "\n" : "");
         }
-    }
-    for (size_t i = 0; i <= json_array_size(rows); i++) {
-        for (guint c = 0; c < columns->len; c++) {
-            g_autofree char *word =
-                i ? cell(json_object_get(json_array_get(rows, i - 1), columns->pdata[c]))
-                  : g_strdup(columns->pdata[c]);
-            add_padded(text, word, widths[c], c + 1 == columns->len);
-        }
-        g_string_append_c(text, '\n');
-    }
 }
 
 static void add_object(GString *text, const json_t *object)
 {
-    g_autoptr(json_t) one = json_pack("[O]", object);
-    g_autoptr(GPtrArray) keys = columns_of(one);
+    g_auto(GStrv) keys = proxmox_sorted_keys(object);
     glong width = 0;
-    for (guint i = 0; i < keys->len; i++)
-        width = MAX(width, g_utf8_strlen(keys->pdata[i], -1));
-    for (guint i = 0; i < keys->len; i++) {
-        g_autofree char *word = cell(json_object_get(object, keys->pdata[i]));
-        add_padded(text, keys->pdata[i], width, FALSE);
+    for (char **key = keys; *key; key++)
+        width = MAX(width, g_utf8_strlen(*key, -1));
+    for (char **key = keys; *key; key++) {
+        g_autofree char *word = cell(json_object_get(object, *key));
+        add_padded(text, *key, width, FALSE);
         g_string_append_printf(text, "%s\n", word);
     }
 }

@@ -7,7 +7,7 @@
  */
 #include "agent/api/command.h"
 #include "agent/api/programs.h"
-#include "backend/proxmox/property.h"
+#include "backend/proxmox/config.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -80,22 +80,8 @@ static void print_status(const json_t *data)
 
 static void print_keys(const json_t *data)
 {
-    const char *key;
-    json_t *value;
-    /* jansson's iteration takes a non-const object but does not change it. */
-    json_object_foreach((json_t *)(gintptr)data, key, value)
-    {
-        if (strcmp(key, "digest") == 0)
-            continue;
-        if (json_is_integer(value))
-            (void)printf("%s: %" JSON_INTEGER_FORMAT "\n", key, json_integer_value(value));
-        else if (json_is_string(value))
-            (void)printf("%s: %s\n", key, json_string_value(value));
-        for (size_t i = 0; i < json_array_size(value); i++)
-            (void)printf("%s: %s\n",
-                         json_string_value(json_array_get(json_array_get(value, i), 0)),
-                         json_string_value(json_array_get(json_array_get(value, i), 1)));
-    }
+    g_autofree char *text = proxmox_config_lines(data);
+    (void)fputs(text, stdout);
 }
 
 static void print_storages(const json_t *data)

@@ -24,9 +24,8 @@ static const ProxmoxParameter any_parameters[] = {{"guest", PROXMOX_STRING},
                                                   PROXMOX_END};
 
 #define NONE(path, what)                                                                       \
-    {                                                                                          \
-        "GET", path, any_parameters, .answer = none, .help = what ", of which there are none"  \
-    }
+    PROXMOX_ONE("GET", path, any_parameters, .answer = none,                                   \
+                .help = what ", of which there are none")
 
 const ProxmoxRow proxmox_rows_absent[] = {
     NONE("/access/acl", "rights by path"),

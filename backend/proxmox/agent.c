@@ -67,8 +67,7 @@ static json_t *exec_status(const ProxmoxCall *call, GError **error)
     g_autoptr(json_t) status =
         ask(call, "exec-status",
             json_pack("{s:O}", "pid", json_object_get(call->params, "pid")), error);
-    json_t *made = status ? json_object() : NULL;
-    proxmox_fields_add(made, status, fields);
+    json_t *made = proxmox_object(status, fields);
     decode(made, "out-data", status, "out-data");
     decode(made, "err-data", status, "err-data");
     return made;
@@ -143,8 +142,8 @@ static const ProxmoxParameter password_parameters[] = {{"username", PROXMOX_STRI
 
 #define AGENT(verb, command, parameters, function, text)                                       \
     {                                                                                          \
-        verb, "/nodes/{node}/{qemu}/{vmid}/agent/" command, parameters,                        \
-            .answer = (function), .help = (text), .needs = PROXMOX_RUNNING                     \
+        verb, VM_PATH "/agent/" command, parameters, .answer = (function), .help = (text),     \
+                                                     .needs = PROXMOX_RUNNING                  \
     }
 
 const ProxmoxRow proxmox_rows_agent[] = {

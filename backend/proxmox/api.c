@@ -62,6 +62,13 @@ json_t *proxmox_ask(const ProxmoxCall *call, const char *method, json_t *params,
     return ask(call->agents, call->node, method, params, error);
 }
 
+json_t *proxmox_ask_list(const ProxmoxCall *call, const char *method, json_t *params,
+                         const char *member, GError **error)
+{
+    g_autoptr(json_t) answer = proxmox_ask(call, method, params, error);
+    return json_incref(json_object_get(answer, member));
+}
+
 json_t *proxmox_ask_guest(const ProxmoxCall *call, const char *method, GError **error)
 {
     return proxmox_ask(call, method, json_pack("{s:s}", "guest", call->guest), error);
@@ -151,11 +158,9 @@ static json_t *turn(const json_t *value, ProxmoxForm form)
         return json_integer(
             MAX(0, g_get_real_time() / G_USEC_PER_SEC - (gint64)json_number_value(value)));
     case PROXMOX_WORDS: {
-        g_autoptr(GString) text = g_string_new(NULL);
-        for (size_t i = 0; i < json_array_size(value); i++)
-            g_string_append_printf(text, "%s%s", i ? ";" : "",
-                                   json_string_value(json_array_get(value, i)));
-        return text->len > 0 ? json_string(text->str) : NULL;
+        g_auto(GStrv) items = wire_strings_dup(wire_strings(value));
+        g_autofree char *text = g_strjoinv(";", items);
+        return *text ? json_string(text) : NULL;
     }
     case PROXMOX_COPY:
     default:
@@ -171,6 +176,21 @@ void proxmox_fields_add(json_t *object, const json_t *source, const ProxmoxField
         if (made)
             json_object_set_new(object, field->theirs, made);
     }
+}
+
+json_t *proxmox_object(const json_t *source, const ProxmoxField *fields)
+{
+    json_t *object = source ? json_object() : NULL;
+    proxmox_fields_add(object, source, fields);
+    return object;
+}
+
+json_t *proxmox_find(const json_t *list, const char *member, const char *text)
+{
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (g_strcmp0(wire_get_string(json_array_get(list, i), member, NULL), text) == 0)
+            return json_array_get(list, i);
+    return NULL;
 }
 
 /* ---- answering ---- */
@@ -253,9 +273,8 @@ void proxmox_api_answer(const ProxmoxRequest *request, const ProxmoxAgents *agen
 {
     g_autoptr(json_t) params = json_object();
     g_autoptr(json_t) errors = json_object();
-    gboolean known;
     *answer = (ProxmoxAnswer){.status = 200, .total = -1};
-    const ProxmoxRow *row = proxmox_row_find(request->verb, request->path, params, &known);
+    const ProxmoxRow *row = proxmox_row_find(request->verb, request->path, params);
     if (!row) {
         answer->status = 501;
         answer->message =
@@ -269,6 +288,7 @@ void proxmox_api_answer(const ProxmoxRequest *request, const ProxmoxAgents *agen
         return;
     }
     ProxmoxCall call = {.row = row,
+                        .path = request->path,
                         .params = params,
                         .agents = agents,
                         .total = &answer->total,

@@ -64,6 +64,9 @@ typedef struct {
     const ProxmoxFile *file; /* or NULL */
 } ProxmoxRequest;
 
+/* Adds a parameter to those of a request; one that is repeated becomes an array. */
+void proxmox_params_add(json_t *params, const char *name, const char *value);
+
 typedef struct {
     guint status; /* of HTTP; 200: good */
     json_t *data; /* NULL: null */

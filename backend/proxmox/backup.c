@@ -47,14 +47,11 @@ static json_t *choice(const ProxmoxCall *call, GError **error)
 /* Clients name guests of the whole cluster, and each node saves its own. */
 static gboolean has_one(const ProxmoxCall *call, const json_t *wanted, GError **error)
 {
-    g_autoptr(json_t) found = proxmox_ask(call, "guest.list", NULL, error);
-    const json_t *guests = json_object_get(found, "guests");
+    g_autoptr(json_t) guests = proxmox_ask_list(call, "guest.list", NULL, "guests", error);
     for (size_t i = 0; i < json_array_size(guests); i++) {
-        const char *id = wire_get_string(json_array_get(guests, i), "id", "");
-        for (size_t w = 0; w < json_array_size(wanted); w++)
-            if (strcmp(id + strcspn(id, "/") + (strchr(id, '/') != NULL),
-                       json_string_value(json_array_get(wanted, w))) == 0)
-                return TRUE;
+        const char *slash = strchr(wire_get_string(json_array_get(guests, i), "id", ""), '/');
+        if (slash && wire_strings_contain(wire_strings(wanted), slash + 1))
+            return TRUE;
     }
     return FALSE;
 }
@@ -136,9 +133,8 @@ static json_t *make(const json_t *job)
 
 static json_t *jobs(const ProxmoxCall *call, GError **error)
 {
-    g_autoptr(json_t) found = proxmox_ask(call, "backup.jobs", NULL, error);
-    const json_t *all = json_object_get(found, "jobs");
-    json_t *made = found ? json_array() : NULL;
+    g_autoptr(json_t) all = proxmox_ask_list(call, "backup.jobs", NULL, "jobs", error);
+    json_t *made = all ? json_array() : NULL;
     for (size_t i = 0; i < json_array_size(all); i++)
         json_array_append_new(made, make(json_array_get(all, i)));
     return made;
@@ -148,12 +144,9 @@ static json_t *job(const ProxmoxCall *call, GError **error)
 {
     const char *wanted = wire_get_string(call->params, "id", "");
     g_autoptr(json_t) all = jobs(call, error);
-    for (size_t i = 0; i < json_array_size(all); i++)
-        if (strcmp(wire_get_string(json_array_get(all, i), "id", ""), wanted) == 0)
-            return json_incref(json_array_get(all, i));
-    if (all)
+    if (all && !proxmox_find(all, "id", wanted))
         wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "id", "No such job '%s'", wanted);
-    return NULL;
+    return json_incref(proxmox_find(all, "id", wanted));
 }
 
 static json_t *add_job(const ProxmoxCall *call, GError **error)
@@ -175,9 +168,8 @@ static json_t *add_job(const ProxmoxCall *call, GError **error)
 
 static json_t *not_backed_up(const ProxmoxCall *call, GError **error)
 {
-    g_autoptr(json_t) found = proxmox_ask(call, "backup.jobs", NULL, error);
-    const json_t *guests = json_object_get(found, "uncovered");
-    json_t *made = found ? json_array() : NULL;
+    g_autoptr(json_t) guests = proxmox_ask_list(call, "backup.jobs", NULL, "uncovered", error);
+    json_t *made = guests ? json_array() : NULL;
     for (size_t i = 0; i < json_array_size(guests); i++) {
         const json_t *guest = json_array_get(guests, i);
         GuestKind kind;
@@ -199,9 +191,7 @@ static json_t *not_backed_up(const ProxmoxCall *call, GError **error)
         {"compress", PROXMOX_STRING, .choices = "0|1|gzip|lzo|zstd"},                          \
         {"notification-mode", PROXMOX_STRING, .choices = "auto|notification-system"},          \
         {"remove", PROXMOX_BOOLEAN}, {"prune-backups", PROXMOX_STRING, .max = 256},            \
-    {                                                                                          \
-        "notes-template", PROXMOX_STRING, .max = 4096                                          \
-    }
+        PROXMOX_ONE("notes-template", PROXMOX_STRING, .max = 4096)
 
 static const ProxmoxParameter vzdump_parameters[] = {
     CHOICE, {"quiet", PROXMOX_BOOLEAN}, {"protected", PROXMOX_BOOLEAN}, PROXMOX_END};

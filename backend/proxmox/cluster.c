@@ -144,45 +144,26 @@ static json_t *status(const ProxmoxCall *call, GError **error)
 
 /* ---- numbers ---- */
 
-static gboolean is_taken(const json_t *guests, int wanted, GuestKind *kind)
-{
-    for (size_t i = 0; i < json_array_size(guests); i++) {
-        int number;
-        if (guest_id_parse(wire_get_string(json_array_get(guests, i), "id", NULL), kind,
-                           &number) &&
-            number == wanted)
-            return TRUE;
-    }
-    return FALSE;
-}
-
-static json_t *find_number(const ProxmoxCall *call, int wanted, GError **error)
-{
-    g_autoptr(json_t) found = proxmox_ask(call, "cluster.guests", NULL, error);
-    const json_t *guests = json_object_get(found, "guests");
-    int number = wanted ? wanted : GUEST_NUMBER_MIN;
-    GuestKind kind;
-    if (!found)
-        return NULL;
-    while (is_taken(guests, number, &kind)) {
-        if (wanted)
-            return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "vmid",
-                                        "%s %d already exists",
-                                        kind == GUEST_KIND_CT ? "CT" : "VM", wanted);
-        number++;
-    }
-    return json_sprintf("%d", number);
-}
-
 static json_t *nextid(const ProxmoxCall *call, GError **error)
 {
-    return find_number(call, (int)wire_get_integer(call->params, "vmid", 0), error);
+    g_autoptr(json_t) guests = proxmox_ask_list(call, "cluster.guests", NULL, "guests", error);
+    for (int number = call->number ? call->number : GUEST_NUMBER_MIN; guests; number++) {
+        g_autofree char *vm = g_strdup_printf("vm/%d", number),
+                        *ct = g_strdup_printf("ct/%d", number);
+        gboolean container = proxmox_find(guests, "id", ct) != NULL;
+        if (!container && !proxmox_find(guests, "id", vm))
+            return json_sprintf("%d", number);
+        if (call->number)
+            return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "vmid",
+                                        "%s %d already exists", container ? "CT" : "VM",
+                                        number);
+    }
+    return NULL;
 }
 
 static const ProxmoxParameter resources_parameters[] = {
     {"type", PROXMOX_STRING, .choices = "vm|node|storage|sdn"}, PROXMOX_END};
-static const ProxmoxParameter nextid_parameters[] = {
-    {"vmid", PROXMOX_INTEGER, .min = GUEST_NUMBER_MIN, .max = GUEST_NUMBER_MAX}, PROXMOX_END};
+static const ProxmoxParameter nextid_parameters[] = {PROXMOX_VMID("vmid", FALSE), PROXMOX_END};
 
 const ProxmoxRow proxmox_rows_cluster[] = {
     {"GET", "/cluster/resources", resources_parameters, .answer = resources,

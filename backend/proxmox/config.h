@@ -34,6 +34,9 @@ json_t *proxmox_config_write(const GuestSpec *spec);
 GuestSpec *proxmox_config_parse(GuestKind kind, const char *text, GPtrArray *skipped);
 char *proxmox_config_print(const GuestSpec *spec);
 
+/* Keys as the lines of such a file, but for the digest. The caller frees the text. */
+char *proxmox_config_lines(const json_t *keys);
+
 /* A disk's key (scsi0, rootfs, mp1), to be freed; NULL: Proxmox has no such bus. It is the
  * label of a disk that came by a key; any other is numbered by its name: sdb is scsi1. */
 char *proxmox_disk_key(const GuestSpec *spec, const GuestDiskSpec *disk);

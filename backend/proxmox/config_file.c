@@ -7,6 +7,8 @@
 
 enum { LINES_MAX = 4096 };
 
+/* What needs no percent-encoding in a text. */
+#define PLAIN " !\"$&'()*+,/;<=>?@[\\]^`{|}"
 /* These tell of the place where the guest was, and nothing of the guest. */
 #define BOOKKEEPING "^(lock|parent|snaptime|meta|digest|vmstate|running.*|unused[0-9]+)$"
 
@@ -43,31 +45,36 @@ GuestSpec *proxmox_config_parse(GuestKind kind, const char *text, GPtrArray *ski
     return spec;
 }
 
+char *proxmox_config_lines(const json_t *keys)
+{
+    GString *text = g_string_new(NULL);
+    const char *name, *setting, *its_value;
+    json_t *value;
+    json_object_foreach((json_t *)(gintptr)keys, name, value)
+    {
+        g_autofree char *plain = json_is_integer(value) ? json_dumps(value, JSON_ENCODE_ANY)
+                                                        : g_strdup(json_string_value(value));
+        g_autofree char *escaped =
+            plain && strchr(plain, '\n') ? g_uri_escape_string(plain, PLAIN, TRUE) : NULL;
+        if (plain && strcmp(name, "digest") != 0)
+            g_string_append_printf(text, "%s: %s\n", name, escaped ? escaped : plain);
+        for (size_t i = 0;
+             json_unpack(json_array_get(value, i), "[ss]", &setting, &its_value) == 0; i++)
+            g_string_append_printf(text, "%s: %s\n", setting, its_value);
+    }
+    return g_string_free(text, FALSE);
+}
+
 char *proxmox_config_print(const GuestSpec *spec)
 {
     g_autoptr(json_t) keys = proxmox_config_write(spec);
-    g_auto(GStrv) comments = g_strsplit(wire_get_string(keys, "description", ""), "\n", -1);
-    GString *text = g_string_new(NULL);
-    const char *name;
-    json_t *value;
-    for (char **comment = comments; *comment; comment++) {
-        g_string_append_c(text, '#');
-        g_string_append_uri_escaped(text, *comment, " !\"$&'()*+,/;<=>?@[\\]^`{|}", FALSE);
-        g_string_append_c(text, '\n');
-    }
+    g_autofree char *description =
+        g_uri_escape_string(wire_get_string(keys, "description", ""), PLAIN "\n", TRUE);
+    GString *text = g_string_new(description);
+    (void)g_string_replace(text, "\n", "\n#", 0);
+    if (text->len > 0)
+        g_string_append_c(g_string_prepend_c(text, '#'), '\n');
     (void)json_object_del(keys, "description");
-    json_object_foreach(keys, name, value)
-    {
-        if (json_is_integer(value))
-            g_string_append_printf(text, "%s: %" JSON_INTEGER_FORMAT "\n", name,
-                                   json_integer_value(value));
-        else if (json_is_string(value) && !strchr(json_string_value(value), '\n'))
-            g_string_append_printf(text, "%s: %s\n", name, json_string_value(value));
-        for (size_t i = 0; i < json_array_size(value); i++)
-            g_string_append_printf(
-                text, "%s: %s\n",
-                json_string_value(json_array_get(json_array_get(value, i), 0)),
-                json_string_value(json_array_get(json_array_get(value, i), 1)));
-    }
-    return g_string_free(text, FALSE);
+    g_autofree char *lines = proxmox_config_lines(keys);
+    return g_string_free(g_string_append(text, lines), FALSE);
 }

@@ -49,23 +49,20 @@ static json_t *template(const ProxmoxCall *call, GError **error)
 }
 
 #define CLONE(name)                                                                            \
-    {"newid", PROXMOX_INTEGER, TRUE, .min = GUEST_NUMBER_MIN, .max = GUEST_NUMBER_MAX},        \
-        {(name), PROXMOX_STRING, .min = 1, .max = 63}, {"full", PROXMOX_BOOLEAN},              \
-        {"pool", PROXMOX_STRING}, {"description", PROXMOX_STRING},                             \
+    PROXMOX_VMID("newid", TRUE), {(name), PROXMOX_STRING, .min = 1, .max = 63},                \
+        {"full", PROXMOX_BOOLEAN}, {"pool", PROXMOX_STRING}, {"description", PROXMOX_STRING},  \
         {"storage", PROXMOX_STRING, .min = 1, .max = 64},                                      \
-    {                                                                                          \
-        "target", PROXMOX_STRING, .min = 1, .max = 63                                          \
-    }
+        PROXMOX_ONE("target", PROXMOX_STRING, .min = 1, .max = 63)
 static const ProxmoxParameter vm_parameters[] = {
     CLONE("name"), {"format", PROXMOX_STRING, .choices = "qcow2|raw"}, PROXMOX_END};
 static const ProxmoxParameter ct_parameters[] = {CLONE("hostname"), PROXMOX_END};
 
 const ProxmoxRow proxmox_rows_copy[] = {
-    {"POST", "/nodes/{node}/{qemu}/{vmid}/clone", vm_parameters, .answer = copy_guest,
+    {"POST", VM_PATH "/clone", vm_parameters, .answer = copy_guest,
      .help = "makes a VM that is a copy of another"},
-    {"POST", "/nodes/{node}/{lxc}/{vmid}/clone", ct_parameters, .answer = copy_guest,
+    {"POST", CT_PATH "/clone", ct_parameters, .answer = copy_guest,
      .help = "makes a container that is a copy of another"},
-    {"POST", "/nodes/{node}/{kind}/{vmid}/template", .answer = template,
+    {"POST", GUEST_PATH "/template", .answer = template,
      .help = "makes a guest a template, which never starts"},
     {.verb = NULL},
 };

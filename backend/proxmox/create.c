@@ -35,6 +35,10 @@ void proxmox_guest_clear(ProxmoxGuest *guest)
 gboolean proxmox_guest_read(const ProxmoxCall *call, ProxmoxGuest *guest, GError **error)
 {
     g_autoptr(json_t) found = proxmox_ask_guest(call, "guest.spec", error);
+    /* Clients learn from this refusal that a guest has migrated. */
+    if (found && !json_object_get(found, "digest"))
+        return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "guest", "%s is on another node",
+                               call->guest);
     guest->spec =
         found ? guest_spec_from_json(call->kind, json_object_get(found, "spec"), error) : NULL;
     if (!guest->spec)
@@ -352,7 +356,7 @@ static json_t *create_or_restore(const ProxmoxCall *call, GError **error)
 #define TEXT(name)   {name, PROXMOX_STRING},
 #define SWITCH(name) {name, PROXMOX_BOOLEAN},
 #define CREATION                                                                               \
-    {"vmid", PROXMOX_INTEGER, TRUE, .min = GUEST_NUMBER_MIN, .max = GUEST_NUMBER_MAX},         \
+    PROXMOX_VMID("vmid", TRUE),                                                                \
         TEXT("storage") TEXT("pool") SWITCH("start") SWITCH("force") SWITCH("unique")
 #define CHANGE                                                                                 \
     {"delete", PROXMOX_LIST}, {"revert", PROXMOX_LIST},                                        \
@@ -381,9 +385,6 @@ static const ProxmoxParameter unlink_parameters[] = {
     {"idlist", PROXMOX_LIST, TRUE}, SWITCH("force") PROXMOX_END};
 /* clang-format on */
 
-#define GUEST_PATH "/nodes/{node}/{kind}/{vmid}"
-#define VM_PATH    "/nodes/{node}/{qemu}/{vmid}"
-
 const ProxmoxRow proxmox_rows_create[] = {
     {"POST", "/nodes/{node}/{qemu}", vm_parameters, .answer = create_or_restore,
      .help = "makes a VM"},
@@ -397,7 +398,7 @@ const ProxmoxRow proxmox_rows_create[] = {
      .help = "changes what a VM is set to"},
     {"POST", VM_PATH "/config", vm_change_parameters, .answer = change,
      .help = "changes what a VM is set to, and answers with the task"},
-    {"PUT", "/nodes/{node}/{lxc}/{vmid}/config", ct_change_parameters, .answer = change,
+    {"PUT", CT_PATH "/config", ct_change_parameters, .answer = change,
      .help = "changes what a container is set to"},
     {"PUT", VM_PATH "/unlink", unlink_parameters, .answer = change,
      .help = "takes disks from a VM, and with force=1 deletes them"},

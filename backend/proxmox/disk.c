@@ -74,7 +74,7 @@ static json_t *allocate(const ProxmoxCall *call, GError **error)
 
 static const ProxmoxParameter allocate_parameters[] = {
     {"filename", PROXMOX_STRING, TRUE, .min = 1, .max = 128},
-    {"vmid", PROXMOX_INTEGER, TRUE, .min = GUEST_NUMBER_MIN, .max = GUEST_NUMBER_MAX},
+    PROXMOX_VMID("vmid", TRUE),
     {"size", PROXMOX_STRING, TRUE, .min = 1, .max = 32},
     {"format", PROXMOX_STRING, .choices = "qcow2|raw"},
     PROXMOX_END};
@@ -86,19 +86,17 @@ static const ProxmoxParameter resize_parameters[] = {
 #define MOVE(key)                                                                              \
     {(key), PROXMOX_STRING, TRUE, .min = 1, .max = 32},                                        \
         {"storage", PROXMOX_STRING, TRUE, .min = 1, .max = 64},                                \
-    {                                                                                          \
-        "delete", PROXMOX_BOOLEAN                                                              \
-    }
+        PROXMOX_ONE("delete", PROXMOX_BOOLEAN)
 static const ProxmoxParameter move_disk_parameters[] = {
     MOVE("disk"), {"format", PROXMOX_STRING, .choices = "qcow2|raw"}, PROXMOX_END};
 static const ProxmoxParameter move_volume_parameters[] = {MOVE("volume"), PROXMOX_END};
 
 const ProxmoxRow proxmox_rows_disk[] = {
-    {"PUT", "/nodes/{node}/{kind}/{vmid}/resize", resize_parameters, .answer = resize,
+    {"PUT", GUEST_PATH "/resize", resize_parameters, .answer = resize,
      .help = "makes a disk larger"},
-    {"POST", "/nodes/{node}/{qemu}/{vmid}/move_disk", move_disk_parameters, .answer = move,
+    {"POST", VM_PATH "/move_disk", move_disk_parameters, .answer = move,
      .help = "moves a disk to another storage"},
-    {"POST", "/nodes/{node}/{lxc}/{vmid}/move_volume", move_volume_parameters, .answer = move,
+    {"POST", CT_PATH "/move_volume", move_volume_parameters, .answer = move,
      .help = "moves a container's volume to another storage"},
     {"POST", "/nodes/{node}/storage/{storage}/content", allocate_parameters, .answer = allocate,
      .help = "makes an empty volume"},

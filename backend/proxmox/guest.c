@@ -111,43 +111,31 @@ static void add_status(const ProxmoxCall *call, const json_t *guest, json_t *mad
 static void add_disk_size(const json_t *guest, json_t *made)
 {
     const json_t *disks = json_object_get(json_object_get(guest, "detail"), "disks");
-    for (size_t i = json_array_size(disks); i-- > 0;)
-        if (strcmp(wire_get_string(json_array_get(disks, i), "device", "disk"), "disk") == 0)
-            (void)json_object_set(made, "maxdisk",
-                                  json_object_get(json_array_get(disks, i), "capacity"));
+    (void)json_object_set(made, "maxdisk",
+                          json_object_get(proxmox_find(disks, "device", "disk"), "capacity"));
 }
 
 static json_t *list(const ProxmoxCall *call, GError **error)
 {
-    const char *wanted = guest_kind_name(call->kind);
-    ProxmoxQuestion questions[] = {
-        {.node = call->node,
-         .method = "guest.list",
-         .params = json_pack("{s:o}", "fields", proxmox_guest_fields())},
-        {.node = call->node, .method = "node.list"}};
-    call->agents->ask(questions, G_N_ELEMENTS(questions), call->agents->user);
-    json_t *made = questions[0].result ? json_array() : NULL;
-    const json_t *node = json_array_get(json_object_get(questions[1].result, "nodes"), 0);
-    size_t index;
-    json_t *guest;
-    json_array_foreach(json_object_get(questions[0].result, "guests"), index, guest)
-    {
-        if (strcmp(wire_get_string(guest, "type", ""), wanted) != 0)
+    g_autoptr(json_t) guests =
+        proxmox_ask_list(call, "guest.list",
+                         json_pack("{s:o}", "fields", proxmox_guest_fields()), "guests", error);
+    g_autoptr(json_t) nodes =
+        guests ? proxmox_ask_list(call, "node.list", NULL, "nodes", NULL) : NULL;
+    json_t *made = guests ? json_array() : NULL;
+    for (size_t i = 0; i < json_array_size(guests); i++) {
+        const json_t *guest = json_array_get(guests, i);
+        if (strcmp(wire_get_string(guest, "type", ""), guest_kind_name(call->kind)) != 0)
             continue;
-        json_t *one = proxmox_guest_make(guest, node, "cpus");
-        g_autoptr(json_t) shown =
-            wire_get_boolean(call->params, "full", FALSE)
-                ? proxmox_ask(call, "guest.show",
-                              json_pack("{s:O}", "guest", json_object_get(guest, "id")), NULL)
-                : NULL;
+        json_t *one = proxmox_guest_make(guest, json_array_get(nodes, 0), "cpus");
         add_status(call, guest, one);
-        add_disk_size(shown, one);
         json_array_append_new(made, one);
+        if (!wire_get_boolean(call->params, "full", FALSE))
+            continue;
+        json_t *params = json_pack("{s:O}", "guest", json_object_get(guest, "id"));
+        g_autoptr(json_t) shown = proxmox_ask(call, "guest.show", params, NULL);
+        add_disk_size(shown, one);
     }
-    if (!made)
-        g_propagate_error(error, g_steal_pointer(&questions[0].error));
-    for (size_t i = 0; i < G_N_ELEMENTS(questions); i++)
-        proxmox_question_clear(&questions[i]);
     return made;
 }
 
@@ -244,29 +232,23 @@ static json_t *destroy(const ProxmoxCall *call, GError **error)
 
 static gboolean is_shared(const json_t *storages, const char *volume)
 {
-    for (size_t i = 0; i < json_array_size(storages); i++) {
-        const json_t *storage = json_array_get(storages, i);
-        g_autofree char *prefix = g_strconcat(wire_get_string(storage, "id", ""), ":", NULL);
-        if (g_str_has_prefix(volume, prefix))
-            return wire_get_boolean(storage, "shared", FALSE);
-    }
-    return *volume != '/';
+    g_autofree char *name = g_strndup(volume, strcspn(volume, ":"));
+    return wire_get_boolean(proxmox_find(storages, "id", name), "shared", *volume != '/');
 }
 
 /* The disks that no other node has, as far as their storages tell: a new array. */
 static json_t *local_disks(const ProxmoxCall *call)
 {
     g_auto(ProxmoxGuest) guest = {0};
-    g_autoptr(json_t) found = proxmox_ask(call, "storage.list", NULL, NULL);
+    g_autoptr(json_t) storages = proxmox_ask_list(call, "storage.list", NULL, "storages", NULL);
     json_t *disks = json_array();
-    for (const GuestDiskSpec *disk = proxmox_guest_read(call, &guest, NULL) ? guest.spec->disks
-                                                                            : NULL;
-         disk; disk = disk->next) {
-        if (!disk->volume || disk->cdrom ||
-            is_shared(json_object_get(found, "storages"), disk->volume))
+    if (!proxmox_guest_read(call, &guest, NULL))
+        return disks;
+    for (const GuestDiskSpec *disk = guest.spec->disks; disk; disk = disk->next) {
+        if (!disk->volume || disk->cdrom || is_shared(storages, disk->volume))
             continue;
-        g_autofree char *volume = proxmox_volume_id(disk->volume, TRUE),
-                        *key = proxmox_disk_key(guest.spec, disk);
+        g_autofree char *volume = proxmox_volume_id(disk->volume, TRUE);
+        g_autofree char *key = proxmox_disk_key(guest.spec, disk);
         json_array_append_new(disks,
                               json_pack("{s:s,s:s*}", "volid", volume, "drivename", key));
     }
@@ -350,32 +332,13 @@ static json_t *container_interfaces(const ProxmoxCall *call, GError **error)
     return made;
 }
 
-static json_t *children(const ProxmoxCall *call, GError **error)
-{
-    g_autofree char *path = g_strdup_printf(
-        "/nodes/%s/%s/%d%s", call->node, wire_get_string(call->params, "kind", "qemu"),
-        call->number, g_str_has_suffix(call->row->path, "status") ? "/status" : "");
-    g_auto(GStrv) words = proxmox_api_children(path);
-    json_t *made = json_array();
-    for (char **word = words; word && *word; word++)
-        json_array_append_new(made, json_pack("{s:s}", "subdir", *word));
-    return made;
-}
-
 static const ProxmoxParameter list_parameters[] = {{"full", PROXMOX_BOOLEAN}, PROXMOX_END};
 
-#define SKIPLOCK                                                                               \
-    {                                                                                          \
-        "skiplock", PROXMOX_BOOLEAN                                                            \
-    }
+#define SKIPLOCK PROXMOX_ONE("skiplock", PROXMOX_BOOLEAN)
 #define TIMEOUT_IDLE                                                                           \
-    {                                                                                          \
-        "timeout", PROXMOX_INTEGER, .min = 0, .max = 86400, .idle = TRUE                       \
-    }
+    PROXMOX_ONE("timeout", PROXMOX_INTEGER, .min = 0, .max = 86400, .idle = TRUE)
 #define TIMEOUT                                                                                \
-    {                                                                                          \
-        "timeout", PROXMOX_INTEGER, .min = 1, .max = 86400, .gives = "timeout"                 \
-    }
+    PROXMOX_ONE("timeout", PROXMOX_INTEGER, .min = 1, .max = 86400, .gives = "timeout")
 
 static const ProxmoxParameter start_parameters[] = {
     {"skiplock", PROXMOX_BOOLEAN, .refused = TRUE}, TIMEOUT_IDLE, PROXMOX_END};
@@ -415,15 +378,12 @@ static const ProxmoxParameter migrate_parameters[] = {
     {"timeout", PROXMOX_INTEGER, .min = 0, .max = 86400, .idle = TRUE},
     PROXMOX_END};
 
-#define GUEST_PATH "/nodes/{node}/{kind}/{vmid}"
-#define VM_PATH    "/nodes/{node}/{qemu}/{vmid}"
-#define CT_PATH    "/nodes/{node}/{lxc}/{vmid}"
-
 const ProxmoxRow proxmox_rows_guest[] = {
     {"GET", "/nodes/{node}/{kind}", list_parameters, .answer = list,
      .help = "the VMs or containers of a node"},
-    {"GET", GUEST_PATH, .answer = children, .help = "what there is of a guest"},
-    {"GET", GUEST_PATH "/status", .answer = children, .help = "what can be done with a guest"},
+    {"GET", GUEST_PATH, .answer = proxmox_children, .help = "what there is of a guest"},
+    {"GET", GUEST_PATH "/status", .answer = proxmox_children,
+     .help = "what can be done with a guest"},
     {"GET", GUEST_PATH "/status/current", .answer = current, .help = "how a guest is"},
     {"POST", GUEST_PATH "/status/start", start_parameters, .answer = start,
      .help = "starts a guest", .needs = PROXMOX_STOPPED},

@@ -1,4 +1,5 @@
 /* High availability: /cluster/ha. */
+#include "backend/proxmox/property.h"
 #include "backend/proxmox/row.h"
 
 #include <string.h>
@@ -26,9 +27,8 @@ static json_t *make(const json_t *guest)
 
 static json_t *list(const ProxmoxCall *call, GError **error)
 {
-    g_autoptr(json_t) found = proxmox_ask(call, "ha.list", NULL, error);
-    const json_t *guests = json_object_get(found, "guests");
-    json_t *made = found ? json_array() : NULL;
+    g_autoptr(json_t) guests = proxmox_ask_list(call, "ha.list", NULL, "guests", error);
+    json_t *made = guests ? json_array() : NULL;
     for (size_t i = 0; i < json_array_size(guests); i++)
         json_array_append_new(made, make(json_array_get(guests, i)));
     return made;
@@ -41,35 +41,32 @@ static char *guest_of(const ProxmoxCall *call)
     return g_strdelimit(guest, ":", '/');
 }
 
-static gboolean is_meant(const json_t *guest, const char *wanted)
+static json_t *find_in(const json_t *guests, const char *wanted)
 {
-    const char *id = wire_get_string(guest, "id", "");
-    const char *slash = strchr(id, '/');
-    return strcmp(id, wanted) == 0 || (slash && strcmp(slash + 1, wanted) == 0);
+    for (size_t i = 0; i < json_array_size(guests); i++) {
+        const char *id = wire_get_string(json_array_get(guests, i), "id", ""),
+                   *slash = strchr(id, '/');
+        if (strcmp(id, wanted) == 0 || (slash && strcmp(slash + 1, wanted) == 0))
+            return json_array_get(guests, i);
+    }
+    return NULL;
 }
 
 static json_t *find(const ProxmoxCall *call, GError **error)
 {
     g_autofree char *wanted = guest_of(call);
-    g_autoptr(json_t) found = proxmox_ask(call, "ha.list", NULL, error);
-    const json_t *guests = json_object_get(found, "guests");
-    for (size_t i = 0; i < json_array_size(guests); i++)
-        if (is_meant(json_array_get(guests, i), wanted))
-            return json_incref(json_array_get(guests, i));
-    if (found)
+    g_autoptr(json_t) guests = proxmox_ask_list(call, "ha.list", NULL, "guests", error);
+    if (guests && !find_in(guests, wanted))
         wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "sid", "no such resource '%s'",
                              wire_get_string(call->params, "sid", ""));
-    return NULL;
+    return json_incref(find_in(guests, wanted));
 }
 
 json_t *proxmox_ha_of(const ProxmoxCall *call)
 {
-    g_autoptr(json_t) found = proxmox_ask(call, "ha.list", NULL, NULL);
-    const json_t *guests = json_object_get(found, "guests");
-    for (size_t i = 0; i < json_array_size(guests); i++)
-        if (is_meant(json_array_get(guests, i), call->guest))
-            return json_pack("{s:i,s:s}", "managed", 1, "state", "started");
-    return json_pack("{s:i}", "managed", 0);
+    g_autoptr(json_t) guests = proxmox_ask_list(call, "ha.list", NULL, "guests", NULL);
+    gboolean managed = proxmox_find(guests, "id", call->guest) != NULL;
+    return json_pack("{s:i,s:s*}", "managed", managed, "state", managed ? "started" : NULL);
 }
 
 static json_t *show(const ProxmoxCall *call, GError **error)
@@ -78,63 +75,43 @@ static json_t *show(const ProxmoxCall *call, GError **error)
     return guest ? make(guest) : NULL;
 }
 
-static json_t *given(const ProxmoxCall *call, const char *guest)
+/* Calls the method with what the row's parameters give, for that guest. */
+static json_t *act_on(const ProxmoxCall *call, const char *method, const char *guest,
+                      const char *node, GError **error)
 {
-    json_t *params = json_pack("{s:s}", "guest", guest);
-    for (const ProxmoxParameter *p = call->row->parameters; p && p->name; p++)
-        if (p->gives && json_object_get(call->params, p->name))
-            json_object_set(params, p->gives, json_object_get(call->params, p->name));
-    return params;
-}
-
-/* The node that has the guest is asked: the others do not know it. */
-static void ask_its_node(const ProxmoxCall *call, const char *method, const char *guest,
-                         GError **error)
-{
-    g_autoptr(json_t) all = proxmox_ask(call, "cluster.guests", NULL, error);
-    const json_t *guests = json_object_get(all, "guests");
+    g_autofree char *id = g_strdup(guest);
     ProxmoxCall there = *call;
-    for (size_t i = 0; i < json_array_size(guests); i++)
-        if (is_meant(json_array_get(guests, i), guest))
-            there.node = wire_get_string(json_array_get(guests, i), "node", NULL);
-    json_t *params = given(call, guest);
-    if (all)
-        json_decref(proxmox_ask(&there, method, params, error));
-    else
-        json_decref(params);
+    there.guest = id;
+    there.node = node;
+    return proxmox_act(&there, method, error);
 }
 
+/* The node that has the guest is asked: the others do not know it. Proxmox's `state` can only
+ * be the default here. */
 static json_t *add(const ProxmoxCall *call, GError **error)
 {
     g_autofree char *guest = guest_of(call);
-    ask_its_node(call, "ha.add", guest, error);
-    return NULL;
+    g_autoptr(json_t) guests = proxmox_ask_list(call, "cluster.guests", NULL, "guests", error);
+    const char *node = wire_get_string(find_in(guests, guest), "node", NULL);
+    return guests ? act_on(call, "ha.add", guest, node, error) : NULL;
 }
 
 static json_t *change(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) guest = find(call, error);
     const char *state = wire_get_string(call->params, "state", NULL);
-    if (!guest)
-        return NULL;
-    json_t *params = given(call, wire_get_string(guest, "id", ""));
     if (state)
         json_object_set_new(
-            params, "state",
-            json_string(strcmp(state, "stopped") == 0 || strcmp(state, "disabled") == 0
-                            ? "stopped"
-                            : "started"));
-    json_decref(proxmox_ask(call, "ha.set", params, error));
-    return NULL;
+            call->params, "state",
+            json_string(proxmox_is_one_of(state, "stopped|disabled") ? "stopped" : "started"));
+    return guest ? act_on(call, "ha.set", wire_get_string(guest, "id", ""), NULL, error) : NULL;
 }
 
 static json_t *take_out(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) guest = find(call, error);
-    if (guest)
-        json_decref(proxmox_ask(call, "ha.remove",
-                                given(call, wire_get_string(guest, "id", "")), error));
-    return NULL;
+    return guest ? act_on(call, "ha.remove", wire_get_string(guest, "id", ""), NULL, error)
+                 : NULL;
 }
 
 static json_t *status(const ProxmoxCall *call, GError **error)
@@ -167,21 +144,19 @@ static json_t *status(const ProxmoxCall *call, GError **error)
 }
 
 /* A guest that is to be started again is: what is off stays off by itself. */
-#define SETTINGS(states)                                                                       \
-    {"state", PROXMOX_STRING, .choices = (states)},                                            \
+#define SETTINGS(states, ours)                                                                 \
+    {"state", PROXMOX_STRING, .choices = (states), .gives = (ours)},                           \
         {"max_restart", PROXMOX_INTEGER, .min = 0, .max = 100, .gives = "restarts"},           \
-    {                                                                                          \
-        "max_relocate", PROXMOX_INTEGER, .min = 0, .max = 100, .gives = "moves"                \
-    }
+        PROXMOX_ONE("max_relocate", PROXMOX_INTEGER, .min = 0, .max = 100, .gives = "moves")
 
 static const ProxmoxParameter list_parameters[] = {{"type", PROXMOX_STRING, .choices = "vm|ct"},
                                                    PROXMOX_END};
 static const ProxmoxParameter add_parameters[] = {
     {"sid", PROXMOX_STRING, TRUE, .min = 3, .max = 64},
-    SETTINGS("started|enabled"),
+    SETTINGS("started|enabled", NULL),
     PROXMOX_END};
-static const ProxmoxParameter set_parameters[] = {SETTINGS("started|enabled|stopped|disabled"),
-                                                  PROXMOX_END};
+static const ProxmoxParameter set_parameters[] = {
+    SETTINGS("started|enabled|stopped|disabled", "state"), PROXMOX_END};
 static const ProxmoxParameter remove_parameters[] = {{"purge", PROXMOX_BOOLEAN}, PROXMOX_END};
 
 const ProxmoxRow proxmox_rows_ha[] = {

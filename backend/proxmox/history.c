@@ -48,10 +48,7 @@ static json_t *constants(const ProxmoxCall *call, GError **error)
                                             PROXMOX_FIELDS_END};
     g_autoptr(json_t) now = call->guest ? proxmox_ask_guest(call, "guest.show", error)
                                         : proxmox_ask(call, "node.show", NULL, error);
-    json_t *made = now ? json_object() : NULL;
-    if (now)
-        proxmox_fields_add(made, now, call->guest ? of_guest : of_node);
-    return made;
+    return proxmox_object(now, call->guest ? of_guest : of_node);
 }
 
 static json_t *point(const ProxmoxCall *call, const json_t *all, size_t index,
@@ -104,7 +101,7 @@ static const ProxmoxParameter parameters[] = {
 const ProxmoxRow proxmox_rows_history[] = {
     {"GET", "/nodes/{node}/rrddata", parameters, .answer = figures,
      .help = "figures of a node's past"},
-    {"GET", "/nodes/{node}/{kind}/{vmid}/rrddata", parameters, .answer = figures,
+    {"GET", GUEST_PATH "/rrddata", parameters, .answer = figures,
      .help = "figures of a guest's past"},
     {.verb = NULL},
 };

@@ -63,10 +63,7 @@ static json_t *probe(const ProxmoxCall *call, GError **error)
     g_autoptr(json_t) found =
         proxmox_finish(call, "image.probe",
                        json_pack("{s:O}", "url", json_object_get(call->params, "url")), error);
-    json_t *made = found ? json_object() : NULL;
-    if (made)
-        proxmox_fields_add(made, found, fields);
-    return made;
+    return proxmox_object(found, fields);
 }
 
 /* A template is known by the name of its file in a storage. */
@@ -103,9 +100,7 @@ static json_t *get_template(const ProxmoxCall *call, GError **error)
     {"filename", PROXMOX_STRING, TRUE, .min = 1, .max = 128},                                  \
         {"content", PROXMOX_STRING, TRUE, .choices = "iso|vztmpl|import"},                     \
         {"checksum-algorithm", PROXMOX_STRING, .choices = "sha256|sha512"},                    \
-    {                                                                                          \
-        "checksum", PROXMOX_STRING                                                             \
-    }
+        PROXMOX_ONE("checksum", PROXMOX_STRING)
 static const ProxmoxParameter upload_parameters[] = {IMAGE, PROXMOX_END};
 /* Certificates are verified also for who would do without. */
 static const ProxmoxParameter download_parameters[] = {IMAGE,

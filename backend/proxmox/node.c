@@ -141,9 +141,8 @@ static json_t *network(const ProxmoxCall *call, GError **error)
                                            {"bond", "bond"},
                                            {"vlan", "vlan"}};
     const char *wanted = wire_get_string(call->params, "type", NULL);
-    g_autoptr(json_t) found = proxmox_ask(call, "link.list", NULL, error);
-    const json_t *links = json_object_get(found, "links");
-    json_t *made = found ? json_array() : NULL;
+    g_autoptr(json_t) links = proxmox_ask_list(call, "link.list", NULL, "links", error);
+    json_t *made = links ? json_array() : NULL;
     for (size_t i = 0; i < json_array_size(links); i++) {
         const json_t *link = json_array_get(links, i);
         const char *type = NULL;
@@ -168,19 +167,10 @@ static json_t *network(const ProxmoxCall *call, GError **error)
 static const ProxmoxParameter network_parameters[] = {{"type", PROXMOX_STRING, .max = 32},
                                                       PROXMOX_END};
 
-static json_t *children(const ProxmoxCall *call, GError **error)
-{
-    g_auto(GStrv) words = proxmox_api_children("/nodes/x");
-    json_t *made = json_array();
-    for (char **word = words; word && *word; word++)
-        json_array_append_new(made, json_pack("{s:s}", "name", *word));
-    return made;
-}
-
 const ProxmoxRow proxmox_rows_node[] = {
     {"GET", "/version", .answer = version, .help = "which API this is"},
     {"GET", "/nodes", .answer = list, .help = "the nodes of the cluster"},
-    {"GET", "/nodes/{node}", .answer = children, .help = "what there is of a node"},
+    {"GET", "/nodes/{node}", .answer = proxmox_children, .help = "what there is of a node"},
     {"GET", "/nodes/{node}/status", .answer = status, .help = "how a node is"},
     {"GET", "/nodes/{node}/network", network_parameters, .answer = network,
      .help = "the network interfaces of a node"},

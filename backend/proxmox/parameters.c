@@ -7,19 +7,18 @@
 enum { STRING_MAX = 65536, LIST_MAX = 1024 };
 
 /* What stands between braces in paths. */
-static const ProxmoxParameter of_paths[] = {
-    {"id", PROXMOX_STRING, .min = 1, .max = 64},
-    {"kind", PROXMOX_STRING, .choices = "qemu|lxc"},
-    {"node", PROXMOX_STRING, .min = 1, .max = 63},
-    {"poolid", PROXMOX_STRING, .min = 1, .max = 64},
-    {"sid", PROXMOX_STRING, .min = 3, .max = 64},
-    {"snapname", PROXMOX_STRING, .min = 1, .max = 128},
-    {"storage", PROXMOX_STRING, .min = 1, .max = 256},
-    {"upid", PROXMOX_STRING, .min = 1, .max = 512},
-    {"userid", PROXMOX_STRING, .min = 1, .max = 64},
-    {"vmid", PROXMOX_INTEGER, .min = GUEST_NUMBER_MIN, .max = GUEST_NUMBER_MAX},
-    {"volume", PROXMOX_STRING, .min = 1, .max = 1024},
-    PROXMOX_END};
+static const ProxmoxParameter of_paths[] = {{"id", PROXMOX_STRING, .min = 1, .max = 64},
+                                            {"kind", PROXMOX_STRING, .choices = "qemu|lxc"},
+                                            {"node", PROXMOX_STRING, .min = 1, .max = 63},
+                                            {"poolid", PROXMOX_STRING, .min = 1, .max = 64},
+                                            {"sid", PROXMOX_STRING, .min = 3, .max = 64},
+                                            {"snapname", PROXMOX_STRING, .min = 1, .max = 128},
+                                            {"storage", PROXMOX_STRING, .min = 1, .max = 256},
+                                            {"upid", PROXMOX_STRING, .min = 1, .max = 512},
+                                            {"userid", PROXMOX_STRING, .min = 1, .max = 64},
+                                            PROXMOX_VMID("vmid", FALSE),
+                                            {"volume", PROXMOX_STRING, .min = 1, .max = 1024},
+                                            PROXMOX_END};
 
 const ProxmoxParameter *proxmox_parameter_find(const ProxmoxParameter *parameters,
                                                const char *name)
@@ -46,9 +45,15 @@ static const char *complete(const ProxmoxParameter *parameters, const char *name
     return found ? found : name;
 }
 
-const ProxmoxParameter *proxmox_parameter_of_path(const char *name)
+void proxmox_params_add(json_t *params, const char *name, const char *value)
 {
-    return proxmox_parameter_find(of_paths, name);
+    json_t *before = json_object_get(params, name);
+    if (json_is_array(before))
+        json_array_append_new(before, wire_string(value));
+    else
+        json_object_set_new(params, name,
+                            before ? json_pack("[O,o]", before, wire_string(value))
+                                   : wire_string(value));
 }
 
 static json_t *read_boolean(const json_t *value)
@@ -76,26 +81,21 @@ static json_t *read_integer(const json_t *value, const ProxmoxParameter *paramet
 
 static json_t *read_list(const json_t *value)
 {
-    json_t *list = json_array();
+    g_autoptr(json_t) list = json_array();
     size_t count = json_is_array(value) ? json_array_size(value) : 1;
     for (size_t i = 0; i < count; i++) {
         const json_t *item = json_is_array(value) ? json_array_get(value, i) : value;
         g_autofree char *number =
             json_is_integer(item) ? json_dumps(item, JSON_ENCODE_ANY) : NULL;
         const char *text = number ? number : json_string_value(item);
-        if (!text) {
-            json_decref(list);
+        if (!text)
             return NULL;
-        }
         g_auto(GStrv) words = g_strsplit_set(text, ",; \t\r\n", -1);
         for (char **word = words; *word; word++)
             if (**word)
                 json_array_append_new(list, json_string(*word));
     }
-    if (json_array_size(list) <= LIST_MAX)
-        return list;
-    json_decref(list);
-    return NULL;
+    return json_array_size(list) <= LIST_MAX ? json_incref(list) : NULL;
 }
 
 static json_t *read_array(const json_t *value)
@@ -208,7 +208,7 @@ static void check_one(const ProxmoxRow *row, const char *name, const json_t *val
     const ProxmoxParameter *parameter = proxmox_parameter_find(row->parameters, name);
     const json_t *of_path = json_object_get(params, name);
     if (!parameter && of_path)
-        parameter = proxmox_parameter_of_path(name);
+        parameter = proxmox_parameter_find(of_paths, name);
     if (!parameter) {
         refuse(errors, name,
                g_strdup_printf("%s %s has no such parameter here", row->verb, row->path));
@@ -235,7 +235,7 @@ gboolean proxmox_parameters_check(const ProxmoxRow *row, const ProxmoxRequest *r
     void *next;
     json_object_foreach_safe(params, next, name, value)
     {
-        const ProxmoxParameter *parameter = proxmox_parameter_of_path(name);
+        const ProxmoxParameter *parameter = proxmox_parameter_find(of_paths, name);
         json_t *typed = parameter ? read_value(value, parameter) : json_incref(value);
         if (typed)
             json_object_set_new(params, name, typed);

@@ -1,4 +1,5 @@
 /* Which row a path means, and what is below one. */
+#include "backend/proxmox/property.h"
 #include "backend/proxmox/row.h"
 
 #include <string.h>
@@ -90,24 +91,14 @@ static gboolean matches(const char *pattern, char *const *words, json_t *params)
     return !*words;
 }
 
-const ProxmoxRow *proxmox_row_find(const char *verb, const char *path, json_t *params,
-                                   gboolean *known)
+const ProxmoxRow *proxmox_row_find(const char *verb, const char *path, json_t *params)
 {
     g_auto(GStrv) words = path_words(path);
-    *known = FALSE;
-    if (!words)
-        return NULL;
     size_t table = 0;
-    for (const ProxmoxRow *row = proxmox_row_after(NULL, &table); row;
-         row = proxmox_row_after(row, &table)) {
-        g_autoptr(json_t) variables = json_object();
-        if (!matches(row->path, words, variables))
-            continue;
-        *known = TRUE;
-        if (!g_str_equal(row->verb, verb))
-            continue;
-        json_object_update(params, variables);
-        return row;
+    for (const ProxmoxRow *row = NULL; words && (row = proxmox_row_after(row, &table));) {
+        json_object_clear(params);
+        if (g_str_equal(row->verb, verb) && matches(row->path, words, params))
+            return row;
     }
     return NULL;
 }
@@ -125,44 +116,31 @@ static char *next_word(const ProxmoxRow *row, char *const *words)
     return parts[i] && *parts[i] ? g_strdup(parts[i]) : NULL;
 }
 
-static gint by_text(gconstpointer a, gconstpointer b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 GStrv proxmox_api_children(const char *path)
 {
-    g_auto(GStrv) words = path_words(path);
-    g_autoptr(GHashTable) seen = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
-    g_autoptr(json_t) variables = json_object();
     static const char *const kinds[] = {"qemu", "lxc"};
+    g_auto(GStrv) words = path_words(path);
+    g_autoptr(json_t) seen = json_object(), variables = json_object();
     gboolean known = FALSE;
-    if (!words)
-        return NULL;
     size_t table = 0;
-    for (const ProxmoxRow *row = proxmox_row_after(NULL, &table); row;
-         row = proxmox_row_after(row, &table)) {
+    for (const ProxmoxRow *row = NULL; words && (row = proxmox_row_after(row, &table));) {
         g_autofree char *word = next_word(row, words);
         known = known || word || matches(row->path, words, variables);
-        if (!word)
-            continue;
-        for (size_t i = 0; i < G_N_ELEMENTS(kinds); i++)
-            if (*word == '{' && fits(word, kinds[i]) && !fits(word, "another"))
-                g_hash_table_add(seen, g_strdup(kinds[i]));
-        if (*word != '{' || fits(word, "another"))
-            g_hash_table_add(seen, g_steal_pointer(&word));
+        gboolean kind = word && *word == '{' && !fits(word, "another");
+        for (size_t i = 0; word && i < G_N_ELEMENTS(kinds); i++)
+            if (!kind || fits(word, kinds[i]))
+                json_object_set_new(seen, kind ? kinds[i] : word, json_null());
     }
-    if (!known)
-        return NULL;
-    g_autoptr(GPtrArray) children = g_ptr_array_new();
-    GHashTableIter iterator;
-    gpointer word;
-    g_hash_table_iter_init(&iterator, seen);
-    while (g_hash_table_iter_next(&iterator, &word, NULL))
-        g_ptr_array_add(children, g_strdup(word));
-    g_ptr_array_sort(children, by_text);
-    g_ptr_array_add(children, NULL);
-    return (GStrv)g_ptr_array_free(g_steal_pointer(&children), FALSE);
+    return known ? proxmox_sorted_keys(seen) : NULL;
+}
+
+json_t *proxmox_children(const ProxmoxCall *call, GError **error)
+{
+    g_auto(GStrv) words = proxmox_api_children(call->path);
+    json_t *made = json_array();
+    for (char **word = words; word && *word; word++)
+        json_array_append_new(made, json_pack("{s:s}", call->guest ? "subdir" : "name", *word));
+    return made;
 }
 
 static void add_usage(GString *text, const ProxmoxRow *row)
@@ -184,13 +162,9 @@ char *proxmox_api_usage(const char *path, const char *verb)
     g_auto(GStrv) words = path_words(path);
     g_autoptr(GString) text = g_string_new(NULL);
     g_autoptr(json_t) variables = json_object();
-    if (!words)
-        return NULL;
     size_t table = 0;
-    for (const ProxmoxRow *row = proxmox_row_after(NULL, &table); row;
-         row = proxmox_row_after(row, &table)) {
+    for (const ProxmoxRow *row = NULL; words && (row = proxmox_row_after(row, &table));)
         if (matches(row->path, words, variables) && (!verb || g_str_equal(verb, row->verb)))
             add_usage(text, row);
-    }
     return text->len > 0 ? g_string_free(g_steal_pointer(&text), FALSE) : NULL;
 }

@@ -85,14 +85,8 @@ static json_t *change(const ProxmoxCall *call, GError **error)
                : NULL;
 }
 
-#define POOL                                                                                   \
-    {                                                                                          \
-        "poolid", PROXMOX_STRING, TRUE, .min = 1, .max = 64, .gives = "pool"                   \
-    }
-#define COMMENT                                                                                \
-    {                                                                                          \
-        "comment", PROXMOX_STRING, .gives = "comment"                                          \
-    }
+#define POOL    PROXMOX_ONE("poolid", PROXMOX_STRING, TRUE, .min = 1, .max = 64, .gives = "pool")
+#define COMMENT PROXMOX_ONE("comment", PROXMOX_STRING, .gives = "comment")
 static const ProxmoxParameter list_parameters[] = {{"poolid", PROXMOX_STRING}, PROXMOX_END};
 static const ProxmoxParameter add_parameters[] = {POOL, COMMENT, PROXMOX_END};
 static const ProxmoxParameter remove_parameters[] = {POOL, PROXMOX_END};

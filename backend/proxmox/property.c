@@ -80,23 +80,25 @@ static gint by_text(gconstpointer a, gconstpointer b)
     return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
+GStrv proxmox_sorted_keys(const json_t *object)
+{
+    GStrv keys = g_new0(char *, json_object_size(object) + 1);
+    size_t count = 0;
+    const char *key;
+    json_t *unused;
+    json_object_foreach((json_t *)(gintptr)object, key, unused) keys[count++] = g_strdup(key);
+    qsort(keys, count, sizeof *keys, by_text);
+    return keys;
+}
+
 char *proxmox_property_print(const json_t *parts, const char *first)
 {
-    g_autoptr(GPtrArray) names = g_ptr_array_new();
-    const char *value = first ? wire_get_string(parts, first, NULL) : NULL;
-    GString *text = g_string_new(value);
-    const char *name;
-    json_t *unused;
-    /* jansson's iteration takes a non-const object but does not change it. */
-    json_object_foreach((json_t *)(gintptr)parts, name, unused)
-    {
-        if (!value || strcmp(name, first) != 0)
-            g_ptr_array_add(names, (gpointer)(gintptr)name);
-    }
-    g_ptr_array_sort(names, by_text);
-    for (guint i = 0; i < names->len; i++)
-        g_string_append_printf(text, "%s%s=%s", text->len ? "," : "", (char *)names->pdata[i],
-                               wire_get_string(parts, names->pdata[i], ""));
+    g_auto(GStrv) names = proxmox_sorted_keys(parts);
+    GString *text = g_string_new(first ? wire_get_string(parts, first, NULL) : NULL);
+    for (char **name = names; *name; name++)
+        if (g_strcmp0(*name, first) != 0)
+            g_string_append_printf(text, "%s%s=%s", text->len ? "," : "", *name,
+                                   wire_get_string(parts, *name, ""));
     return g_string_free(text, FALSE);
 }
 

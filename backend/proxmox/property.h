@@ -17,6 +17,9 @@ gboolean proxmox_size_parse(const char *text, gint64 *bytes);
 /* In the largest unit that leaves no rest. The caller frees it. */
 char *proxmox_size_print(gint64 bytes);
 
+/* The keys of an object, sorted. */
+GStrv proxmox_sorted_keys(const json_t *object);
+
 /* A property string as an object of strings: "local:web.qcow2,discard=on" with first "file" is
  * {"file": "local:web.qcow2", "discard": "on"}. first: the name of a part without one, or NULL.
  * WIRE_ERROR_PARAMS for a part that has no name, or one that is there already. */

@@ -39,6 +39,7 @@ typedef struct {
 typedef struct {
     const struct ProxmoxRow *row;
     json_t *params;   /* checked and typed; those of the path too */
+    const char *path; /* as it was asked for */
     const char *node; /* NULL: none in the path */
     int number;       /* of the guest; 0: none in the path */
     char *guest;      /* vm/100, from qemu/100 */
@@ -66,35 +67,31 @@ typedef struct ProxmoxRow {
     enum { PROXMOX_ANY_STATE, PROXMOX_RUNNING, PROXMOX_STOPPED } needs;
 } ProxmoxRow;
 
-#define PROXMOX_END                                                                            \
-    {                                                                                          \
-        .name = NULL                                                                           \
-    }
+/* clang-format off */
+#define PROXMOX_END        {.name = NULL}
+#define PROXMOX_FIELDS_END {NULL, NULL, PROXMOX_COPY}
+/* A parameter, for macros that stand for one or several. */
+#define PROXMOX_ONE(...)   {__VA_ARGS__}
+/* clang-format on */
+#define PROXMOX_VMID(name, required)                                                           \
+    PROXMOX_ONE(name, PROXMOX_INTEGER, required, GUEST_NUMBER_MIN, GUEST_NUMBER_MAX)
+
+#define GUEST_PATH "/nodes/{node}/{kind}/{vmid}"
+#define VM_PATH    "/nodes/{node}/{qemu}/{vmid}"
+#define CT_PATH    "/nodes/{node}/{lxc}/{vmid}"
 
 /* Each ended by a row without a verb. */
-extern const ProxmoxRow proxmox_rows_absent[];
-extern const ProxmoxRow proxmox_rows_access[];
-extern const ProxmoxRow proxmox_rows_agent[];
-extern const ProxmoxRow proxmox_rows_backup[];
-extern const ProxmoxRow proxmox_rows_cluster[];
-extern const ProxmoxRow proxmox_rows_copy[];
-extern const ProxmoxRow proxmox_rows_create[];
-extern const ProxmoxRow proxmox_rows_disk[];
-extern const ProxmoxRow proxmox_rows_guest[];
-extern const ProxmoxRow proxmox_rows_ha[];
-extern const ProxmoxRow proxmox_rows_history[];
-extern const ProxmoxRow proxmox_rows_image[];
-extern const ProxmoxRow proxmox_rows_node[];
-extern const ProxmoxRow proxmox_rows_pool[];
-extern const ProxmoxRow proxmox_rows_sendkey[];
-extern const ProxmoxRow proxmox_rows_snapshot[];
-extern const ProxmoxRow proxmox_rows_storage[];
-extern const ProxmoxRow proxmox_rows_task[];
+extern const ProxmoxRow proxmox_rows_absent[], proxmox_rows_access[], proxmox_rows_agent[],
+    proxmox_rows_backup[], proxmox_rows_cluster[], proxmox_rows_copy[], proxmox_rows_create[],
+    proxmox_rows_disk[], proxmox_rows_guest[], proxmox_rows_ha[], proxmox_rows_history[],
+    proxmox_rows_image[], proxmox_rows_node[], proxmox_rows_pool[], proxmox_rows_sendkey[],
+    proxmox_rows_snapshot[], proxmox_rows_storage[], proxmox_rows_task[];
 
-/* What a path says: its row, or NULL; *known: another verb has one. The parameters of the path
- * are added to params. */
-const ProxmoxRow *proxmox_row_find(const char *verb, const char *path, json_t *params,
-                                   gboolean *known);
+/* The row of a call, or NULL. params gets the parameters of the path. */
+const ProxmoxRow *proxmox_row_find(const char *verb, const char *path, json_t *params);
+
+/* The answer of a row that lists what is below its path. */
+json_t *proxmox_children(const ProxmoxCall *call, GError **error);
 
 /* Checks and types the request's parameters against the row. On failure errors (an object) has
  * the reasons by parameter. */
@@ -103,13 +100,15 @@ gboolean proxmox_parameters_check(const ProxmoxRow *row, const ProxmoxRequest *r
 /* NULL: none has that name. */
 const ProxmoxParameter *proxmox_parameter_find(const ProxmoxParameter *parameters,
                                                const char *name);
-const ProxmoxParameter *proxmox_parameter_of_path(const char *name);
 
 /* ---- asking ---- */
 
 /* A method of the call's node; steals params. */
 json_t *proxmox_ask(const ProxmoxCall *call, const char *method, json_t *params,
                     GError **error);
+/* The list that is a member of its answer: a new reference. */
+json_t *proxmox_ask_list(const ProxmoxCall *call, const char *method, json_t *params,
+                         const char *member, GError **error);
 /* A method whose only parameter is the guest of the path. */
 json_t *proxmox_ask_guest(const ProxmoxCall *call, const char *method, GError **error);
 /* Whether the node says that the guest of the path is not in the state that the row needs. */
@@ -165,13 +164,12 @@ typedef struct {
     ProxmoxForm form;
 } ProxmoxField;
 
-#define PROXMOX_FIELDS_END                                                                     \
-    {                                                                                          \
-        NULL, NULL, PROXMOX_COPY                                                               \
-    }
-
 /* Adds to object what source has of the fields; null and absent ones are left out. */
 void proxmox_fields_add(json_t *object, const json_t *source, const ProxmoxField *fields);
+/* The same as a new object; NULL when source is. */
+json_t *proxmox_object(const json_t *source, const ProxmoxField *fields);
+/* The object of a list whose member is that text, or NULL. */
+json_t *proxmox_find(const json_t *list, const char *member, const char *text);
 /* The rows of all tables, one after another: the first after NULL, with *table 0; NULL at the
  * end. */
 const ProxmoxRow *proxmox_row_after(const ProxmoxRow *row, size_t *table);

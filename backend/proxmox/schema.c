@@ -82,18 +82,15 @@ json_t *proxmox_key_parse(const ProxmoxKey *row, const char *text)
                                                : wire_string(plain ? plain : ours);
 }
 
-static int by_text(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 static char *print_list(const ProxmoxKey *row, const json_t *list)
 {
     g_auto(GStrv) items = wire_strings_dup(wire_strings(list));
-    if (row->syntax == PROXMOX_SYNTAX_WORDS) {
-        qsort(items, g_strv_length(items), sizeof *items, by_text);
-        return g_strjoinv(";", items);
-    }
+    g_autoptr(json_t) set = json_object();
+    for (char **item = items; *item; item++)
+        json_object_set_new(set, *item, json_null());
+    g_auto(GStrv) sorted = proxmox_sorted_keys(set);
+    if (row->syntax == PROXMOX_SYNTAX_WORDS)
+        return g_strjoinv(";", sorted);
     g_autofree char *lines = g_strjoinv("\n", items),
                     *escaped = g_uri_escape_string(lines, NULL, FALSE);
     return g_strconcat(escaped, *escaped ? "%0A" : "", NULL);
@@ -415,11 +412,8 @@ static char *write_boot(const ProxmoxSubject *subject)
 #define GUEST(member)     GUEST_FIELD(GuestSpec, member)
 #define DISK(member)      GUEST_FIELD(GuestDiskSpec, member)
 #define NIC(member)       GUEST_FIELD(GuestNicSpec, member)
-#define NO_FIELD                                                                               \
-    {                                                                                          \
-        NULL                                                                                   \
-    }
-#define NONE .values = ""
+#define NO_FIELD          .field = {NULL}
+#define NONE              .values = ""
 
 enum {
     DISKS = PROXMOX_KEY_DISK | PROXMOX_KEY_DEVICE,

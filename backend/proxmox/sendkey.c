@@ -54,7 +54,7 @@ static const ProxmoxParameter parameters[] = {
     PROXMOX_END};
 
 const ProxmoxRow proxmox_rows_sendkey[] = {
-    {"PUT", "/nodes/{node}/{qemu}/{vmid}/sendkey", parameters, .answer = sendkey,
+    {"PUT", VM_PATH "/sendkey", parameters, .answer = sendkey,
      .help = "presses keys on a VM's keyboard, as ctrl-alt-delete", .needs = PROXMOX_RUNNING},
     {.verb = NULL},
 };

@@ -10,8 +10,8 @@ static const ProxmoxField fields[] = {
 
 static json_t *find_all(const ProxmoxCall *call, GError **error)
 {
-    g_autoptr(json_t) found = proxmox_ask_guest(call, "guest.snapshots", error);
-    return found ? json_incref(json_object_get(found, "snapshots")) : NULL;
+    return proxmox_ask_list(call, "guest.snapshots", json_pack("{s:s}", "guest", call->guest),
+                            "snapshots", error);
 }
 
 /* The last entry is the guest as it is now, and stands on the snapshot that it runs on. */
@@ -24,9 +24,7 @@ static json_t *list(const ProxmoxCall *call, GError **error)
     json_t *snapshot;
     json_array_foreach(all, index, snapshot)
     {
-        json_t *one = json_object();
-        proxmox_fields_add(one, snapshot, fields);
-        json_array_append_new(made, one);
+        json_array_append_new(made, proxmox_object(snapshot, fields));
         if (json_is_true(json_object_get(snapshot, "current")))
             json_object_set(current, "parent", json_object_get(snapshot, "name"));
     }
@@ -38,18 +36,10 @@ static json_t *show(const ProxmoxCall *call, GError **error)
 {
     const char *wanted = wire_get_string(call->params, "snapname", "");
     g_autoptr(json_t) all = find_all(call, error);
-    for (size_t i = 0; i < json_array_size(all); i++) {
-        const json_t *snapshot = json_array_get(all, i);
-        if (strcmp(wire_get_string(snapshot, "name", ""), wanted) != 0)
-            continue;
-        json_t *made = json_object();
-        proxmox_fields_add(made, snapshot, fields);
-        return made;
-    }
-    if (all)
+    if (all && !proxmox_find(all, "name", wanted))
         wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "snapname",
                              "snapshot '%s' does not exist", wanted);
-    return NULL;
+    return proxmox_object(proxmox_find(all, "name", wanted), fields);
 }
 
 static const ProxmoxParameter take_parameters[] = {
@@ -66,7 +56,7 @@ static const ProxmoxParameter rollback_parameters[] = {
     {"start", PROXMOX_BOOLEAN, .gives = "start"},
     PROXMOX_END};
 
-#define SNAPSHOTS "/nodes/{node}/{kind}/{vmid}/snapshot"
+#define SNAPSHOTS GUEST_PATH "/snapshot"
 
 const ProxmoxRow proxmox_rows_snapshot[] = {
     {"GET", SNAPSHOTS, .answer = list, .help = "the snapshots of a guest"},

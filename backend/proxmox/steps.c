@@ -2,6 +2,7 @@
  * node runs them as one: task.sequence. */
 #include "backend/proxmox/row.h"
 #include "backend/wire/method.h"
+#include "backend/wire/params/task.h"
 
 void proxmox_steps_add(json_t *steps, const char *guest, const char *method, json_t *params)
 {
@@ -15,13 +16,6 @@ void proxmox_steps_add(json_t *steps, const char *guest, const char *method, jso
 static const WireMethod *method_of(const json_t *step)
 {
     return wire_method_find(wire_get_string(step, "method", ""));
-}
-
-static json_t *sequence_of(const ProxmoxCall *call, const json_t *steps)
-{
-    g_autofree char *text = json_dumps(steps, JSON_COMPACT | JSON_SORT_KEYS);
-    return json_pack("{s:s,s:s}", "title", call->guest ? call->guest : call->row->help, "steps",
-                     text);
 }
 
 /* The first task begins at once, so that the client hears why it is refused, and a new guest's
@@ -47,6 +41,10 @@ json_t *proxmox_steps_start(const ProxmoxCall *call, const json_t *steps, const 
         json_array_set_new(rest, 0,
                            json_pack("{s:s,s:O}", "method", "task.wait", "params", begun));
     }
-    g_autoptr(json_t) all = proxmox_ask(call, "task.sequence", sequence_of(call, rest), error);
+    g_autofree char *text = json_dumps(rest, JSON_COMPACT | JSON_SORT_KEYS);
+    const TaskSequenceParams params = {.title = call->guest ? call->guest : call->row->help,
+                                       .steps = text};
+    g_autoptr(json_t) all =
+        proxmox_ask(call, "task.sequence", task_sequence_params_json(&params), error);
     return proxmox_task_name(call, as, call->guest, all);
 }

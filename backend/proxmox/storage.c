@@ -59,33 +59,31 @@ static gboolean is_wanted(const ProxmoxCall *call, const json_t *storage)
 
 static json_t *list(const ProxmoxCall *call, GError **error)
 {
-    g_autoptr(json_t) found = proxmox_ask(call, "storage.list", NULL, error);
-    if (!found)
-        return NULL;
-    json_t *made = json_array();
-    size_t index;
-    json_t *storage;
-    json_array_foreach(json_object_get(found, "storages"), index, storage)
-    {
-        json_t *one = proxmox_storage_make(storage);
+    g_autoptr(json_t) storages =
+        proxmox_ask_list(call, "storage.list", NULL, "storages", error);
+    json_t *made = storages ? json_array() : NULL;
+    for (size_t i = 0; i < json_array_size(storages); i++) {
+        g_autoptr(json_t) one = proxmox_storage_make(json_array_get(storages, i));
         if (is_wanted(call, one))
-            json_array_append_new(made, one);
-        else
-            json_decref(one);
+            json_array_append(made, one);
     }
     return made;
 }
 
-static json_t *status(const ProxmoxCall *call, GError **error)
+/* The path's storage in a list of them, which may be NULL: a new reference. */
+static json_t *named_storage(const ProxmoxCall *call, const json_t *all, GError **error)
 {
     const char *name = wire_get_string(call->params, "storage", "");
+    if (all && !proxmox_find(all, "storage", name))
+        wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "storage",
+                             "storage '%s' does not exist", name);
+    return json_incref(proxmox_find(all, "storage", name));
+}
+
+static json_t *status(const ProxmoxCall *call, GError **error)
+{
     g_autoptr(json_t) all = list(call, error);
-    if (!all)
-        return NULL;
-    if (json_array_size(all) > 0)
-        return json_incref(json_array_get(all, 0));
-    return wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "storage",
-                                "storage '%s' does not exist", name);
+    return named_storage(call, all, error);
 }
 
 /* ---- volumes ---- */
@@ -98,7 +96,8 @@ static void add_owner(json_t *made, const char *guest)
         json_object_set_new(made, "vmid", json_integer(number));
 }
 
-/* A backup is one of Proxmox Backup Server's: local:backup/vm/100/2026-01-31T12:00:00Z. */
+/* A backup is one of Proxmox Backup Server's: local:backup/vm/100/2026-01-31T12:00:00Z. Or it
+ * is an archive of vzdump's, by the name of its file. */
 static json_t *backup_make(const ProxmoxCall *call, const json_t *backup)
 {
     static const ProxmoxField fields[] = {{"size", "size", PROXMOX_COPY},
@@ -107,12 +106,16 @@ static json_t *backup_make(const ProxmoxCall *call, const json_t *backup)
                                           {"protected", "protected", PROXMOX_FLAG},
                                           PROXMOX_FIELDS_END};
     const char *id = wire_get_string(backup, "id", "");
-    gboolean container = g_str_has_prefix(id, "ct/");
+    gboolean container = g_str_has_prefix(wire_get_string(backup, "guest", id), "ct/");
+    const char *ending = g_str_has_prefix(id, "vzdump-") ? strchr(id, '.') : NULL;
     json_t *made = json_pack(
         "{s:o,s:s,s:s,s:s}", "volid",
         json_sprintf("%s:" BACKUPS "%s", wire_get_string(call->params, "storage", ""), id),
-        "content", "backup", "format", container ? "pbs-ct" : "pbs-vm", "subtype",
-        container ? "lxc" : "qemu");
+        "content", "backup", "format",
+        ending      ? ending + 1
+        : container ? "pbs-ct"
+                    : "pbs-vm",
+        "subtype", container ? "lxc" : "qemu");
     proxmox_fields_add(made, backup, fields);
     add_owner(made, wire_get_string(backup, "guest", NULL));
     return made;
@@ -203,18 +206,13 @@ static json_t *volume(const ProxmoxCall *call, GError **error)
     g_autoptr(json_t) found = show_storage(call, error);
     const char *root = wire_get_string(json_object_get(found, "storage"), "path", NULL);
     g_autoptr(json_t) all = found ? find_content(call, error) : NULL;
-    for (size_t i = 0; i < json_array_size(all); i++) {
-        json_t *one = json_array_get(all, i);
-        if (strcmp(wire_get_string(one, "volid", ""), id) != 0)
-            continue;
-        if (root)
-            json_object_set_new(one, "path", json_sprintf("%s/%s", root, ours));
-        return json_incref(one);
-    }
-    if (all)
+    json_t *one = proxmox_find(all, "volid", id);
+    if (one && root)
+        json_object_set_new(one, "path", json_sprintf("%s/%s", root, ours));
+    if (all && !one)
         wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "volume",
                              "volume '%s' does not exist", id);
-    return NULL;
+    return json_incref(one);
 }
 
 /* A backup goes at once; a volume that somebody needs stays. */
@@ -241,9 +239,9 @@ static json_t *delete_volume(const ProxmoxCall *call, GError **error)
 static json_t *definitions(const ProxmoxCall *call, GError **error)
 {
     const char *wanted = wire_get_string(call->params, "type", NULL);
-    g_autoptr(json_t) found = proxmox_ask(call, "storage.list", NULL, error);
-    const json_t *storages = json_object_get(found, "storages");
-    json_t *made = found ? json_array() : NULL;
+    g_autoptr(json_t) storages =
+        proxmox_ask_list(call, "storage.list", NULL, "storages", error);
+    json_t *made = storages ? json_array() : NULL;
     for (size_t i = 0; i < json_array_size(storages); i++) {
         static const ProxmoxField fields[] = {{"storage", "storage", PROXMOX_COPY},
                                               {"type", "type", PROXMOX_COPY},
@@ -252,33 +250,22 @@ static json_t *definitions(const ProxmoxCall *call, GError **error)
                                               PROXMOX_FIELDS_END};
         static const ProxmoxField own[] = {{"path", "path", PROXMOX_COPY}, PROXMOX_FIELDS_END};
         g_autoptr(json_t) full = proxmox_storage_make(json_array_get(storages, i));
-        json_t *one = json_object();
-        proxmox_fields_add(one, full, fields);
+        g_autoptr(json_t) one = proxmox_object(full, fields);
         proxmox_fields_add(one, json_array_get(storages, i), own);
         if (!wanted || strcmp(wanted, wire_get_string(one, "type", "")) == 0)
             json_array_append(made, one);
-        json_decref(one);
     }
     return made;
 }
 
 static json_t *definition(const ProxmoxCall *call, GError **error)
 {
-    const char *name = wire_get_string(call->params, "storage", "");
     g_autoptr(json_t) all = definitions(call, error);
-    for (size_t i = 0; i < json_array_size(all); i++)
-        if (strcmp(wire_get_string(json_array_get(all, i), "storage", ""), name) == 0)
-            return json_incref(json_array_get(all, i));
-    if (all)
-        wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "storage",
-                             "storage '%s' does not exist", name);
-    return NULL;
+    return named_storage(call, all, error);
 }
 
 static const ProxmoxParameter content_parameters[] = {
-    {"content", PROXMOX_STRING, .max = 32},
-    {"vmid", PROXMOX_INTEGER, .min = GUEST_NUMBER_MIN, .max = GUEST_NUMBER_MAX},
-    PROXMOX_END};
+    {"content", PROXMOX_STRING, .max = 32}, PROXMOX_VMID("vmid", FALSE), PROXMOX_END};
 static const ProxmoxParameter delete_parameters[] = {
     {"delay", PROXMOX_INTEGER, .min = 1, .max = 30}, PROXMOX_END};
 static const ProxmoxParameter definitions_parameters[] = {{"type", PROXMOX_STRING, .max = 32},

@@ -39,17 +39,17 @@ static json_t *describe(const json_t *task)
 
 /* ---- one task ---- */
 
-static json_t *find(const ProxmoxCall *call, GError **error)
+static json_t *ask_about(const ProxmoxCall *call, const char *method, GError **error)
 {
     g_auto(ProxmoxTask) parts = {0};
     if (!proxmox_upid_parse(wire_get_string(call->params, "upid", ""), &parts, error))
         return NULL;
-    return proxmox_ask(call, "task.show", json_pack("{s:s}", "task", parts.task), error);
+    return proxmox_ask(call, method, json_pack("{s:s}", "task", parts.task), error);
 }
 
 static json_t *status(const ProxmoxCall *call, GError **error)
 {
-    g_autoptr(json_t) task = find(call, error);
+    g_autoptr(json_t) task = ask_about(call, "task.show", error);
     json_t *made = task ? describe(task) : NULL;
     if (!made)
         return NULL;
@@ -82,7 +82,7 @@ static json_t *log_lines(const ProxmoxCall *call, GError **error)
 {
     gint64 start = wire_get_integer(call->params, "start", 0);
     gint64 limit = wire_get_integer(call->params, "limit", 50);
-    g_autoptr(json_t) task = find(call, error);
+    g_autoptr(json_t) task = ask_about(call, "task.show", error);
     g_autoptr(GString) text = g_string_new(NULL);
     if (!task || !read_log(call, wire_get_string(task, "id", ""), text, error))
         return NULL;
@@ -104,11 +104,7 @@ static json_t *log_lines(const ProxmoxCall *call, GError **error)
 
 static json_t *stop(const ProxmoxCall *call, GError **error)
 {
-    g_auto(ProxmoxTask) parts = {0};
-    if (!proxmox_upid_parse(wire_get_string(call->params, "upid", ""), &parts, error))
-        return NULL;
-    json_decref(
-        proxmox_ask(call, "task.cancel", json_pack("{s:s}", "task", parts.task), error));
+    json_decref(ask_about(call, "task.cancel", error));
     return NULL;
 }
 
@@ -201,7 +197,7 @@ static const ProxmoxParameter list_parameters[] = {
     {"typefilter", PROXMOX_STRING, .max = 64},
     {"until", PROXMOX_INTEGER, .min = 0, .max = G_MAXINT64},
     {"userfilter", PROXMOX_STRING, .max = 64},
-    {"vmid", PROXMOX_INTEGER, .min = GUEST_NUMBER_MIN, .max = GUEST_NUMBER_MAX},
+    PROXMOX_VMID("vmid", FALSE),
     PROXMOX_END};
 static const ProxmoxParameter log_parameters[] = {
     {"download", PROXMOX_BOOLEAN},

@@ -95,7 +95,7 @@ def proxmox(lab, rpc):
         return sorted(path.rpartition("/")[2] for path in volumes(lab))
     mine = rpc.task("volume.create", storage="local", name="mine", size=MIB)["result"]["volume"]
     lab.sh("qm create 801 --memory 96 $(seq -f '--scsi%g local:0.01' 0 3) && qm set 801 --delete scsi1,scsi2,scsi3")
-    same("qm config has the detached disks", [f"unused{n}: local:images/vm-801-disk-{n + 1}.qcow2" for n in range(3)],
+    same("qm config has the detached disks", [f"unused{n}: local:801/vm-801-disk-{n + 1}.qcow2" for n in range(3)],
          unused("801"))
     lab.sh(f"qm create 802 --memory 96 --scsi0 local:images/vm-801-disk-3.qcow2 --scsi1 {mine} && qm destroy 802")
     same("qm destroy keeps what its number does not own", 5, len(names()))
