@@ -259,6 +259,7 @@ static gboolean edit_network(NetPlan *plan, const NetChange *change, json_t *opt
     if (!net_plan_adopt_ports(plan, configures(options, main, "inet"),
                               configures(options, main, "inet6"), error))
         return FALSE;
+    net_plan_keep_slaac(plan);
     net_plan_spread_mtu(plan);
     return net_plan_check_result(plan, error);
 }

@@ -247,6 +247,58 @@ gboolean net_plan_adopt_ports(NetPlan *plan, gboolean inet, gboolean inet6, GErr
     return TRUE;
 }
 
+/* ---- SLAAC moves up ---- */
+
+/* Whether the link has an address or a route from a router advertisement. It needs no stanza.
+ */
+static gboolean hears_routers(const NetPlan *plan, const char *name)
+{
+    size_t index;
+    const json_t *entry;
+    json_array_foreach(json_object_get(net_kernel_link(plan->kernel, name), "addr_info"), index,
+                       entry)
+    {
+        if (wire_get_boolean(entry, "mngtmpaddr", FALSE))
+            return TRUE;
+    }
+    json_array_foreach(json_object_get(plan->kernel, "routes"), index, entry)
+    {
+        if (strcmp(wire_get_string(entry, "protocol", ""), "ra") == 0 &&
+            strcmp(wire_get_string(entry, "dev", ""), name) == 0)
+            return TRUE;
+    }
+    return FALSE;
+}
+
+static gboolean gains_method_auto(const NetPlan *plan)
+{
+    return net_config_uses_method(plan->after, plan->network, "inet6", "auto") &&
+           !net_config_uses_method(plan->before, plan->network, "inet6", "auto");
+}
+
+/* ifupdown2 turns forwarding on for a bridge with a static address, and the kernel then ignores
+ * routers unless accept_ra is 2. Its option of that name works only with DHCP. */
+void net_plan_keep_slaac(NetPlan *plan)
+{
+    const char *name = plan->network;
+    g_autofree char *text = net_config_render(plan->after, name, net_option_is_hook);
+    if (plan->manager != NET_MANAGER_IFUPDOWN2 ||
+        g_strcmp0(net_config_kind(plan->after, name), "bridge") != 0 ||
+        !net_config_value(plan->after, name, NULL, "address") ||
+        net_config_value(plan->after, name, "inet6", "gateway") || strstr(text, "accept_ra"))
+        return;
+    g_auto(GStrv) ports = net_config_ports(plan->after, name);
+    gboolean needed = gains_method_auto(plan);
+    if (!net_config_value(plan->before, name, NULL, "address")) {
+        needed |= hears_routers(plan, name);
+        for (char **port = ports; *port; port++)
+            needed |= hears_routers(plan, *port);
+    }
+    if (needed)
+        append_option(plan, NULL, 0, "post-up",
+                      "echo 2 >/proc/sys/net/ipv6/conf/$IFACE/accept_ra");
+}
+
 /* ---- the MTU goes down ---- */
 
 static guint64 mtu_value(const char *text)

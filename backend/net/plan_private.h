@@ -17,5 +17,7 @@ gboolean net_plan_check_removal(NetPlan *plan, GError **error);
 /* Moves the addresses of the network's new ports to it. In a family that the change itself
  * configures (inet, inet6), a port's addresses are dropped instead. */
 gboolean net_plan_adopt_ports(NetPlan *plan, gboolean inet, gboolean inet6, GError **error);
+/* Lets a bridge go on hearing IPv6 routers if it, or a port, has its address from one. */
+void net_plan_keep_slaac(NetPlan *plan);
 /* Writes a changed MTU to the links below the network. */
 void net_plan_spread_mtu(NetPlan *plan);

@@ -50,6 +50,10 @@ static const Case written[] = {
      PORT
      "\nauto vmbr0\niface vmbr0 inet static\n" OPTIONS
      "\taddress 192.0.2.1/24\n\tdns-nameserver 192.0.2.7\n\tdns-nameserver 192.0.2.8\n" MAC},
+    {STATIC "iface eth0 inet6 auto\n", NET_BRIDGE, "eth0", "",
+     PORT "\nauto vmbr0\niface vmbr0 inet static\n" OPTIONS "\taddress 192.0.2.1/24\n" MAC
+          "\tpost-up echo 2 >/proc/sys/net/ipv6/conf/$IFACE/accept_ra\n"
+          "\niface vmbr0 inet6 auto\n"},
     /* At boot ifupdown must make a bond before its bridge. */
     {PORT BRIDGE BOND, NET_SET, "vmbr0", "bridge-ports=bond0",
      "auto bond0\n" PORT "auto vmbr0\niface vmbr0 inet manual\n\tbridge-ports bond0\n" BOND,
