@@ -14,7 +14,7 @@ from lib import check, eventually, holds, refused, same, succeeds
 FILE = "/etc/network/interfaces"
 CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "gantry-lab")
 LEASES = f"{lib.LAB_DIRECTORY}/ws/leases"
-PACKAGES = ("ifupdown", "ifenslave", "isc-dhcp-client", "dhcpcd-base")
+PACKAGES = ("ifupdown", "bridge-utils", "ifenslave", "isc-dhcp-client", "dhcpcd-base")
 HEAD = "source /etc/network/interfaces.d/*\n\nauto lo\niface lo inet loopback\n\n# The primary network interface\n"
 
 
@@ -37,10 +37,12 @@ def unpack():
 
 def install(lab, directory, *packages):
     """Puts the programs and scripts of unpacked packages into the node."""
+    if "ifupdown" in packages:
+        packages += ("bridge-utils",)
     lab.sh("""cd "$1"; shift; mkdir -p /var/lib/dhcp /run/network /etc/network/if-up.d
               for package; do
                   [ $package != ifupdown ] || rm -f /sbin/ifup /sbin/ifdown /sbin/ifquery /sbin/ifreload
-                  for part in sbin usr/sbin lib/ifupdown usr/lib usr/libexec etc; do
+                  for part in sbin usr/sbin lib/ifupdown lib/bridge-utils usr/lib usr/libexec etc; do
                       [ ! -d $package/$part ] || { mkdir -p /$part/; cp -a $package/$part/. /$part/; } || exit
                   done
               done
@@ -173,6 +175,34 @@ def static(server):
     server.boot()
     same("after a boot the bridge is the same", configured, state(lab).get("vmbr0"))
     check("and the node is reached", server.reached())
+
+
+def surroundings(server):
+    """What no interfaces file tells: an IPv6 router on the network, and a firewall on the node."""
+    lab = server.lab
+
+    def advertised(link):
+        now = state(lab)[link]
+        return (any(address.startswith("2001:db8:5:") for address in now["addresses"])
+                and any(route.startswith("default via fe80:") for route in now["routes"]))
+
+    server.boot(f"{HEAD}allow-hotplug eth0\niface eth0 inet static\n\taddress {server.net}.1/24\n")
+    lab.sh("cd /proc/sys/net/ipv6/conf/eth0; echo 1 >accept_ra; echo 1 >autoconf; echo 0 >addr_gen_mode; "
+           "echo 0 >disable_ipv6")
+    lab("ws", "ip", "address", "add", "2001:db8:5::1/64", "dev", "eth0", "nodad")
+    lab.popen("ws", "dnsmasq", "--no-daemon", "--conf-file=/dev/null", "--port=0", "--leasefile-ro",
+              "--dhcp-range=2001:db8:5::,ra-only", "--ra-param=eth0,4,600", stderr=subprocess.DEVNULL)
+    check("a NIC has an address and a route by SLAAC", eventually(lambda: advertised("eth0")))
+    lab.run("nft", "add table inet own; add chain inet own in { type filter hook input priority 0; }; "
+            "add rule inet own in iifname eth0 tcp dport 111 drop; "
+            "add chain inet own through { type filter hook forward priority 0; policy drop; }")
+    made = server.gantry("network", "bridge", "eth0", "--yes")
+    said = " ".join(made.stderr.split())
+    check("its bridge has them too", made.returncode == 0 and eventually(lambda: advertised("vmbr0")), made)
+    holds("a firewall rule for the NIC is pointed out", "rules for eth0 no longer match", said)
+    filters = lab.try_run("cat", "/proc/sys/net/bridge/bridge-nf-call-iptables").stdout.strip() == "1"
+    same("and its policy, if that holds for bridges", filters, "guests on vmbr0 will have no network" in said)
+    lab.run("nft", "delete table inet own")
 
 
 def serve_dhcp(server):

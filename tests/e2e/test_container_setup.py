@@ -116,12 +116,17 @@ def identity(lab, rpc):
     same_id = "0123456789abcdef0123456789abcdef\n"
     source = template(lab, {"etc/hostname": "LXC_NAME\n", "etc/machine-id": same_id, "var/lib/dbus/machine-id": same_id,
                             "etc/hosts": "127.0.1.1\tLXC_NAME alias\n127.0.0.1 localhost\n10.0.0.1 db",
-                            "etc/ssh/ssh_host_ed25519_key": "shared", "etc/ssh/ssh_host_dsa_key": "shared"})
-    create(rpc, "one", source)
+                            "etc/ssh/ssh_host_ed25519_key": "shared", "etc/ssh/ssh_host_dsa_key": "shared",
+                            "etc/shadow": "root:!::0:::::\n"})
+    create(rpc, "one", source, sshkeys=["ssh-ed25519 AAAA x"])
     create(rpc, "two.example.org", source)
+    same("root is unlocked for a key, and only then", ["root:*::0:::::", "root:!::0:::::"],
+         [in_root(lab, name, "cat etc/shadow") for name in ("one", "two.example.org")])
+    in_root(lab, "one", "cd var/lib && mkdir dhcp dhcpcd && touch dhcp/dhclient.eth0.leases dhcpcd/duid")
     done("one is cloned", rpc, "guest.clone", guest="one", name="three", address6="2001:db8::3/64")
     same("with the address that was asked for", "2001:db8::3/64",
          rpc.call("guest.fields", guest="three")["fields"].get("address6"))
+    same("and without the original's DHCP lease", "", in_root(lab, "three", "find var/lib/dhcp* -type f"))
     done("and renamed", rpc, "guest.rename", guest="one", name="four")
     names = ("two.example.org", "three", "four")
     for name, hosts in zip(names, ("two.example.org two", "three", "four")):
@@ -249,6 +254,10 @@ def seed(lab, rpc):
     for part in ('"addresses":["203.0.113.9/32","2001:db8::9/128"]', '"via":"198.51.100.1","on-link":true',
                  '"to":"::/0","via":"2001:db8:1::1","on-link":true'):
         holds(f"its seed has {part}", part, text())
+    holds("its user may be named like a group of the image", '"primary_group":"anna","groups":"anna"', text())
+    lab.sh("rm -f /etc/resolv.conf; printf 'nameserver 127.0.0.1\\nnameserver 192.0.2.99\\n' >/etc/resolv.conf")
+    done("its DNS servers are unset", rpc, "guest.configure", guest="vm1", unset=["nameserver"])
+    holds("so it gets the node's", '"nameservers":{"addresses":["192.0.2.99"]', text())
     done("it is renamed", rpc, "guest.rename", guest="vm1", name="vm2")
     check("its seed has the new name only", '"hostname":"vm2"' in text() and '"vm1"' not in text(), text())
 

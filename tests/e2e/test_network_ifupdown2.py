@@ -5,7 +5,9 @@ import lib
 
 
 def test(lab):
-    rpc = host_network.first_day(lab, "ifupdown2").rpc
+    server = host_network.first_day(lab, "ifupdown2")
+    rpc = server.rpc
+    host_network.surroundings(server)
     lab.sh("printf 'no-auto-down eth0\\nsource-directory /etc/network/more\\niface eth0 inet6 auto\\n' >>$1",
            host_network.FILE)
     change = {"network": "vmbr1", "options": ["bridge-ports=none"]}

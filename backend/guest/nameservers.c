@@ -1,0 +1,41 @@
+#include "backend/guest/nameservers.h"
+
+#include "backend/guest/fields.h"
+
+#include <string.h>
+
+/* Behind systemd-resolved's stub on loopback, the second file has the real servers. */
+static char *read_node_nameservers(void)
+{
+    static const char *const paths[] = {"/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"};
+    g_autoptr(GString) servers = g_string_new(NULL);
+    for (size_t i = 0; i < G_N_ELEMENTS(paths) && servers->len == 0; i++) {
+        g_autofree char *text = NULL;
+        (void)g_file_get_contents(paths[i], &text, NULL, NULL);
+        g_auto(GStrv) lines = g_strsplit(text ? text : "", "\n", -1);
+        for (char **line = lines; *line; line++) {
+            const char *address = g_str_has_prefix(*line, "nameserver")
+                                      ? g_strstrip(*line + strlen("nameserver"))
+                                      : "";
+            if (g_hostname_is_ip_address(address) && !g_str_has_prefix(address, "127.") &&
+                strcmp(address, "::1") != 0 && !strchr(address, '%'))
+                g_string_append_printf(servers, "%s%s", servers->len ? " " : "", address);
+        }
+    }
+    return servers->len ? g_strdup(servers->str) : NULL;
+}
+
+char *guest_inherit_nameservers(const GuestSpec *spec, const Job *job)
+{
+    const GuestNicSpec *nic = guest_spec_nic(spec, 0);
+    GuestIp v4 = guest_nic_ip(nic, GUEST_IPV4), v6 = guest_nic_ip(nic, GUEST_IPV6);
+    if (spec->nameserver || v4.mode == GUEST_IP_DHCP ||
+        !((v4.address && v4.gateway) || (v6.address && v6.gateway)))
+        return NULL;
+    char *servers = read_node_nameservers();
+    if (servers)
+        job_log(job, "it uses the node's DNS servers: %s", servers);
+    else
+        job_warn(job, "the node has no DNS server that the guest could use: set nameserver");
+    return servers;
+}
