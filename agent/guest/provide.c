@@ -2,6 +2,7 @@
 
 #include "agent/storage/images.h"
 #include "backend/guest/cloud_init.h"
+#include "backend/guest/nameservers.h"
 #include "backend/guest/spec_check.h"
 #include "backend/proc/program.h"
 #include "backend/wire/error.h"
@@ -183,7 +184,10 @@ void guest_provide_tidy(const json_t *journal)
 static gboolean make_seed(GuestCreation *task, const GuestSpec *spec, const GuestDiskSpec *disk,
                           StorageAddress *address, GError **error)
 {
-    g_autoptr(json_t) files = cloud_init_files(spec, task->request->native);
+    g_autofree char *inherited = guest_inherit_nameservers(spec, task->job);
+    GuestSpec told = *spec; /* only the seed has the node's servers, not the definition */
+    told.nameserver = inherited ? inherited : spec->nameserver;
+    g_autoptr(json_t) files = cloud_init_files(&told, task->request->native);
     g_autofree char *storage = choose_storage(task, spec, disk);
     g_autofree char *directory = g_dir_make_tmp("gantry-seed-XXXXXX", error);
     if (!directory)

@@ -4,6 +4,7 @@
 #include "agent/task/start.h"
 #include "backend/net/apply.h"
 #include "backend/net/files.h"
+#include "backend/net/firewall.h"
 #include "backend/net/kernel.h"
 #include "backend/proc/proc.h"
 #include "backend/wire/error.h"
@@ -109,6 +110,7 @@ static gboolean put_in_force(const TaskRequest *request, const NetPlan *plan, js
     if (!job_note(job, journal, error) || !net_apply(&step, error))
         return FALSE;
     net_carry_over(&step);
+    net_firewall_warn(&step);
     return net_trial_open(state_of(request), NET_CONFIRM, error);
 }
 

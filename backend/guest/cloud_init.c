@@ -44,6 +44,10 @@ static json_t *user_data(const GuestSpec *spec)
     json_t *who = json_pack("{s:o,s:s,s:s,s:b}", "name", wire_string(user), "shell",
                             shell ? shell : "/bin/bash", "sudo", "ALL=(ALL) NOPASSWD:ALL",
                             "lock_passwd", password == NULL);
+    /* useradd refuses to make the user's group if the image has one of that name, as Ubuntu has
+     * admin and Debian has staff. Named in both keys, it is made only if it is missing. */
+    json_object_set_new(who, "primary_group", wire_string(user));
+    json_object_set_new(who, "groups", wire_string(user));
     if (password)
         json_object_set_new(who, "hashed_passwd", wire_string(password));
     if (keys)

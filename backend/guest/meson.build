@@ -12,6 +12,7 @@ guest_sources = files(
   'guard.c',
   'lacks.c',
   'migration.c',
+  'nameservers.c',
   'needs.c',
   'report.c',
   'restore.c',

@@ -30,6 +30,7 @@
 {"lxc-usernsexec", "lxc"},
 {"lzop", "lzop"},
 {"mount", "mount"},
+{"nft", "nftables"},
 {"openssl", "openssl"},
 {"qemu-img", "qemu-utils"},
 {"qemu-nbd", "qemu-utils"},

@@ -7,6 +7,7 @@
 
 #include "backend/guest/fields.h"
 #include "backend/guest/lxc/config.h"
+#include "backend/guest/nameservers.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -57,22 +58,6 @@ gboolean lxc_create_tidy(const GuestSettings *settings, const char *native, GErr
     return TRUE;
 }
 
-/* Without DHCP, nobody else would tell the container of a DNS server. */
-static void inherit_nameservers(GuestSpec *spec, const Job *job)
-{
-    const GuestNicSpec *nic = guest_spec_nic(spec, 0);
-    GuestIp v4 = guest_nic_ip(nic, GUEST_IPV4), v6 = guest_nic_ip(nic, GUEST_IPV6);
-    if (spec->nameserver || v4.mode == GUEST_IP_DHCP ||
-        !((v4.address && v4.gateway) || (v6.address && v6.gateway)))
-        return;
-    spec->nameserver = guest_spec_take(spec, lxc_network_node_nameservers());
-    if (spec->nameserver)
-        job_log(job, "it uses the node's DNS servers: %s", spec->nameserver);
-    else
-        job_warn(job,
-                 "the node has no DNS server that the container could use: set nameserver");
-}
-
 gboolean lxc_create(const GuestSettings *settings, const char *native, GuestSpec *spec,
                     const Job *job, GError **error)
 {
@@ -98,7 +83,8 @@ gboolean lxc_create(const GuestSettings *settings, const char *native, GuestSpec
             "%s has no /sbin/init, so the container could not start: use the "
             "template of a whole system, see 'gantry image ls'",
             root->archive);
-    inherit_nameservers(spec, job);
+    if (!spec->nameserver)
+        spec->nameserver = guest_spec_take(spec, guest_inherit_nameservers(spec, job));
     g_autoptr(GString) config = lxc_spec_write_new(spec, mapping.first, mapping.count);
     if (strcmp(init, "busybox") == 0)
         g_string_append(config, "lxc.signal.halt = SIGUSR2\nlxc.signal.reboot = SIGTERM\n");

@@ -150,6 +150,24 @@ static void mask_kernel_units(const LxcRootfs *root)
         (void)lxc_rootfs_symlink(root, units[i], "/dev/null", NULL);
 }
 
+/* A DHCP client asks for the address of its last lease, and takes it when no server answers. */
+static gboolean forget_leases(const LxcRootfs *root, GError **error)
+{
+    static const char *const around_nic[][2] = {{"var/lib/dhcp/dhclient.", ".leases"},
+                                                {"var/lib/dhcp/dhclient6.", ".leases"},
+                                                {"var/lib/dhclient/dhclient-", ".leases"},
+                                                {"var/lib/dhcpcd/", ".lease"},
+                                                {"var/lib/dhcpcd/", ".lease6"}};
+    for (size_t i = 0; i < G_N_ELEMENTS(around_nic); i++)
+        for (int nic = 0; nic < GUEST_NICS_MAX; nic++) {
+            g_autofree char *path =
+                g_strdup_printf("%seth%d%s", around_nic[i][0], nic, around_nic[i][1]);
+            if (!lxc_rootfs_remove(root, path, error))
+                return FALSE;
+        }
+    return lxc_rootfs_remove(root, "var/lib/dhcpcd/duid", error);
+}
+
 static gboolean has_sshd(const LxcRootfs *root)
 {
     return lxc_rootfs_has(root, "usr/sbin/sshd");
@@ -190,7 +208,8 @@ gboolean lxc_identity_renew(const LxcRootfs *root, const char *name, const Job *
     g_autofree char *old = read_hostname(root, error);
     job_progress(job, -1, "generating its machine ID and SSH host keys");
     return old && write_hostname(root, old, name, job, error) &&
-           renew_machine_id(root, error) && renew_host_key(root, "rsa", name, error) &&
+           renew_machine_id(root, error) && forget_leases(root, error) &&
+           renew_host_key(root, "rsa", name, error) &&
            renew_host_key(root, "ecdsa", name, error) &&
            renew_host_key(root, "ed25519", name, error) &&
            /* today's ssh-keygen makes no DSA keys */
@@ -213,6 +232,14 @@ static gboolean write_password(const LxcRootfs *root, const char *hash, GError *
     return after && lxc_rootfs_write(root, "etc/shadow", 0600, after, error);
 }
 
+/* Without PAM, as on Alpine, sshd refuses even a key for a locked account. "*" is no password
+ * either, and no lock. A lock in front of a real password is somebody's decision, and stays. */
+static gboolean unlock_for_keys(const LxcRootfs *root, GError **error)
+{
+    g_autofree char *shadow = lxc_rootfs_read(root, "etc/shadow", NULL);
+    return !shadow || !matches("^root:![!*]?:", shadow) || write_password(root, "*", error);
+}
+
 static gboolean write_keys(const LxcRootfs *root, WireStrings keys, const Job *job,
                            GError **error)
 {
@@ -229,7 +256,8 @@ static gboolean write_keys(const LxcRootfs *root, WireStrings keys, const Job *j
     if (!has_sshd(root) && !lxc_rootfs_has(root, "usr/sbin/dropbear"))
         job_warn(job, "the container has no SSH server: install one inside it to log in with "
                       "the keys");
-    return lxc_rootfs_write(root, AUTHORIZED_KEYS, 0600, text->str, error);
+    return lxc_rootfs_write(root, AUTHORIZED_KEYS, 0600, text->str, error) &&
+           unlock_for_keys(root, error);
 }
 
 gboolean lxc_identity_set_login(const LxcRootfs *root, const GuestSpec *spec, const Job *job,

@@ -7,8 +7,8 @@
 #include "backend/job/job.h"
 
 /* For a root file system that is a copy of a template or of another container: the host name, a
- * new machine ID, and new host keys where it has an SSH server. systemd's units for the kernel
- * are masked. */
+ * new machine ID, no DHCP leases, and new host keys where it has an SSH server. systemd's units
+ * for the kernel are masked. */
 gboolean lxc_identity_renew(const LxcRootfs *root, const char *name, const Job *job,
                             GError **error);
 /* A host name other than the old name was chosen inside, and stays. Can be done again. */

@@ -212,27 +212,6 @@ static gboolean write_resolver(const LxcRootfs *root, const GuestSpec *before,
     return lxc_rootfs_write(root, RESOLVER, 0644, text->str, error);
 }
 
-/* Behind systemd-resolved's stub on loopback, the second file has the real servers. */
-char *lxc_network_node_nameservers(void)
-{
-    static const char *const paths[] = {"/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"};
-    g_autoptr(GString) servers = g_string_new(NULL);
-    for (size_t i = 0; i < G_N_ELEMENTS(paths) && servers->len == 0; i++) {
-        g_autofree char *text = NULL;
-        (void)g_file_get_contents(paths[i], &text, NULL, NULL);
-        g_auto(GStrv) lines = g_strsplit(text ? text : "", "\n", -1);
-        for (char **line = lines; *line; line++) {
-            const char *address = g_str_has_prefix(*line, "nameserver")
-                                      ? g_strstrip(*line + strlen("nameserver"))
-                                      : "";
-            if (g_hostname_is_ip_address(address) && !g_str_has_prefix(address, "127.") &&
-                strcmp(address, "::1") != 0 && !strchr(address, '%'))
-                g_string_append_printf(servers, "%s%s", servers->len ? " " : "", address);
-        }
-    }
-    return servers->len ? g_strdup(servers->str) : NULL;
-}
-
 gboolean lxc_network_write(const LxcRootfs *root, const GuestSpec *before,
                            const GuestSpec *after, GString *config, const Job *job,
                            GError **error)

@@ -20,7 +20,3 @@ gboolean lxc_network_write(const LxcRootfs *root, const GuestSpec *before,
 gboolean lxc_network_manages_resolver(const LxcRootfs *root);
 /* Whether LXC assigns the addresses: a reboot from inside then keeps the old ones. */
 gboolean lxc_network_is_set_by_lxc(const LxcRootfs *root);
-
-/* The DNS servers of the node that a container can reach too, separated by spaces; or NULL.
- * The caller frees the text. */
-char *lxc_network_node_nameservers(void);
