@@ -187,20 +187,19 @@ static gboolean add_removals(const ProxmoxCall *call, const ProxmoxGuest *guest,
     for (gsize i = 0; (key = wire_strings_at(deleted, i)); i++) {
         key = strcmp(key, "cdrom") == 0 ? "ide2" : key;
         const GuestDiskSpec *disk = proxmox_disk_find(guest->spec, key);
+        gboolean has_data = disk && !disk->cdrom && !disk->seed;
         const char *unused =
             g_str_has_prefix(key, "unused") ? wire_get_string(guest->config, key, NULL) : NULL;
         if (json_object_get(keys, key))
             return wire_fail_field(error, WIRE_ERROR_PARAMS, "delete",
                                    "%s cannot be both set and deleted", key);
-        if ((unused || (disk && !disk->cdrom)) &&
-            !is_unprotected(call, guest, "remove a disk of", error))
+        if ((unused || has_data) && !is_unprotected(call, guest, "remove a disk of", error))
             return FALSE;
         if (!unused && !disk && json_object_get(call->params, "idlist"))
             return wire_fail(error, WIRE_ERROR_NOT_FOUND, "disk '%s' does not exist", key);
         if (unused)
             json_array_append_new(volumes, wire_string(unused));
-        else if (disk && disk->volume && !disk->cdrom &&
-                 wire_get_boolean(call->params, "force", FALSE) &&
+        else if (has_data && disk->volume && wire_get_boolean(call->params, "force", FALSE) &&
                  g_regex_match_simple(own, disk->volume, 0, 0))
             json_array_append_new(volumes, wire_string(disk->volume));
         json_object_set_new(keys, key, json_null());
