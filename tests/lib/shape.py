@@ -70,6 +70,8 @@ RULES = [
          but=("backend/storage/tool.c", "backend/guest/kvm/start.c", "backend/store/database.c")),
     Rule("fail in one expression: return wire_fail(...)",
          rf"^( +)wire_error_set(_field)?\({ARGUMENTS}\);\n\1return (FALSE|false|NULL);"),
+    Rule("Proxmox's keys are read from a GuestSpec, not from XML",
+         r"#include <libxml/.*|\bxml[A-Z]\w+", ("backend/proxmox/",)),
     Rule("disks are copied and changed by backend/storage",
          r'"(qemu-img|cp|btrfs)",\s*("[^"]*"|\w+),', ("agent/", "backend/"), but=("backend/storage/", "backend/wire/")),
 ]
