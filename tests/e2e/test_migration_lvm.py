@@ -3,7 +3,8 @@
 # plain: AddressSanitizer does not run under User-mode Linux
 """test_migration_lvm.py - a VM migrates to, between and from real LVM thin pools, and to the kernel's NFS server.
 
-Both nodes share one device mapper, so each has a volume group of its own name, and sees only its own disk."""
+Both nodes share one device mapper, so each has a volume group of its own name, and sees only its own disk.
+It needs a processor to itself: a node must answer another within ten seconds."""
 import os
 import subprocess
 import sys
@@ -44,6 +45,7 @@ def add_storage(rpc, node, name, **params):
 
 
 def offline(lab, vm):
+    vm.write(1)
     vm.snapshot("first")
     vm.write(2)
     task = vm.migrate("it migrates from one thin pool to another, with a snapshot", storage="two")
@@ -62,6 +64,7 @@ def to_nfs(lab, rpc, vm):
     vm.has("with its newest data", 2)
     vm.roll_back("first")
     vm.has("and those of its snapshot", 1)
+    vm.delete()
 
 
 def live(vm):
@@ -80,11 +83,11 @@ def test(lab):
     for node, name in zip(NODES, ("one", "two")):
         lab.sh(POOL, name, node=node)
         add_storage(rpc, node, name, kind="lvmthin", group=name, pool="pool")
-    vm = Guest.vm(lab, rpc, "db", "local", 62 * MIB)
-    vm.retries = 4
-    live(vm)
+    Guest.retries = 4
+    vm = Guest.vm(lab, rpc, "db", "one", 64 * MIB)
     offline(lab, vm)
     to_nfs(lab, rpc, vm)
+    live(Guest.vm(lab, rpc, "web", "local", 62 * MIB))
 
 
 if "KERNEL_LAB" not in os.environ:
