@@ -55,6 +55,8 @@ class KernelLab(lib.Lab):
         with open("/etc/libvirt/qemu.conf", "w") as file:
             file.write('security_driver = "none"\nnamespaces = []\ncgroup_controllers = []\nseccomp_sandbox = 0\n'
                        'stdio_handler = "file"\nuser = "root"\ngroup = "root"\n')
+        # QEMU opens disks with O_DIRECT, which the root file system here does not have.
+        self.sh('mkfs.ext4 -q "$1" && mount "$1" /var/lib/libvirt/images', self.disk("256M"))
         self.sh("rm -rf /etc/libvirt/qemu/*.xml /etc/libvirt/qemu/networks /etc/libvirt/nwfilter; libvirtd --daemon")
         lib.until(lambda: self.try_run("virsh", "version").returncode == 0, "libvirt answers")
 

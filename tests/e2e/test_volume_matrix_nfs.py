@@ -9,9 +9,9 @@ import volume_matrix
 
 def test(lab):
     kernel_lab.serve_nfs(lab, {"nas": ("755", ",no_root_squash")})
+    lab.start_libvirt()
     lab.sh("mkdir -p /var/lib/libvirt/images/template/cache /tmp/root/bin /tmp/root/etc /tmp/root/sbin && "
            "cd /tmp/root && cp /bin/true sbin/init && tar -czf /var/lib/libvirt/images/template/cache/busybox.tar.gz .")
-    lab.start_libvirt()
     site = volume_matrix.Site(lab, lab.start_agent(),
                               nfs={"server": "127.0.0.1", "export": "/nas", "options": "vers=4.2"})
     volume_matrix.walk(site, ("nfs",), start=("vm",))
