@@ -119,7 +119,7 @@ class Guest:
         """A VM's by its definition: in the kernel lab, guest.disks takes longer than the agent waits for it."""
         text = self.site.rpc.call("guest.definition", guest=self.name)["text"]
         if not text.startswith("<"):
-            return self.site.rpc.call("guest.disks", guest=self.name)["disks"]
+            return [one for one in self.site.rpc.call("guest.disks", guest=self.name)["disks"] if one["kind"] == "disk"]
         return [dict(disk=disk.find("target").get("dev"), format=disk.find("driver").get("type"),
                      where=next(filter(None, map(disk.find("source").get, ("file", "dev", "name")))))
                 for disk in xml.etree.ElementTree.fromstring(text).findall("devices/disk[@device='disk']")]
