@@ -162,7 +162,7 @@ def reboot():
     lib.same("Gantry had shut each down", dict.fromkeys(names, "done"),
              {task["name"]: task["state"] for task in gantry("api task.list")["tasks"]
               if task["method"] == "guest.shutdown"})
-    lib.same("no unit of Gantry has failed", "", machine("systemctl --failed --no-legend --plain 'gantry*'"))
+    lib.same("no unit of Gantry has failed", "", machine("systemctl list-units --failed --no-legend --plain 'gantry*'"))
 
 
 def main():
