@@ -105,10 +105,12 @@ def prepared_late(site, lab):
 
 
 def disk_full(site, lab):
-    lab.sh("mkdir -p /srv/small; mount -t tmpfs -o size=24m tmpfs /srv/small", node="node2")
+    lab.sh("mkdir -p /srv/small; mount -t tmpfs -o size=48m tmpfs /srv/small", node="node2")
     lab.sh("printf 'storages:\\n- name: small\\n  path: /srv/small\\n' >>/tmp/s; sed -i '/^storages:/,$d' /etc/gantry/gantryd.yaml;"
            "cat /tmp/s >>/etc/gantry/gantryd.yaml; for p in $(pidof gantryd); do kill -HUP $p; done", node="node2")
     site.agent_exec("node1", "local", "/bin/sh", "-c", "dd if=/dev/urandom of=/data/big bs=1M count=20; sync")
+    becomes("the small storage is there", ["available"], lambda: [
+        one.get("state") for one in site.rpc["node2"].call("storage.list")["storages"] if one["id"] == "small"])
 
     def fill(_source, _target, _task):
         lab.sh("dd if=/dev/zero of=/srv/small/filler bs=1M 2>/dev/null; true", node="node2")
