@@ -345,11 +345,10 @@ static json_t *write_texts(const GuestSpec *spec)
     return texts;
 }
 
-/* What Gantry writes into every container, or for `unprivileged` and `nesting`. */
+/* What Gantry writes into every container, or for its init, `unprivileged` and `nesting`. */
 #define USUAL_SETTING                                                                          \
-    "^lxc.(idmap |include = /usr/share/lxc/config/|mount.auto = sys:mixed$|apparmor.profile "  \
-    "= generated$)"
-
+    "^lxc.(idmap |include = /usr/share/lxc/config/|mount.auto = sys:mixed$|"                   \
+    "apparmor.profile = generated$|signal.(halt|reboot) )"
 static json_t *write_unknown(const GuestSpec *spec)
 {
     json_t *settings = json_array();
