@@ -222,8 +222,10 @@ static gboolean refuse_words(const Parser *parser, const WireParameter *missing,
     g_autofree char *name = command_name(parser->command),
                     *usage = help_arguments(parser->command);
     g_autofree char *upper = missing ? g_ascii_strup(missing->name, -1) : NULL;
-    g_autofree char *choices =
-        missing && missing->choices ? wire_parameter_describe(missing) : NULL;
+    g_autofree char *choices = missing && missing->choices ? wire_parameter_describe(missing)
+                               : missing && missing->type == WIRE_TYPE_BOOLEAN
+                                   ? g_strdup("on or off")
+                                   : NULL;
     if (missing)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, missing->name,
                                "%s is missing (%s): gantry %s %s", upper,

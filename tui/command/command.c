@@ -80,6 +80,9 @@ static gboolean ask_for_secrets(const WireParameter *rows, json_t *params, GErro
         if (!row->secret || strcmp(wire_get_string(params, row->name, ""), PARAMETER_ASK) != 0)
             continue;
         g_autofree char *text = ask_secret(row->label ? row->label : row->name);
+        if (!text && !isatty(STDIN_FILENO) && row->min > 0)
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, row->name,
+                                   "standard input has no line with the %s", row->name);
         json_t *value = wire_parameter_from_text(row, text ? text : "", error);
         if (!value)
             return FALSE;

@@ -149,7 +149,7 @@ static gboolean add_lines(json_t *lines, const WireParameter *row, const char *w
     if (!is_path(word) && check_secrecy(word))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, row->name, "the text was not sent: %s",
                                check_secrecy(word));
-    if (!is_path(word)) {
+    if (!is_path(word) && !g_file_test(word, G_FILE_TEST_IS_REGULAR)) {
         json_array_append_new(lines, wire_string(word));
         return TRUE;
     }

@@ -18,8 +18,9 @@ char *parameter_command_line(const char *command, const WireParameter *rows,
 void parameter_offer(json_t *offers, const char *parameter, const char *word);
 
 /* For parameters that name a file (WIRE_NAMES_FILE): replaces each value that begins with "/",
- * "./" or "~/" with the lines of that file on this machine. The error names the parameter. A
- * private key is refused, since the lines go to the node and into its audit log. */
+ * "./" or "~/", or is a file that exists, with the lines of that file on this machine. The
+ * error names the parameter. A private key is refused, since the lines go to the node and into
+ * its audit log. */
 gboolean parameter_read_files(const WireParameter *rows, json_t *params, GError **error);
 /* The paths on this machine that begin as `typed` does, sorted; directories end with "/". With
  * nothing typed, they are the person's public SSH keys. A new array. */
