@@ -10,6 +10,11 @@ from terminal import GANTRY, Terminal
 NODES = {"a": "node1", "b": "node2", "c": "node2"}
 
 
+def typed(*words):
+    """In a process group of its own, as a shell starts what a person types."""
+    return Terminal(command=[lib.LAB_COMMAND, "ws", "setsid", "--ctty", "--wait", GANTRY, *words])
+
+
 def test(lab):
     def run(line):
         return lab.command("ws", GANTRY, "-H", "node1", *line.split())
@@ -63,24 +68,27 @@ def test(lab):
           running() == ["a", "c"], ended)
 
     with proves("on a terminal, what loses data asks, and Enter says no"):
-        with Terminal("-H", "node1", "guest", "stop", "a", "pool:shop") as terminal:
+        with typed("-H", "node1", "guest", "stop", "a", "pool:shop") as terminal:
             terminal.shows(r"guest stop a, c: data .* is lost", r"Go on\? \[y/N\]")
             terminal.type("Enter")
             assert terminal.ends() == 1 and running() == ["a", "c"]
-    with proves("y goes on"), Terminal("-H", "node1", "guest", "stop", "a") as terminal:
+    with proves("y goes on"), typed("-H", "node1", "guest", "stop", "a") as terminal:
         terminal.shows("Go on")
         terminal.type("y", "Enter")
+        assert terminal.ends() == 0 and running() == ["c"]
+    out("guest start a")
+    with proves("a script on a terminal is not asked"), Terminal("-H", "node1", "guest", "stop", "a") as terminal:
         assert terminal.ends() == 0 and running() == ["c"]
     first, second = out("backup run a"), lib.until(lambda: run("backup add a").stdout.strip(), "a second backup")
     same("a backup is shown by the id that it printed", first, json.loads(out(f"backup show {first} --json"))["id"])
     prune = ["backup", "prune", "--last", "1", "--node", "node1"]
-    with proves("pruning shows what goes, and asks"), Terminal("-H", "node1", *prune) as terminal:
+    with proves("pruning shows what goes, and asks"), typed("-H", "node1", *prune) as terminal:
         terminal.shows(f"{first} +a +no", "Go on")
         assert len(names("backup ls a")) == 2, "something is gone already"
         terminal.type("y", "Enter")
         assert terminal.ends() == 0, terminal.screen()
         assert [row["id"] for row in json.loads(out("backup ls --json"))] == [second]
-    with proves("-y does not ask"), Terminal("-H", "node1", "backup", "rm", second, "-y") as terminal:
+    with proves("-y does not ask"), typed("-H", "node1", "backup", "rm", second, "-y") as terminal:
         assert terminal.ends() == 0 and names("backup ls") == []
 
     out("pool set shop --comment new")

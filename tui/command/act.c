@@ -61,10 +61,12 @@ gboolean act_agrees(const Act *act, const char *question)
     return answer && g_ascii_tolower(*answer) == 'y';
 }
 
+/* A shell gives each typed command a process group of its own. The commands of a script stay in
+ * the script's, and it must not stop at a question that earlier releases did not ask. */
 gboolean act_should_ask(const Act *act)
 {
-    return !confirm_arguments(act->params).yes && isatty(STDIN_FILENO) &&
-           isatty(STDOUT_FILENO) && ask_is_possible();
+    return !confirm_arguments(act->params).yes && getpgrp() == getpid() &&
+           isatty(STDIN_FILENO) && isatty(STDOUT_FILENO) && ask_is_possible();
 }
 
 gboolean act_accepts_loss(const Act *act, const char *subject, GError **error)
