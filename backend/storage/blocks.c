@@ -240,6 +240,10 @@ gboolean storage_blocks_receive(const StorageAddress *to, StorageBlocksGrow grow
         !image_server_start(&disk.server, to, storage_format_name(to->format), FALSE, error) ||
         !disk_connect(&disk, to, error))
         return FALSE;
+    /* lvcreate has written to the first block, so the rest of it no longer reads as zeros. */
+    if (to->stale_block && !base_size &&
+        !write_zeros(&disk, (Extent){0, MIN(to->stale_block, disk.size)}, error))
+        return FALSE;
     if (base_size > size) {
         job_warn(stream->channel->job,
                  "%s is as large as its largest snapshot: a volume cannot shrink",

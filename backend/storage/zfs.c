@@ -194,8 +194,11 @@ static gboolean create(const StoragePlace *place, const char *name, const Volume
     g_free(room.filesystem);
     if (!storage_room_suffices(place, room.total - room.used, spec, error))
         return FALSE;
+    /* The node must not see the guest's partitions: LVM would activate them and hold the disk.
+     */
     if (spec->format != STORAGE_TREE)
-        return RUN(place, CHANGE, NULL, error, "create", "-s", "-V", text, full);
+        return RUN(place, CHANGE, NULL, error, "create", "-s", "-o", "volmode=dev", "-V", text,
+                   full);
     return RUN(place, CHANGE, NULL, error, "create", "-o", "acltype=posix", "-o", "xattr=sa",
                "-o", mountpoint, "-o", size ? text : "refquota=none", full);
 }
@@ -204,8 +207,12 @@ static gboolean destroy(const StoragePlace *place, const char *name, GError **er
 {
     g_autofree char *full = dataset(place, name);
     g_autoptr(GError) failure = NULL;
-    if (RUN(place, CHANGE, NULL, &failure, "destroy", "-r", full) ||
-        g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND))
+    /* udev opens a disk for a moment after each writer. */
+    for (int tries = 0; !RUN(place, CHANGE, NULL, &failure, "destroy", "-r", full) &&
+                        g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_BUSY) && tries < 10;
+         tries++, g_usleep(G_USEC_PER_SEC / 2))
+        g_clear_error(&failure);
+    if (!failure || g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND))
         return TRUE;
     g_propagate_error(error, g_steal_pointer(&failure));
     return FALSE;
@@ -340,6 +347,16 @@ static gboolean zfs_send(const StorageHandle *volume, const char *snapshot, cons
 {
     g_autofree char *full = snapshot_of(volume, snapshot);
     g_autofree char *parent = base ? snapshot_of(volume, base) : NULL;
+    g_autofree char *own = dataset(&volume->place, volume->volume), *datasets = NULL;
+    if (!RUN(&volume->place, LOOK, &datasets, error, "list", "-H", "-d", "1", "-t",
+             "filesystem,volume", "-o", "name", own))
+        return FALSE;
+    if (strchr(g_strchomp(datasets), '\n'))
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "%s has datasets below it, which a copy would lose: move them elsewhere "
+            "with 'zfs rename'",
+            own);
     const char *argv[] = {"zfs", "send", base ? "-i" : full, parent, full, NULL};
     return storage_stream_from_program(stream, argv, FALSE, error);
 }
@@ -351,7 +368,8 @@ static gboolean zfs_receive(const StorageHandle *volume, const char *snapshot, c
 {
     gboolean disk = volume->address.format != STORAGE_TREE;
     g_autofree char *full = snapshot_of(volume, snapshot);
-    const char *argv[] = {"zfs", "receive", "-F", full, NULL};
+    const char *argv[] = {
+        "zfs", "receive", "-F", disk ? "-o" : full, disk ? "volmode=dev" : NULL, full, NULL};
     return (base || !disk || destroy(&volume->place, volume->volume, error)) &&
            storage_stream_to_program(stream, argv, FALSE, error) &&
            (!disk || storage_tool_await_device(volume->address.path, error));

@@ -152,10 +152,15 @@ static void let_go_on(KvmDomain *domain)
         if (strcmp(status, "cancelling") != 0)
             (void)kvm_monitor_do(domain, "migrate_cancel", NULL, NULL);
     }
-    g_autoptr(json_t) now = kvm_monitor(domain, "query-status", NULL, -1, NULL);
-    const char *status = wire_get_string(now, "status", "running");
-    if (strcmp(status, "postmigrate") == 0 || strcmp(status, "finish-migrate") == 0)
-        (void)kvm_monitor_do(domain, "cont", NULL, NULL);
+    /* QEMU reports the end before it has left finish-migrate, and refuses to go on until then.
+     */
+    for (int tries = 0; tries < 500; tries++, g_usleep(LOOK_EVERY)) {
+        g_autoptr(json_t) now = kvm_monitor(domain, "query-status", NULL, -1, NULL);
+        const char *status = wire_get_string(now, "status", "running");
+        if ((strcmp(status, "finish-migrate") != 0 && strcmp(status, "postmigrate") != 0) ||
+            kvm_monitor_do(domain, "cont", NULL, NULL))
+            break;
+    }
 }
 
 void kvm_memory_recover(KvmDomain *domain, const Job *job)

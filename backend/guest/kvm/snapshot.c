@@ -732,6 +732,16 @@ static gboolean undo_taking(const KvmAct *act, const Journal *journal, char **ou
     return TRUE;
 }
 
+/* A recovery that failed is tried again when the agent starts, maybe weeks later. By then
+ * another task may have ended the work, and the guest have written what must not be lost. */
+static gboolean is_under_way(const KvmAct *act, const char *name)
+{
+    g_auto(Work) work = {0};
+    return !work_open(&work, act, name, NULL) ||
+           is_in_state(work.entry,
+                       act->act == GUEST_ACT_ROLLBACK ? "rolling-back" : "deleting");
+}
+
 gboolean kvm_snapshot_recover(const KvmAct *act, char **outcome, GError **error)
 {
     Journal journal = journal_from(act->params);
@@ -741,6 +751,8 @@ gboolean kvm_snapshot_recover(const KvmAct *act, char **outcome, GError **error)
         *outcome = g_strdup_printf("vm %s has gone", act->name);
     } else if (act->act == GUEST_ACT_SNAPSHOT) {
         good = undo_taking(act, &journal, outcome, error);
+    } else if (!is_under_way(act, name)) {
+        *outcome = g_strdup_printf("nothing of vm %s or of '%s' is half done", act->name, name);
     } else if (act->act == GUEST_ACT_ROLLBACK) {
         /* It has a journal only when the user has agreed to what it discards. */
         const GuestRollbackParams again = {
