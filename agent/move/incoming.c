@@ -6,6 +6,7 @@
 #include "agent/move/legacy.h"
 #include "agent/move/place.h"
 #include "agent/move/tree.h"
+#include "backend/storage/copy.h"
 #include "backend/storage/tree_extras.h"
 #include "backend/wire/error.h"
 #include "backend/wire/io.h"
@@ -237,7 +238,11 @@ static gboolean receive_tree(Incoming *incoming, const MigrationDisk *disk,
     if (!tree_extras_apply(to->address.path, command->extras, job, error))
         return FALSE;
     incoming_limit_tree(incoming, disk, (guint64)MAX(command->limit, 0), job);
-    return TRUE;
+    /* rsync leaves its files in the page cache, and the source is about to delete its own. */
+    int problem = storage_copy_settle(to->address.path);
+    return !problem ||
+           wire_fail(error, WIRE_ERROR_STORAGE, "%s cannot be written to its disk: %s",
+                     to->address.path, g_strerror(problem));
 }
 
 /* "volume", "file" and "tree". */
@@ -297,7 +302,10 @@ static json_t *do_commit(Incoming *incoming, const MigrationCommand *command, GE
     }
     job_log(incoming->job, "%s is this node's%s", incoming->offer->name,
             run ? ", and runs here" : "");
-    return live || enter_step(incoming, "committed", error) ? json_object() : NULL;
+    /* A refusal now would make the source start it too. Without the step, recovery asks. */
+    if (!live)
+        (void)enter_step(incoming, "committed", NULL);
+    return json_object();
 }
 
 static const struct {
@@ -523,6 +531,10 @@ static gboolean settle(Incoming *incoming, char **outcome, GError **error)
         return FALSE;
     if (here && committed)
         return keep_here(incoming, incoming->journal.run, outcome, error);
+    if (committed)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s was handed over, but is not defined here; its volumes are kept",
+                         offer->name);
     if (here && !ask_source(incoming, &has, error))
         return FALSE;
     gboolean run =

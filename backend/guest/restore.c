@@ -71,6 +71,9 @@ static gboolean write_definition(const GuestRestore *restore, const GuestDriver 
                      disk->label ? disk->label : disk->name);
         guest_spec_remove(spec, disk);
     }
+    if (spec->kind == GUEST_KIND_CT && !spec->unprivileged)
+        job_warn(restore->job, "it is privileged: its root is the node's, so start it only if "
+                               "you trust the backup");
     drop_boot_entries(spec);
     spec->name = restore->name;
     if (spec->genid) /* which tells the system that it has gone back in time */

@@ -83,6 +83,9 @@ static gboolean find_trees(GuestSource *source, const char *config, GError **err
 {
     for (GuestDiskSpec *disk = source->spec->disks; disk; disk = disk->next) {
         g_autofree char *key = proxmox_disk_key(source->spec, disk);
+        if (disk->path)
+            disk->path =
+                guest_spec_take(source->spec, g_canonicalize_filename(disk->path, "/"));
         g_autofree char *saved =
             g_strdup_printf("^%s:(.*,)?\\s*backup=(1|true|on|yes)\\b", key);
         if (g_strcmp0(disk->path, "/") == 0 ||

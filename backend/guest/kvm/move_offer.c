@@ -297,6 +297,16 @@ MigrationOffer *kvm_move_offer(KvmConnection *connection, KvmDomain *domain,
     g_autoptr(GuestSpec) spec = work.spec = kvm_spec_read(xml);
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
         look_at_disk(&work, disk);
+    /* Only the disks that QEMU has open are copied. */
+    g_autoptr(GuestSpec) next = offer->mode == MIGRATION_LIVE && offer->persistent
+                                    ? kvm_spec_parse(offer->definition, NULL)
+                                    : NULL;
+    for (const GuestDiskSpec *disk = next ? next->disks : NULL; disk; disk = disk->next) {
+        const GuestDiskSpec *now = guest_spec_disk(spec, disk->name);
+        if (disk->own && !disk->seed && (!now || g_strcmp0(now->source, disk->source) != 0))
+            migration_verdict_add(verdict, "migrate it with --restart",
+                                  "its disk %s is pending until its next start", disk->name);
+    }
     read_versions(&work);
     look_beside(&work);
     look_at_devices(&work);

@@ -85,8 +85,11 @@ static gboolean define(const GuestSettings *settings, const char *native,
 {
     GuestPresence presence;
     g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
-    return connection && kvm_move_state(connection, native, &presence, error) &&
-           (presence.defined || kvm_move_define(connection, definition, autostart, error));
+    if (!connection || !kvm_move_state(connection, native, &presence, error) ||
+        (!presence.defined && !kvm_move_define(connection, definition, autostart, error)))
+        return FALSE;
+    kvm_files_sync(settings->libvirt_uri);
+    return TRUE;
 }
 
 static void state_files(const char *definition, GPtrArray *paths)
