@@ -211,6 +211,8 @@ static gboolean part_with_volumes(const GuestChange *change, const GuestChangeVa
         else if (!disk && before->volume && !before->cdrom)
             guest_creation_keep_unused(task, before->volume);
     }
+    if (change->detached)
+        guest_creation_keep_unused(task, change->detached);
     const GuestDiskSpec *seed = guest_spec_seed(change->spec),
                         *old = guest_spec_seed(change->old);
     if (seed && (!old || g_strcmp0(old->source, seed->source) != 0))

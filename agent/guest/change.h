@@ -22,7 +22,8 @@ typedef struct {
     GuestSpec *spec;          /* what edit() changes or replaces */
     json_t *asked; /* edit() may set it: the flat fields that were named, changed or not */
     const GuestDiskSpec *added; /* edit() may set it: the result names this disk */
-    json_t *result;             /* edit() may set it; else it is {"pending": [field, ...]} */
+    const char *detached; /* edit() may set it: a volume that only the running guest had */
+    json_t *result;       /* edit() may set it; else it is {"pending": [field, ...]} */
 } GuestChange;
 
 /* TaskKind.variant */

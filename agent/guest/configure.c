@@ -97,8 +97,11 @@ static gboolean edit_whole(GuestChange *change, GError **error)
     change->spec =
         guest_spec_from_json(change->old->kind, guest_change_params(params).spec, error);
     /* An operator has read only a part of these. */
-    if (change->spec && guest_change_limits(params).by_operator)
+    if (change->spec && guest_change_limits(params).by_operator) {
         change->spec->unknown = change->old->unknown;
+        /* Written out, "no nesting" would replace the container's AppArmor profile. */
+        change->spec->given.nesting &= change->spec->nesting || change->old->given.nesting;
+    }
     return change->spec != NULL;
 }
 
@@ -291,7 +294,7 @@ static gboolean detach_disk(GuestChange *change, GError **error)
     if (!hotplug_first(change, wanted, error))
         return FALSE;
     if (!saved && disk->volume && !disk->cdrom)
-        guest_creation_keep_unused(&change->task, disk->volume);
+        change->detached = disk->volume;
     return TRUE;
 }
 

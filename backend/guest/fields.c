@@ -322,6 +322,10 @@ static void follow(GuestSpec *spec, const GuestSpec *before, const json_t *chang
 {
     if (spec->memory != before->memory && !json_object_get(changes, "balloon"))
         GUEST_UNSET(spec, balloon);
+    /* Without a topology each vCPU reads as a socket, which new cores would multiply. */
+    if (spec->kind == GUEST_KIND_VM && !before->threads && json_object_get(changes, "cores") &&
+        !json_object_get(changes, "sockets"))
+        GUEST_SET(spec, sockets, 1);
     if (spec->sockets != before->sockets || spec->cores != before->cores) {
         GUEST_UNSET(spec, vcpus);
         GUEST_UNSET(spec, threads);

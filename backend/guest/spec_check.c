@@ -66,6 +66,8 @@ static void fill(GuestSpec *spec, const GuestSpecPart *part, const char *const *
 static void complete_disk(GuestSpec *spec, GuestDiskSpec *disk, const GuestSpec *old)
 {
     const GuestDiskSpec *before = guest_spec_disk_before(old, disk);
+    if (!before && guest_spec_disk(old, disk->name)) /* it takes that one's place */
+        disk->boot_order = guest_spec_disk(old, disk->name)->boot_order;
     if (disk->path)
         disk->name = disk->path;
     else if (before || guest_spec_disk(old, disk->name))

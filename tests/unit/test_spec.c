@@ -342,6 +342,33 @@ static void test_foreign(void)
     g_assert_null(strstr(text, "<cpu"));
 }
 
+static const char plain_vm[] =
+    "<domain type='kvm'><name>old</name><memory unit='MiB'>8</memory><vcpu>4</vcpu>"
+    "<os><type>hvm</type></os><devices><disk type='file' device='disk'><source file='/a'/>"
+    "<target dev='sda' bus='sata'/><boot order='1'/></disk></devices></domain>";
+
+static void test_cores_without_topology(void)
+{
+    g_autoptr(GuestSpec) old = kvm_spec_parse(plain_vm, NULL), spec = guest_spec_copy(old);
+    g_autoptr(json_t) changes = json_pack("{s:i}", "cores", 2);
+    g_assert_true(guest_fields_apply(spec, changes, NULL));
+    guest_spec_complete(spec, old);
+    g_autofree char *text = write_change(old, spec);
+    g_assert_nonnull(strstr(text, "<vcpu>2</vcpu>"));
+}
+
+static void test_boot_disk_on_another_bus(void)
+{
+    g_autoptr(GuestSpec) old = kvm_spec_parse(plain_vm, NULL), spec = guest_spec_copy(old);
+    spec->disks->bus = "virtio";
+    spec->disks->boot_order = 0; /* a spec that a client sends has none */
+    guest_spec_complete(spec, old);
+    g_autofree char *text = write_change(old, spec);
+    g_autoptr(GuestSpec) after = kvm_spec_parse(text, NULL);
+    g_assert_cmpuint(after->boot.count, ==, 1);
+    g_assert_cmpstr(wire_strings_at(after->boot, 0), ==, "vda");
+}
+
 static void test_refusals(void)
 {
     static const struct {
@@ -384,6 +411,8 @@ int main(int argc, char **argv)
     g_test_add_data_func("/spec/round-trip/vm", &guest_driver_kvm, test_round_trip);
     g_test_add_data_func("/spec/round-trip/container", &guest_driver_lxc, test_round_trip);
     g_test_add_func("/spec/foreign", test_foreign);
+    g_test_add_func("/spec/cores-without-topology", test_cores_without_topology);
+    g_test_add_func("/spec/boot-disk-on-another-bus", test_boot_disk_on_another_bus);
     g_test_add_func("/spec/refusals", test_refusals);
     return g_test_run();
 }

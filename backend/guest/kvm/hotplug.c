@@ -195,12 +195,24 @@ static void collect(const Hotplug *work, GError **failure, GError **first)
     g_clear_error(failure);
 }
 
+/* Its volume goes on under another name, as on another bus. That waits for the next start. */
+static gboolean is_renamed(const GuestSpec *from, const GuestSpec *to,
+                           const GuestDiskSpec *disk)
+{
+    for (const GuestDiskSpec *one = to->disks; one && disk->source; one = one->next)
+        if (!disk->cdrom && g_strcmp0(one->source, disk->source) == 0 &&
+            !guest_spec_disk(from, one->name))
+            return TRUE;
+    return FALSE;
+}
+
 static GError *apply(const Hotplug *work)
 {
     GError *failure = NULL, *first = NULL;
     update_limits(work);
     for (const GuestDiskSpec *disk = work->old->disks; disk; disk = disk->next)
         if (disk->name && !guest_spec_disk(work->spec, disk->name) &&
+            !is_renamed(work->old, work->spec, disk) &&
             !unplug(work, disk->name, NULL, &failure))
             collect(work, &failure, &first);
     for (const GuestNicSpec *nic = work->old->nics; nic; nic = nic->next)
@@ -208,9 +220,10 @@ static GError *apply(const Hotplug *work)
             collect(work, &failure, &first);
     for (const GuestDiskSpec *disk = work->spec->disks; disk; disk = disk->next) {
         const GuestDiskSpec *before = guest_spec_disk(work->old, disk->name);
-        if (!before)
+        if (!before && !is_renamed(work->spec, work->old, disk))
             (void)plug(work, disk->name, NULL, &failure);
-        else if ((disk->cdrom || disk->seed) && g_strcmp0(before->source, disk->source) != 0)
+        else if (before && (disk->cdrom || disk->seed) &&
+                 g_strcmp0(before->source, disk->source) != 0)
             (void)change_medium(work, disk, &failure);
         collect(work, &failure, &first);
     }

@@ -291,6 +291,9 @@ static xmlNode *add_disk(xmlNode *devices, const GuestSpec *spec, const GuestDis
                        NULL);
     if (disk->seed)
         (void)kvm_edit_add(element, "alias", "name", KVM_SEED_ALIAS, NULL);
+    g_autofree char *order = g_strdup_printf("%" G_GINT64_FORMAT, disk->boot_order);
+    if (disk->boot_order)
+        (void)kvm_edit_add(element, "boot", "order", order, NULL);
     if (g_str_equal(disk->bus, "scsi"))
         add_controllers(devices, spec, disk->name);
     return element;
