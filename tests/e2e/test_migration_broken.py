@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# first: it takes several minutes
+# long: migrations are broken in a dozen ways, one after another
 """test_migration_broken.py - something breaks while a guest moves: it runs on one node, goes on where it was, and
 nothing is left of the move."""
 from functools import partial
@@ -109,6 +109,7 @@ def disk_full(site, lab):
     lab.sh("printf 'storages:\\n- name: small\\n  path: /srv/small\\n' >>/tmp/s; sed -i '/^storages:/,$d' /etc/gantry/gantryd.yaml;"
            "cat /tmp/s >>/etc/gantry/gantryd.yaml; for p in $(pidof gantryd); do kill -HUP $p; done", node="node2")
     site.agent_exec("node1", "local", "/bin/sh", "-c", "dd if=/dev/urandom of=/data/big bs=1M count=20; sync")
+    site.rpc["node2"] = lab.agent_session("node2")  # the signal has ended the bridge too
     becomes("the small storage is there", ["available"], lambda: [
         one.get("state") for one in site.rpc["node2"].call("storage.list")["storages"] if one["id"] == "small"])
 
