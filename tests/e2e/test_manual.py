@@ -1,0 +1,229 @@
+#!/usr/bin/env python3
+"""test_manual.py - the commands in docs/*.md work.
+
+Each indented line that calls gantry, qm, pct or pvesh is run in a shell, page by page and in the page's order, and must
+succeed. A page begins with no guests, and with what SCENES gives it. Commands inside sentences and tables, and the
+lines in NOT_RUN, must be accepted by the command line's parser."""
+import json
+import pathlib
+import re
+import shlex
+import time
+
+import lib
+from lib import check, same
+from making import IMAGES
+from terminal import GANTRY
+
+DOCS = pathlib.Path(lib.HERE, "../../docs")
+HOME = "/srv/local/home"
+NODES = ("node1", "node2", "node3")
+# After all other pages, in this order: the first makes the cluster that the others need.
+CLUSTER_PAGES = ("clusters", "command-line", "migration", "placement", "high-availability")
+
+NOT_RUN = {
+    r"storage add \w+ (btrfs|nfs|rbd) ": "needs that file system or server",
+    r"gantry notify |--ping ": "needs a mail server or the internet",
+    r"cluster device add ": "needs a fourth machine, and a cluster of two",
+    r"guest display ": "waits for a VNC viewer",
+}
+CALL = re.compile(r"(^|\| |\$\()(gantry|qm|pct|pvesh) ")
+# How a command ends without an agent and a terminal, once the parser has accepted it.
+PARSED = re.compile(r"no socket /nowhere|needs? a terminal|: --confirm NAME")
+NO_COMMANDS = ("gantry [-H NODE] NOUN VERB [ARGUMENTS]", "gantry root@node1")
+
+# What the reader has or answers in the place of the example's words: page, pattern, replacement.
+OURS = [
+    ("getting-started", r"bridge eth0", "bridge eth1 --yes"),
+    ("networks", r"-H node1 network bridge eth0", "-H node2 network bridge eth1 --yes"),
+    ("clusters", r"cluster (join|link|address) .*", r"\g<0> --yes"),
+    ("clusters", r"10\.0\.0\.12", "$NET.12"),
+    ("migration", r"migrate(?!.*--plan)", "migrate --yes"),
+    ("storage", r"guest delete web", r"\g<0> --confirm web"),
+    ("backup", r"((vm|ct)/\d+)/2026\S+", r"$(newest \1)"),
+    ("troubleshooting", r"TASK", "$(gantry task ls --json | jq -r '.[0].id')"),
+    (None, r"(\d)0G\b", r"\1G"),  # a node's disk has 16 GiB
+    (None, r"\b0\d:[03]0\b", f"{(time.localtime().tm_hour + 12) % 24}:00"),  # so that no schedule fires meanwhile
+]
+
+SHELL = f"""set -e -o pipefail; export HOME={HOME}; cd
+vm() {{ gantry vm create "$@" --image debian-13 --memory 64M; }}
+ct() {{ gantry ct create "$@" --template debian-13-ct; }}
+available() {{
+    until [ "$(gantry storage ls | grep -cE "^$1 +node. +dir +available")" = 3 ]; do sleep 1; done
+}}
+store() {{ gantry storage add "$1" dir --path "/srv/local/$1"; }}
+booted() {{ until lxc-attach -n "$1" -- test -e /run/ready; do sleep 0.2; done; }}
+newest() {{ gantry backup ls --json | jq -r --arg guest "$1/" 'map(.id | select(startswith($guest))) | max'; }}
+remove_guests() {{
+    gantry guest ls --json | jq -r '.[] | "\\(.id) \\(.name)"' | while read -r id name; do
+        gantry guest stop "$id" || true  # refused if it is stopped
+        gantry guest rm "$id" --all-disks --unused --confirm "$name"
+    done
+}}
+"""
+
+# What a page takes for granted: commands that run before the first line that has these words.
+SCENES = {
+    "backup": {
+        "storage add usb": "mkdir -p /mnt/usb /mnt/pve/nas/dump; vm web; ct box; store nas",
+        "storage add old": "gantry backup run box; gantry backup export $(newest vm/100) /mnt/pve/nas/dump; "
+                           "mv /mnt/pve/nas/dump/{*,vzdump-qemu-100-2026_12_17-20_00_00}.vma.zst; remove_guests",
+        "restore-settings": "remove_guests; gantry schedule rm nightly",
+    },
+    "command-line": {
+        "guest start": "gantry pool add shop; vm web; vm db; ct tried --number 105; ct till; "
+                       "gantry guest set web tags=web; gantry guest set 105 tags=test; gantry guest set till pool=shop",
+        "guest shutdown": "booted tried",
+    },
+    "containers": {"guest set": "booted web"},
+    "guests": {
+        "image ls": "store fast; ip link show vmbr1 || ip link add vmbr1 type bridge",
+        "--spec": "gantry guest stop desk",  # its firmware keeps an emulated CPU busy
+    },
+    "high-availability": {"ha add": "vm db --storage nas"},
+    "migration": {"guest migrate": "available nas; available tank; vm web --storage nas; vm db --storage local"},
+    "nodes": {"autostart": "vm router; vm db; vm web"},
+    "notifications": {"schedule add": "vm web"},
+    "storage": {"storage add": "store fast; vm web --storage local --start", "guest delete": "gantry guest stop web"},
+}
+
+# What must be true at the end of a page.
+OUTCOMES = {
+    "getting-started": "virsh list --autostart --name | grep -x web; lxc-info -sHn box | grep RUNNING; "
+                       f"ls {IMAGES}/backup/{{vm/100,ct/101}}/*/index.json.blob",
+    "backup": "virsh domstate web; lxc-info -n box; gantry schedule show nightly",
+    "clusters": "grep 'ring0_addr: 10.9.0.3' /etc/corosync/corosync.conf",
+    "containers": "lxc-info -iHn web | grep -x 192.0.2.5",
+    "guests": "virsh domblklist web | grep 'sda.*/fast/'; virsh domstate app",
+    "migration": "gantry guest ls --node node2 | grep -w web; gantry guest ls --node node3 | grep -w db",
+    "storage": f"test -z \"$(virsh list --all --name)$(find {IMAGES}/images /srv/local/fast -name 'vm-*')\"",
+}
+
+
+def commands(text):
+    """Of the indented blocks, without comments, continued lines joined."""
+    joined = re.sub(r"(?:\\|(?<=\|))\n {4,}", " ", text)
+    lines = (re.sub(r"\s+# .*", "", line).strip() for line in joined.splitlines() if line.startswith("    "))
+    return [line for line in lines if CALL.search(line) and line not in NO_COMMANDS]
+
+
+def mentions(text):
+    spans = (" ".join(span.split()) for span in re.findall(r"`([^`]+)`", text))
+    return [span for span in spans if span.startswith("gantry ") and span not in NO_COMMANDS]
+
+
+def succeeds(what, ended):
+    check(what, ended.returncode == 0, f"status {ended.returncode}\n{ended.stdout}{ended.stderr}")
+
+
+class Reader:
+    def __init__(self, lab):
+        self.lab, self.used = lab, set()
+        self.net = lab("addr", "node1").rpartition(".")[0]
+
+    def shell(self, script, node="node1"):
+        return self.lab.try_run("bash", "-c", f"{SHELL}NET={self.net}\n{script}", node=node, input="a password\n",
+                                timeout=lib.TASK)
+
+    def prepare(self, script, node="node1"):
+        ended = self.shell(script, node)
+        if ended.returncode:
+            raise lib.Failed(f"{script}: {ended.stderr}")
+
+    def refusal(self, line):
+        """What the parser has against a line, or None. It gets a socket that is not there, so nothing is done."""
+        line = re.sub(r"-H \S+ ", "", line[line.index("gantry "):])
+        words = [word for word in shlex.split(line)[1:] if word != "help"]
+        ended = self.lab.try_run("gantry", "help", *words[:2])
+        if ended.returncode == 0 and len(words) > 2:
+            ended = self.shell(line.replace("gantry", "gantry -H unix:/nowhere", 1))
+            if PARSED.search(ended.stderr):
+                return None
+        return f"{line}: {ended.stderr}" if ended.returncode else None
+
+    def run(self, page, line):
+        for only, pattern, ours in OURS:
+            if only in (None, page) and re.search(pattern, line):
+                self.used.add(pattern)
+                line = re.sub(pattern, ours, line)
+        if line.startswith("gantry -H "):
+            return self.lab.command("ws", "bash", "-c", line.replace("gantry", GANTRY, 1), timeout=lib.TASK)
+        return self.shell(line)
+
+    def follow(self, page):
+        try:
+            self.follow_lines(page)
+        except lib.Failed as error:
+            check(f"{page}: its scene is set", False, error)
+        if page != CLUSTER_PAGES[-1]:  # high availability still looks after its guest
+            self.clear(page)
+
+    def follow_lines(self, page):
+        text = (DOCS / f"{page}.md").read_text()
+        scene = dict(SCENES.get(page, {}))
+        for line in commands(text):
+            for words in [words for words in scene if words in line]:
+                self.prepare(scene.pop(words))
+            pattern = next((pattern for pattern in NOT_RUN if re.search(pattern, line)), None)
+            if pattern:
+                self.used.add(pattern)
+                same(f"{page}: {line} (only parsed: {NOT_RUN[pattern]})", None, self.refusal(line))
+            else:
+                succeeds(f"{page}: {line}", self.run(page, line))
+        if scene:
+            check(f"{page}: has the lines that SCENES names", False, list(scene))
+        if page in OUTCOMES:
+            succeeds(f"{page}: has had its effect", self.shell(OUTCOMES[page]))
+        if mentions(text):
+            refusals = filter(None, map(self.refusal, set(mentions(text))))
+            same(f"{page}: the commands in its text exist", [], list(refusals))
+
+    def rows(self, noun):
+        return json.loads(self.lab.run("gantry", noun, "ls", "--json"))
+
+    def idle(self):
+        return all(task["state"] not in ("queued", "running") for task in self.rows("task"))
+
+    def clear(self, page):
+        lib.until(self.idle, "the tasks end")
+        self.prepare("remove_guests")
+        if page in CLUSTER_PAGES:  # they share their storages
+            return
+        for schedule in self.rows("schedule"):
+            self.lab.run("gantry", "schedule", "rm", schedule["name"])
+        for name in {storage["id"] for storage in self.rows("storage")} - {"local"}:
+            self.lab.run("gantry", "storage", "rm", name, "--confirm", name)
+
+
+def furnish(reader):
+    """The files that the examples name. The VMs' image only halts, so that an emulated one costs nothing."""
+    lab = reader.lab
+    built = lab("image").split()[-1]
+    for node in NODES:
+        lab.sh(f"mkdir -p {HOME}/.ssh {IMAGES}/import {IMAGES}/template/cache && cd {HOME} && "
+               r"printf '\372\364\353\375%506s\125\252' '' >halt && truncate -s 8M halt && "
+               f"qemu-img convert -O qcow2 halt {IMAGES}/import/debian-13.qcow2 && "
+               f"gzip -1 <$1/rootfs.tar >{IMAGES}/template/cache/debian-13-ct.tar.gz", built, node=node)
+    spec = re.search(r'^    \{"memory".*?\}\]\}$', (DOCS / "guests.md").read_text(), re.M | re.S).group()
+    spec = re.sub(r'("size": \d+)0', r"\1", spec)
+    reader.prepare("ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519; xorriso -as mkisofs -o win11.iso .ssh/*.pub; "
+                   f"echo {shlex.quote(spec)} >app.json")
+
+
+def test(lab):
+    reader = Reader(lab)
+    furnish(reader)
+    for page in sorted({path.stem for path in DOCS.glob("*.md")} - set(CLUSTER_PAGES)):
+        reader.follow(page)
+    for number, node in enumerate(NODES, 1):
+        reader.prepare(f"for net in 10.0.1 10.9.0; do ip address add $net.{number}/24 dev vmbr0; done", node)
+    reader.prepare("ip address add $NET.12/24 dev vmbr0", "node2")
+    reader.follow(CLUSTER_PAGES[0])
+    reader.prepare("gantry storage add nas dir --path /srv/shared --shared; store tank")
+    for page in CLUSTER_PAGES[1:]:
+        reader.follow(page)
+    same("each exception here still has its line", set(), {*NOT_RUN, *(row[1] for row in OURS)} - reader.used)
+
+
+lib.run(test, nodes=3)
