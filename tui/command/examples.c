@@ -25,7 +25,7 @@ static const char *const examples[] = {
     "guest definition web",
     "guest fields web",
     "guest spec web",
-    "guest change web --spec web.json",
+    "guest change web web.json",
     "guest edit web",
     "guest notes web",
     "guest rename web web1",
