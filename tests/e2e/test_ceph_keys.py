@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# long: it runs a Ceph cluster, and VMs on it on two nodes
 """test_ceph_keys.py - VMs on Ceph, where QEMU can't read any keyring: the key reaches it through libvirt on
 every node, from the node's keyring or from the cluster's store, and is shown nowhere."""
 import base64
@@ -28,7 +29,14 @@ def create(rpc, name, on):
 
 
 def image_of(rpc, guest):
-    return rpc.call("guest.disks", guest=guest)["disks"][0]["where"]
+    def ask():
+        try:
+            return rpc.call("guest.disks", guest=guest)["disks"][0]["where"]
+        except lib.Refused as refusal:  # the list asks Ceph for sizes, which a loaded machine does slowly
+            if refusal.code != "timeout":
+                raise
+            return None
+    return lib.until(ask, f"the disks of {guest}")
 
 
 def from_keyring(lab, rpc):

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# long: it runs over a hundred commands in a cluster of three, one after another
 """test_manual.py - the commands in docs/*.md work.
 
 Each indented line that calls gantry, qm, pct or pvesh is run in a shell, page by page and in the page's order, and must
