@@ -83,8 +83,8 @@ static const ArchiveMount *find_mount(const Unpacker *unpacker, const char *path
     for (guint i = 0; i < unpacker->target->mount_count; i++) {
         const ArchiveMount *mount = &unpacker->target->mounts[i];
         size_t length = strlen(mount->path + 1);
-        if (strncmp(path, mount->path + 1, length) == 0 &&
-            path[length] == (below ? '/' : '\0') && (!found || length >= strlen(found->path)))
+        if (g_str_has_prefix(path, mount->path + 1) && path[length] == (below ? '/' : '\0') &&
+            (!found || length >= strlen(found->path)))
             found = mount;
     }
     return found;

@@ -49,7 +49,7 @@ static size_t blob_length(const guint8 *blob)
 static const char *blob_at(const VmaReader *reader, size_t place, size_t *length)
 {
     guint64 position = number(reader->header + place, 4);
-    if (position >= reader->blobs_size || !reader->is_blob[position])
+    if (!reader->blobs || position >= reader->blobs_size || !reader->is_blob[position])
         return NULL;
     *length = blob_length(reader->blobs + position);
     return (const char *)reader->blobs + position + 2;

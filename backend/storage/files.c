@@ -73,7 +73,7 @@ const StorageDriver *storage_files_choose(const json_t *catalog, gboolean shared
 {
     g_autoptr(GPtrArray) names = storage_names(catalog);
     for (guint i = 0; i < 2 * names->len; i++) {
-        const char *name = names->pdata[i % names->len];
+        const char *name = names->pdata[i < names->len ? i : i - names->len];
         const StorageDriver *driver = storage_place_find(catalog, name, place, NULL);
         if (driver && (driver->contents & STORAGE_ISO) &&
             (i >= names->len || storage_place_is_shared(driver, place) == shared) &&

@@ -181,7 +181,7 @@ static gboolean probe(const json_t *catalog, const Candidate *candidate,
         !storage_driver_ability(found.driver, STORAGE_QCOW2))
         found.driver = &storage_driver_dir;
     *handle = found;
-    found = (StorageHandle){0};
+    memset(&found, 0, sizeof found); /* it is the caller's now */
     return TRUE;
 }
 

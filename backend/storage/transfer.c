@@ -246,7 +246,7 @@ G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Receiver, receiver_clear)
 
 static gboolean begin(Receiver *receiver, guint64 size, GError **error)
 {
-    if (receiver->volume.driver)
+    if (receiver->volume.driver || !receiver->spec) /* it is begun, or was there before */
         return TRUE;
     VolumeSpec spec = *receiver->spec;
     spec.backing = NULL;

@@ -253,9 +253,9 @@ void kvm_spec_name_disks(GuestSpec *spec, const GuestSpec *old, const GuestSpec 
         if (!disk->bus && !guest_spec_disk(old, disk->name))
             disk->bus = usual_bus(spec, disk, running != NULL);
         for (int place = 0; !disk->name; place++) {
-            const char *prefix = g_str_equal(disk->bus, "virtio") ? "vd"
-                                 : g_str_equal(disk->bus, "ide")  ? "hd"
-                                                                  : "sd";
+            const char *prefix = g_strcmp0(disk->bus, "virtio") == 0 ? "vd"
+                                 : g_strcmp0(disk->bus, "ide") == 0  ? "hd"
+                                                                     : "sd";
             g_autofree char *name =
                 place < 26
                     ? g_strdup_printf("%s%c", prefix, 'a' + place)
