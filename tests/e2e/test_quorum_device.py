@@ -170,7 +170,8 @@ def lost(lab, nodes):
 
 def removed(lab, nodes):
     # One that was killed takes nothing back: corosync would wait for its vote later.
-    lab.sh("rm /run/corosync-qdevice.up; kill -KILL $(pgrep -x corosync-qdevic)", node="node2")
+    # corosync-qdevice-tool has the same short name, and may be gone before the signal.
+    lab.sh("rm /run/corosync-qdevice.up; kill -KILL $(pgrep -x corosync-qdevic) || :", node="node2")
     works("it is removed", gantry(lab, "-H", "node2", "cluster", "device", "remove", HOST, "--yes"))
     for node in nodes:
         becomes(f"{node.name} has none", None, lambda node=node: device(node))
