@@ -158,6 +158,8 @@ def overdue(lab, rpc):
     same("but the monitor hears nothing", pings, len(requests(lab, "ping")))
     lab.sh("mv $1.good $1", CONFIG, node="node2")
     told("the node that is back tells what it missed", lab, "on this node, and makes up for it now")
+    # On a loaded machine no run of all nodes fits between two of the quick ones.
+    eventually(lambda: not rpc.refusal("backup.job_set", name="nightly", when="*:*:0/20", grace=60))
     check("and then the monitor is pinged again", eventually(lambda: len(requests(lab, "ping")) > pings))
 
 
