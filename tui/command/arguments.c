@@ -43,9 +43,9 @@ static gboolean put(Parser *parser, const WireParameter *parameter, const char *
     }
     g_autofree char *file = NULL;
     if (parameter->type == WIRE_TYPE_OBJECT && text[strspn(text, " \t\n")] != '{' &&
-        !(text = file = edit_read_file(text, OBJECT_MAX, error)))
+        !(file = edit_read_file(text, OBJECT_MAX, error)))
         return FALSE;
-    json_t *value = wire_parameter_from_text(parameter, text, error);
+    json_t *value = wire_parameter_from_text(parameter, file ? file : text, error);
     if (!value)
         return FALSE;
     json_object_set_new(parser->out->params, parameter->name, value);
