@@ -257,7 +257,7 @@ void session_greet(Session *session, const WireMessage *message)
         peer->login = make_login(session, &params, &error);
         if (!peer->login) {
             peer_free(peer);
-            session_expect_hello(session);
+            session->greeted = FALSE;
             session_refuse(session, message->id, error);
             return;
         }
