@@ -68,8 +68,8 @@ static void add_chunks_of_all(GHashTable *set, const Snapshot *snapshot)
 }
 
 #define EACH_SNAPSHOT(node, store)                                                             \
-    for (GTreeNode *node = g_tree_node_last(((Server *)(store))->snapshots); node;             \
-         node = g_tree_node_previous(node))
+    for (GTreeNode * (node) = g_tree_node_last(((Server *)(store))->snapshots); (node);        \
+         (node) = g_tree_node_previous(node))
 
 static Snapshot *find(BackupStore *store, const char *name, GError **error)
 {
