@@ -202,8 +202,8 @@ static void test_stale_blocks(void)
     g_assert_true(disk_writer_write(writer, 4096, "more", 4, NULL));
     g_assert_true(disk_writer_flush(writer, NULL) && image_server_stop(&server, NULL));
     memset(stale, 0, (size_t)2 * BLOCK);
-    memcpy(stale + BLOCK - 2, "data", 4);
-    memcpy(stale + 4096, "more", 4);
+    memcpy(stale + BLOCK - 2, (const char[]){'d', 'a', 't', 'a'}, 4);
+    memcpy(stale + 4096, (const char[]){'m', 'o', 'r', 'e'}, 4);
     g_assert_true(g_file_get_contents("volume", &found, NULL, NULL));
     g_assert_cmpmem(found, 4 * BLOCK, stale, 4 * BLOCK);
 }
