@@ -215,6 +215,8 @@ def furnish(reader):
 def test(lab):
     reader = Reader(lab)
     furnish(reader)
+    lib.until(lambda: lab.try_run("gantry", "api", "node.history", '{"span": "day"}').returncode == 0,
+              "the node has a history")
     for page in sorted({path.stem for path in DOCS.glob("*.md")} - set(CLUSTER_PAGES)):
         reader.follow(page)
     for number, node in enumerate(NODES, 1):
