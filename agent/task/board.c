@@ -56,9 +56,16 @@ static gboolean on_waited_too_long(gpointer user)
     return G_SOURCE_REMOVE;
 }
 
-static json_t *info_json(const TaskBoard *board, const TaskInfo *info, gboolean full)
+json_t *task_board_json(const TaskBoard *board, const TaskInfo *info, gboolean full)
 {
-    json_t *object = task_info_json(info, full);
+    TaskInfo shown = *info;
+    if (g_hash_table_contains(board->ending, info->id)) {
+        shown.state = TASK_RUNNING;
+        shown.ended = 0;
+        shown.error = shown.field = NULL;
+        shown.result = NULL;
+    }
+    json_t *object = task_info_json(&shown, full);
     json_object_set_new(object, "node", wire_string(board->agent->node));
     return object;
 }
@@ -69,7 +76,7 @@ static void answer_waiters(TaskBoard *board, const TaskInfo *info)
         Waiter *waiter = board->waiters->pdata[i - 1];
         if (!g_str_equal(waiter->id, info->id))
             continue;
-        request_answer(g_steal_pointer(&waiter->request), info_json(board, info, TRUE));
+        request_answer(g_steal_pointer(&waiter->request), task_board_json(board, info, TRUE));
         g_ptr_array_remove_index(board->waiters, i - 1);
     }
 }
@@ -82,7 +89,7 @@ void task_board_wait(TaskBoard *board, const char *id, guint timeout, Request *r
         return;
     }
     if (task_info_ended(info) && !g_hash_table_contains(board->ending, id)) {
-        request_answer(request, info_json(board, info, TRUE));
+        request_answer(request, task_board_json(board, info, TRUE));
         return;
     }
     Waiter *waiter = g_new0(Waiter, 1);
@@ -121,7 +128,7 @@ static void show(TaskBoard *board, const TaskInfo *info)
         kind->changed(board->agent, info);
     if (!is_plan(kind, info))
         inventory_update(board->agent->inventory, OBJECT_TASK, info->id,
-                         info_json(board, info, FALSE));
+                         task_board_json(board, info, FALSE));
     if (task_info_ended(info))
         answer_waiters(board, info);
 }

@@ -44,6 +44,10 @@ const TaskHooks *task_board_hooks(const TaskBoard *board);
 /* NULL before task_board_start(). */
 TaskEngine *task_board_engine(const TaskBoard *board);
 
+/* The task as clients see it (task_info_json(), and its node). It counts as running until what
+ * it did can be seen in the inventory and the store, so whoever polls it may rely on that. */
+json_t *task_board_json(const TaskBoard *board, const TaskInfo *info, gboolean full);
+
 /* Answers the request with the task when it has ended, or with TIMEOUT after so
  * many seconds (0: no limit). */
 void task_board_wait(TaskBoard *board, const char *id, guint timeout, Request *request);

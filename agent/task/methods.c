@@ -7,13 +7,6 @@
 
 enum { LIST_DEFAULT = 200 };
 
-static json_t *task_json(const Request *request, const TaskInfo *info, gboolean full)
-{
-    json_t *object = task_info_json(info, full);
-    json_object_set_new(object, "node", wire_string(request->agent->node));
-    return object;
-}
-
 static void on_listed(GPtrArray *tasks, const GError *error, gpointer user)
 {
     Request *request = user;
@@ -23,7 +16,8 @@ static void on_listed(GPtrArray *tasks, const GError *error, gpointer user)
     }
     json_t *list = json_array();
     for (guint i = 0; i < tasks->len; i++)
-        json_array_append_new(list, task_json(request, tasks->pdata[i], FALSE));
+        json_array_append_new(list,
+                              task_board_json(request->agent->tasks, tasks->pdata[i], FALSE));
     request_answer(request, json_pack("{s:o}", "tasks", list));
 }
 
@@ -46,8 +40,9 @@ static void on_found(GPtrArray *tasks, const GError *error, gpointer user)
     if (!missing && tasks->len == 0)
         wire_error_set_field(&missing, WIRE_ERROR_NOT_FOUND, "task", "there is no task %s",
                              task_show_params(request->params).task);
-    request_finish(request, missing ? NULL : task_json(request, tasks->pdata[0], TRUE),
-                   missing);
+    request_finish(
+        request, missing ? NULL : task_board_json(request->agent->tasks, tasks->pdata[0], TRUE),
+        missing);
 }
 
 static void serve_show(Request *request)
@@ -55,7 +50,7 @@ static void serve_show(Request *request)
     const char *id = task_show_params(request->params).task;
     const TaskInfo *info = task_engine_find(task_board_engine(request->agent->tasks), id);
     if (info)
-        request_answer(request, task_json(request, info, TRUE));
+        request_answer(request, task_board_json(request->agent->tasks, info, TRUE));
     else
         local_task_find(request->agent->local, id, on_found, request);
 }

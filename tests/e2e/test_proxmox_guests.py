@@ -114,6 +114,19 @@ def container(p):
     holds("with its volume, which keeps its key beside a new one", "ct-230-disk-1,mp=/srv", p(f"{CT}(230).config.get()")["mp1"])
 
 
+def polled(lab, p):
+    """Clients poll a task, and read what it did as soon as it has stopped. Here the store is late."""
+    rpc, other = lab.rpc(), str(lab.agent_pid("node2"))
+    lab.run("kill", "-STOP", other, node="node2")
+    upid = p(f"{VM}(210).config.post(tags='late', cores=2)")
+    task = rpc.call("task.list", limit=1)["tasks"][0]["id"]
+    lib.eventually(lambda: rpc.call("task.log", task=task)["end"])
+    status = p(f"p.nodes('node1').tasks('{upid}').status.get()")["status"]
+    lab.run("kill", "-CONT", other, node="node2")
+    same("a task runs until the store has what it wrote", "running", status)
+    same("and then it can be read", ("OK", "late"), (p.ended("node1", upid)["exitstatus"], p(f"{VM}(210).config.get()").get("tags")))
+
+
 def rights(lab):
     """A task asks with more rights than whoever began it."""
     lab.rpc().call("role.set", who="viewer", role="admin")
@@ -133,6 +146,7 @@ def test(lab):
     uploads(lab, p, f"Authorization: PVEAPIToken={token}")
     model(lab, p)
     clone(p)
+    polled(lab, p)
     container(p)
     rights(lab)
 
