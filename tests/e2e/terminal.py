@@ -140,8 +140,8 @@ class Terminal:
     def place(self):
         """Which view, what filter and marks, and whether a box is above it."""
         lines = self.lines()
-        boxes = sum(line.count("┌") for line in lines)
-        return boxes, re.sub(r"line \d.*", "", lines[1]), lines[2][:20], lines[-2][:20]
+        corners = sum(line.count("╭") + line.count("┌") for line in lines)
+        return corners, lines[1], re.sub(r"line \d.*|─+", "", lines[2][:60]), lines[-2][:20]
 
     def dead(self):
         """The status it ended with, or None. The shell around it writes it down: tmux loses it

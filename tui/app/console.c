@@ -140,6 +140,14 @@ void console_open(Console *console, const ViewClass *class, const Subject *subje
     console_changed(console);
 }
 
+void console_replace_view(Console *console, const ViewClass *class)
+{
+    const ViewClass *before = console_view(console)->class;
+    console_open(console, class, NULL);
+    if (console->view_count > 1 && console->views[console->view_count - 2].class == before)
+        leave_view(console, console->view_count - 2);
+}
+
 void console_open_object(Console *console, const ModelObject *object)
 {
     static const ViewClass *const classes[OBJECT_KIND_COUNT] = {

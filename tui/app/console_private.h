@@ -88,6 +88,8 @@ void console_show_message(Console *console);
 void console_push(Console *console, Overlay *overlay);
 void console_remove(Console *console, const Overlay *overlay);
 void console_open(Console *console, const ViewClass *class, const Subject *subject);
+/* A top view in place of the one that is shown: Esc does not walk back through tabs. */
+void console_replace_view(Console *console, const ViewClass *class);
 void console_open_object(Console *console, const ModelObject *object);
 void console_back(Console *console);
 void console_close_views(Console *console);

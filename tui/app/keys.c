@@ -1,4 +1,4 @@
-#include "tui/app/console_private.h"
+#include "tui/app/frame.h"
 #include "tui/screen/stop.h"
 
 #include <string.h>
@@ -347,17 +347,34 @@ static void do_here(Console *console, const Action *action)
     console_do(console, action, targets);
 }
 
+/* The wheel and the double click stand for keys, so they work wherever those do. */
+static void press(Console *console, Key key, const char *action)
+{
+    const View *view = console_view(console);
+    if (!view->class->key || !view->class->key(view->self, key))
+        do_here(console, action_find(action));
+}
+
 static void mouse_key(Console *console)
 {
     ScreenMouse mouse;
+    const View *view = console_view(console);
     Table *table = current_table(console);
-    if (!screen_mouse(console->screen, &mouse) || !table)
+    if (!screen_mouse(console->screen, &mouse))
         return;
-    if (mouse.what == MOUSE_WHEEL_UP || mouse.what == MOUSE_WHEEL_DOWN)
+    if (mouse.what == MOUSE_WHEEL_UP || mouse.what == MOUSE_WHEEL_DOWN) {
+        bool up = mouse.what == MOUSE_WHEEL_UP;
         for (int i = 0; i < 3; i++)
-            table_move(table, mouse.what == MOUSE_WHEEL_UP ? TABLE_UP : TABLE_DOWN);
-    else if (table_click(table, mouse.row, mouse.column) && mouse.what == MOUSE_DOUBLE)
-        do_here(console, action_find("open"));
+            press(console, up ? K_UP : K_DOWN, up ? "up" : "down");
+        return;
+    }
+    if (frame_click(console, mouse.row, mouse.column))
+        return;
+    bool hit =
+        (view->class->click && view->class->click(view->self, mouse.row, mouse.column)) ||
+        (table && table_click(table, mouse.row, mouse.column));
+    if (hit && mouse.what == MOUSE_DOUBLE)
+        press(console, K_ENTER, "open");
 }
 
 /* What is pasted is text: it reaches fields and panes, never the table of keys. */
@@ -415,6 +432,8 @@ void console_key(Console *console, Key key)
         return;
     }
     const Action *action = action_for_key(console->keys, key, console_where(console));
+    if (!action && (key == K_TAB || key == K_BACK_TAB))
+        frame_step_tab(console, key == K_TAB ? 1 : -1);
     if (!action)
         return;
     if (action->command == DO_VIEW)

@@ -93,9 +93,17 @@ Box draw_centre(const Screen *screen, int rows, int columns)
     return box;
 }
 
-Box draw_frame(Screen *screen, Box box, Role role, const char *title)
+void draw_restyle(Screen *screen, Box box, Role role)
 {
-    draw_fill(screen, box, ROLE_TEXT);
+    int columns = box.columns, pair = screen->styles[role].pair;
+    for (int row = box.row; row < box.row + box.rows; row++)
+        if (clip(row, box.column, &columns))
+            (void)mvwchgat(stdscr, row, box.column, columns, screen->styles[role].attributes,
+                           (short)MIN(pair, SHRT_MAX), &pair);
+}
+
+void draw_border(Screen *screen, Box box, Role role)
+{
     int bottom = box.row + box.rows - 1, right = box.column + box.columns - 1;
     for (int column = box.column + 1; column < right; column++) {
         draw_glyph(screen, box.row, column, role, GLYPH_HORIZONTAL);
@@ -109,11 +117,17 @@ Box draw_frame(Screen *screen, Box box, Role role, const char *title)
     draw_glyph(screen, box.row, right, role, GLYPH_TOP_RIGHT);
     draw_glyph(screen, bottom, box.column, role, GLYPH_BOTTOM_LEFT);
     draw_glyph(screen, bottom, right, role, GLYPH_BOTTOM_RIGHT);
+}
+
+Box draw_frame(Screen *screen, Box box, Role role, const char *title)
+{
+    draw_fill(screen, box, ROLE_TEXT);
+    draw_border(screen, box, role);
     if (title && *title) {
         int used =
-            draw_text(screen, box.row, box.column + 2, box.columns - 5, ROLE_TITLE, title);
-        draw_text(screen, box.row, box.column + 1, 1, ROLE_TEXT, " ");
-        draw_text(screen, box.row, box.column + 2 + used, 1, ROLE_TEXT, " ");
+            draw_text(screen, box.row, box.column + 3, box.columns - 6, ROLE_TITLE, title);
+        draw_text(screen, box.row, box.column + 2, 1, ROLE_TEXT, " ");
+        draw_text(screen, box.row, box.column + 3 + used, 1, ROLE_TEXT, " ");
     }
     return (Box){box.row + 1, box.column + 1, box.rows - 2, box.columns - 2};
 }

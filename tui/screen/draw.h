@@ -25,7 +25,10 @@ void draw_glyph(Screen *screen, int row, int column, Role role, Glyph glyph);
 /* One character of ours (a chart's): must be one column wide. */
 void draw_sign(Screen *screen, int row, int column, Role role, wchar_t sign);
 void draw_fill(Screen *screen, Box box, Role role);
-/* A border with a title; the inside is cleared. Returns the inside. */
+/* Gives what is drawn there another role. */
+void draw_restyle(Screen *screen, Box box, Role role);
+void draw_border(Screen *screen, Box box, Role role);
+/* A dialog's border with a title; the inside is cleared. Returns the inside. */
 Box draw_frame(Screen *screen, Box box, Role role, const char *title);
 /* A box of that size in the middle of the screen, made smaller to fit. */
 Box draw_centre(const Screen *screen, int rows, int columns);

@@ -3,18 +3,20 @@
 static const struct {
     const char *sign, *plain, *ascii; /* plain: may be NULL */
 } glyphs[GLYPH_COUNT] = {
-    [GLYPH_RUNNING] = {"●", "•", "*"},       [GLYPH_STOPPED] = {"○", "·", "-"},
-    [GLYPH_PAUSED] = {"◐", NULL, "="},       [GLYPH_MOVING] = {"⇢", "→", ">"},
-    [GLYPH_FAILED] = {"✖", NULL, "X"},       [GLYPH_UNKNOWN] = {"◌", NULL, "?"},
-    [GLYPH_ATTENTION] = {"▲", NULL, "!"},    [GLYPH_TASK] = {"⟳", NULL, "@"},
-    [GLYPH_DONE] = {"●", "•", "*"},          [GLYPH_CURSOR] = {"▌", NULL, ">"},
-    [GLYPH_MARK] = {"√", NULL, "+"},         [GLYPH_MORE] = {"…", NULL, "~"},
-    [GLYPH_UP] = {"↑", NULL, "^"},           [GLYPH_DOWN] = {"↓", NULL, "v"},
-    [GLYPH_INTO] = {"›", NULL, ">"},         [GLYPH_HORIZONTAL] = {"─", NULL, "-"},
-    [GLYPH_VERTICAL] = {"│", NULL, "|"},     [GLYPH_TOP_LEFT] = {"┌", NULL, "+"},
-    [GLYPH_TOP_RIGHT] = {"┐", NULL, "+"},    [GLYPH_BOTTOM_LEFT] = {"└", NULL, "+"},
-    [GLYPH_BOTTOM_RIGHT] = {"┘", NULL, "+"}, [GLYPH_BAR_FULL] = {"█", NULL, "#"},
-    [GLYPH_BAR_EMPTY] = {"░", NULL, "."},
+    [GLYPH_RUNNING] = {"●", "•", "*"},      [GLYPH_STOPPED] = {"○", "·", "-"},
+    [GLYPH_PAUSED] = {"◐", NULL, "="},      [GLYPH_MOVING] = {"⇢", "→", ">"},
+    [GLYPH_FAILED] = {"✖", NULL, "X"},      [GLYPH_UNKNOWN] = {"◌", NULL, "?"},
+    [GLYPH_ATTENTION] = {"▲", NULL, "!"},   [GLYPH_TASK] = {"⟳", NULL, "@"},
+    [GLYPH_DONE] = {"●", "•", "*"},         [GLYPH_CURSOR] = {"▌", NULL, ">"},
+    [GLYPH_MARK] = {"√", NULL, "+"},        [GLYPH_MORE] = {"…", NULL, "~"},
+    [GLYPH_UP] = {"↑", NULL, "^"},          [GLYPH_DOWN] = {"↓", NULL, "v"},
+    [GLYPH_INTO] = {"›", NULL, ">"},        [GLYPH_HORIZONTAL] = {"─", NULL, "-"},
+    [GLYPH_VERTICAL] = {"│", NULL, "|"},    [GLYPH_TOP_LEFT] = {"╭", "┌", "+"},
+    [GLYPH_TOP_RIGHT] = {"╮", "┐", "+"},    [GLYPH_BOTTOM_LEFT] = {"╰", "└", "+"},
+    [GLYPH_BOTTOM_RIGHT] = {"╯", "┘", "+"}, [GLYPH_BAR_FULL] = {"█", NULL, "#"},
+    [GLYPH_BAR_EMPTY] = {"░", NULL, "."},   [GLYPH_UNFOLDED] = {"▾", "▼", "v"},
+    [GLYPH_FOLDED] = {"▸", "►", ">"},       [GLYPH_AXIS] = {"┤", NULL, "|"},
+    [GLYPH_BECOMES] = {"→", NULL, ">"},
 };
 
 G_STATIC_ASSERT(GLYPH_COUNT <= 32);

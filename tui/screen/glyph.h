@@ -30,6 +30,10 @@ typedef enum {
     GLYPH_BOTTOM_RIGHT,
     GLYPH_BAR_FULL,
     GLYPH_BAR_EMPTY,
+    GLYPH_UNFOLDED, /* also: a field with choices */
+    GLYPH_FOLDED,
+    GLYPH_AXIS,
+    GLYPH_BECOMES, /* between an old and a new value */
     GLYPH_COUNT
 } Glyph;
 

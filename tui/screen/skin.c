@@ -31,7 +31,7 @@ static const struct {
       [ROLE_STATUS] = "default",
       [ROLE_KEYS] = "dim default",
       [ROLE_INPUT] = "bold default",
-      [ROLE_SELECTED] = "reverse default",
+      [ROLE_SELECTED] = "reverse cyan",
       [ROLE_MATCH] = "reverse yellow",
       [ROLE_CHART] = "cyan",
       [ROLE_BORDER] = "dim default"}},

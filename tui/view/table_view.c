@@ -4,10 +4,9 @@
 #include "tui/view/describe_guest.h"
 #include "tui/view/describe_node.h"
 #include "tui/view/page.h"
+#include "tui/widget/panel.h"
 
 #include <string.h>
-
-enum { PREVIEW = 56, PREVIEW_AT = 180 /* columns */ };
 
 gpointer table_view_open(Console *console, const TableSetup *setup)
 {
@@ -43,14 +42,16 @@ static void describe_fields(Page *page, const Model *model, const ModelObject *o
     }
 }
 
-static void draw_preview(TableView *view, Screen *screen, Box box)
+void table_view_detail(gpointer data, Screen *screen, Box box)
 {
+    TableView *view = data;
     const Model *model = console_model(view->console);
     const ModelObject *object = table_current(view->table);
     g_autoptr(Page) page = page_new(screen_glyphs(screen));
+    box = panel_draw(screen, box,
+                     &(Panel){.title = object ? model_object_name(model, object) : NULL});
     if (!object)
         return;
-    page_section(page, model_object_name(model, object));
     if (object->kind == OBJECT_GUEST)
         describe_guest_facts(page, (const ModelGuest *)object, NULL);
     else if (object->kind == OBJECT_NODE)
@@ -58,19 +59,14 @@ static void draw_preview(TableView *view, Screen *screen, Box box)
     else
         describe_fields(page, model, object);
     page_show(page, view->preview);
-    pager_draw(view->preview, screen, box);
+    pager_draw(view->preview, screen,
+               (Box){box.row, box.column + 1, box.rows, box.columns - 2});
 }
 
 void table_view_draw(gpointer data, Screen *screen, Box box)
 {
     TableView *view = data;
-    Box table = box;
-    if (box.columns >= PREVIEW_AT) {
-        table.columns -= PREVIEW + 2;
-        draw_preview(view, screen,
-                     (Box){box.row, box.column + table.columns + 2, box.rows, PREVIEW});
-    }
-    table_draw(view->table, screen, table);
+    table_draw(view->table, screen, box);
 }
 
 Table *table_view_table(gpointer data)

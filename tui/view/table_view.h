@@ -13,7 +13,9 @@ typedef struct {
 gpointer table_view_open(Console *console, const TableSetup *setup);
 void table_view_close(gpointer view);
 void table_view_draw(gpointer view, Screen *screen, Box box);
+void table_view_detail(gpointer view, Screen *screen, Box box);
 Table *table_view_table(gpointer view);
 
 #define TABLE_VIEW                                                                             \
-    .close = table_view_close, .draw = table_view_draw, .table = table_view_table, .top = true
+    .close = table_view_close, .draw = table_view_draw, .detail = table_view_detail,           \
+    .table = table_view_table, .top = true

@@ -1,21 +1,5 @@
 #include "tui/view/view.h"
 
-#include <string.h>
-
-const ViewClass *view_class_find(const char *name)
-{
-    static const ViewClass *const classes[] = {
-        &view_dashboard, &view_guests, &view_nodes,    &view_storage,  &view_links,
-        &view_tasks,     &view_events, &view_alarms,   &view_clusters, &view_consoles,
-        &view_quorum,    &view_audit,  &view_messages, &view_settings, &view_backups,
-        &view_ha,        &view_setup,
-    };
-    for (size_t i = 0; i < G_N_ELEMENTS(classes); i++)
-        if (strcmp(classes[i]->name, name) == 0)
-            return classes[i];
-    return NULL;
-}
-
 void subject_set(Subject *subject, const ModelObject *object)
 {
     subject->node = object->node;

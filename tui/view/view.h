@@ -22,6 +22,16 @@ typedef struct {
     char what[64]; /* a second word: a tab, a page of help */
 } Subject;
 
+/* What the frame shows around a view. It comes with the class's title and nothing else. */
+typedef struct {
+    char title[160];
+    char note[80]; /* at the right of the title; what describe() says goes to the foot then */
+    Role note_role;
+    char foot[48];           /* in the lower border: "2 more" */
+    const char *const *tabs; /* its own, ended by NULL, in place of its section's */
+    guint tab;
+} ViewHeading;
+
 struct ViewClass {
     const char *name;
     const char *title;
@@ -29,13 +39,25 @@ struct ViewClass {
     unsigned where; /* added to the places of app/action.h */
     gpointer (*open)(Console *console, const Subject *subject);
     void (*close)(gpointer view);
+    /* The box is the inside of its panel, below the tabs (app/frame.h). */
     void (*draw)(gpointer view, Screen *screen, Box box);
     /* Before the action table; TRUE when it took the key. May be NULL. */
     bool (*key)(gpointer view, Key key);
     /* Its own keys for the last line: a key, what it does, and so on, then NULL. May be NULL.
      */
     const char *const *keys;
-    /* The rest of the second line. May be NULL. */
+    /* The same where they change, as from tab to tab. May be NULL, and may return NULL. */
+    const char *const *(*keys_now)(gpointer view);
+    /* May be NULL. Called before draw() and again after it. */
+    void (*heading)(gpointer view, ViewHeading *out);
+    /* Shows one of the heading's tabs, after Tab, Shift-Tab or a click. May be NULL. */
+    void (*open_tab)(gpointer view, guint tab);
+    /* On a wide screen: draws panels about the selected row beside the view. May be NULL. */
+    void (*detail)(gpointer view, Screen *screen, Box box);
+    /* Where there is no table: selects the row at that place of the screen, or says FALSE. A
+     * double click is then Enter; the wheel is the arrows. May be NULL. */
+    bool (*click)(gpointer view, int row, int column);
+    /* A note for its panel's border. May be NULL. */
     void (*describe)(gpointer view, GString *out);
     /* The table that moves, marks and sorts. May be NULL. */
     Table *(*table)(gpointer view);
@@ -43,6 +65,8 @@ struct ViewClass {
     ModelObject *(*object)(gpointer view);
     /* Once a second. May be NULL. */
     void (*tick)(gpointer view);
+    /* Gets no panel: draw() fills the box with its own. */
+    bool own_panels;
     /* Draws all below the status line itself and takes every key. */
     bool whole;
     /* And now wants the status line's place, too. May be NULL. */

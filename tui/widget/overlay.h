@@ -19,6 +19,9 @@ typedef struct {
     bool takes_text;
     /* The ends of pasted lines reach the overlay too, as K_ENTER with `pasted` set. */
     bool takes_lines;
+    /* For the last line, in place of the view's: a key, what it does, and so on, then NULL.
+     * May be NULL. */
+    const char *const *(*keys)(Overlay *overlay);
 } OverlayClass;
 
 /* The first member of every overlay. */

@@ -3,6 +3,7 @@
 #include "tui/model/order.h"
 #include "tui/screen/text.h"
 #include "tui/widget/cell.h"
+#include "tui/widget/panel.h"
 
 #include <string.h>
 
@@ -13,6 +14,7 @@ struct Table {
     ObjectKind kind;
     TableScope scope;
     gpointer user;
+    const char *empty;
 
     int columns[TABLE_COLUMNS_MAX];
     int column_count;
@@ -80,6 +82,7 @@ Table *table_new(Model *model, const TableSetup *setup)
     table->kind = setup->kind;
     table->scope = setup->scope;
     table->user = setup->user;
+    table->empty = setup->empty ? setup->empty : "There are none.";
     table->sort = -1;
     table->filter_text = g_strdup("");
     table->filter = filter_parse(setup->kind, "", NULL);
@@ -347,9 +350,28 @@ void table_set_columns(Table *table, const char *names)
     memset(table->widest, 0, sizeof table->widest);
 }
 
-int table_hidden_columns(const Table *table)
+void table_describe(Table *table, GString *out)
 {
-    return table->hidden;
+    guint hidden = 0, marked = table_marked(table, &hidden);
+    guint shown = table_shown(table), total = table_total(table);
+    if (*table->filter_text)
+        g_string_append_printf(out, "filter: %s   %u of ", table->filter_text, shown);
+    g_string_append_printf(out, "%u", total);
+    if (marked)
+        g_string_append_printf(out, "   marked %u", marked);
+    if (hidden)
+        g_string_append_printf(out, " (%u hidden by the filter)", hidden);
+    if (table->ranging)
+        g_string_append(out, "   range: move, then v or Space ends it");
+}
+
+void table_describe_hidden(const Table *table, GString *out)
+{
+    if (table->shown->len > (guint)table->rows.rows)
+        g_string_append_printf(out, "%u more", table->shown->len - (guint)table->rows.rows);
+    if (table->hidden > 0)
+        g_string_append_printf(out, "%sl: %d more column%s", out->len ? "   " : "",
+                               table->hidden, table->hidden == 1 ? "" : "s");
 }
 
 char *table_columns_text(const Table *table)
@@ -545,11 +567,8 @@ static void draw_headings(const Table *table, Screen *screen, Box box, const Pla
 static void draw_row(const Table *table, Screen *screen, int row, const Place *places,
                      int count, const ModelObject *object, int left)
 {
-    bool current = object == table->cursor;
     bool marked = g_hash_table_contains(table->marks, object);
     bool stale = model_is_stale(table->model, object, NULL);
-    if (current)
-        draw_glyph(screen, row, left, ROLE_ACCENT, GLYPH_CURSOR);
     if (marked)
         draw_glyph(screen, row, left + 1, ROLE_MARK, GLYPH_MARK);
     for (int i = 0; i < count; i++) {
@@ -565,9 +584,7 @@ static void draw_row(const Table *table, Screen *screen, int row, const Place *p
         Role role = cell.role;
         if (stale && object->kind != OBJECT_NODE)
             role = ROLE_DIM;
-        if (i == 0 && current)
-            role = ROLE_ACCENT;
-        else if (i == 0 && marked)
+        if (i == 0 && marked)
             role = ROLE_MARK;
         draw_field(screen, row, column, columns, role,
                    model_field_is_number(places[i].field) ? ALIGN_RIGHT : ALIGN_LEFT,
@@ -586,8 +603,7 @@ static void draw_nothing(const Table *table, Screen *screen, Box box)
         draw_printf(screen, box.row + 1, box.column + GUTTER, box.columns - GUTTER, ROLE_DIM,
                     "nothing yet: %u of %u nodes answered", counts.nodes_ready, counts.nodes);
     else
-        draw_text(screen, box.row + 1, box.column + GUTTER, box.columns - GUTTER, ROLE_DIM,
-                  "there are none");
+        panel_say_empty(screen, table->rows, table->empty);
 }
 
 /* In sight, and no empty lines at the end that need not be. */
@@ -619,4 +635,7 @@ void table_draw(Table *table, Screen *screen, Box box)
     for (guint i = 0; i < lines && table->top + i < table->shown->len; i++)
         draw_row(table, screen, table->rows.row + (int)i, places, count,
                  table->shown->pdata[table->top + i], box.column);
+    if (lines)
+        panel_select(screen, (Box){table->rows.row + (int)(table->at - table->top), box.column,
+                                   1, box.columns});
 }

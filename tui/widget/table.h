@@ -30,6 +30,7 @@ typedef struct {
     const char *sort;    /* name of a field, with "-" before it for descending */
     TableScope scope;    /* may be NULL */
     gpointer user;
+    const char *empty; /* static: what fills it, with the key; may be NULL */
 } TableSetup;
 
 Table *table_new(Model *model, const TableSetup *setup);
@@ -75,8 +76,10 @@ void table_set_columns(Table *table, const char *names);
 bool table_has_column(const Table *table, int field);
 void table_set_sort_text(Table *table, const char *sort);
 
-/* Columns at the right that had no room when it was last drawn. */
-int table_hidden_columns(const Table *table);
+/* For its panel: the filter, the count and the marks; and the rows and columns that had no room
+ * when it was last drawn. */
+void table_describe(Table *table, GString *out);
+void table_describe_hidden(const Table *table, GString *out);
 
 guint table_shown(Table *table);
 guint table_total(Table *table);

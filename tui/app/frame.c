@@ -1,0 +1,191 @@
+#include "tui/app/frame.h"
+
+#include "tui/view/sections.h"
+#include "tui/view/tabs.h"
+#include "tui/widget/panel.h"
+
+#include <string.h>
+
+enum { BAR_ROW = 1, BODY_ROW = 2, DETAIL_FROM = 120 /* columns */, DETAIL_MAX = 90 };
+
+typedef struct {
+    char texts[SECTION_COUNT][48];
+    const char *names[SECTION_COUNT + 1];
+} SectionBar;
+
+/* The tabs of the view that is shown: its own, or else its section's. */
+typedef struct {
+    ViewHeading heading;
+    const SectionRow *rows[SECTION_TABS_MAX];
+    const char *names[SECTION_TABS_MAX + 1];
+} Heading;
+
+/* A view without a row, such as the help, is in the section that it was opened from. */
+static Section current_section(const Console *console)
+{
+    for (guint i = console->view_count; i-- > 0;) {
+        const SectionRow *row = section_row_of(console->views[i].class);
+        if (row)
+            return row->section;
+    }
+    return SECTION_NONE;
+}
+
+static void fill_section_bar(const Console *console, SectionBar *bar)
+{
+    for (Section section = 0; section < SECTION_COUNT; section++) {
+        char name[64], key[32] = "";
+        g_snprintf(name, sizeof name, "view.%s", section_first_view(section)->name);
+        const Action *action = action_find(name);
+        if (action)
+            action_key_text(console->keys, action, key, sizeof key);
+        g_snprintf(bar->texts[section], sizeof bar->texts[section], "%s%s%s", key,
+                   *key ? " " : "", section_title(section));
+        bar->names[section] = bar->texts[section];
+    }
+    bar->names[SECTION_COUNT] = NULL;
+}
+
+static void fill_heading(const View *view, Heading *out)
+{
+    *out = (Heading){0};
+    g_strlcpy(out->heading.title, view->class->title, sizeof out->heading.title);
+    if (view->class->heading)
+        view->class->heading(view->self, &out->heading);
+    const SectionRow *row = section_row_of(view->class);
+    guint count = row && row->tab ? section_tabs(row->section, out->rows) : 0;
+    if (out->heading.tabs || count < 2)
+        return;
+    for (guint i = 0; i < count; i++) {
+        out->names[i] = out->rows[i]->tab;
+        if (out->rows[i] == row)
+            out->heading.tab = i;
+    }
+    out->heading.tabs = out->names;
+}
+
+static Box bar_box(const Console *console)
+{
+    return (Box){BAR_ROW, 0, 1, screen_columns(console->screen)};
+}
+
+static Box body_box(const Console *console)
+{
+    return (Box){BODY_ROW, 0, screen_rows(console->screen) - BODY_ROW - 1,
+                 screen_columns(console->screen)};
+}
+
+/* The view's own panel: what the detail leaves. */
+static Box panel_box(const Console *console, const View *view)
+{
+    Box box = body_box(console);
+    if (view->class->detail && box.columns >= DETAIL_FROM)
+        box.columns -= MIN(box.columns * 2 / 5, DETAIL_MAX);
+    return box;
+}
+
+static Box tabs_box(Box panel)
+{
+    return (Box){panel.row + 1, panel.column + 2, 1, panel.columns - 4};
+}
+
+/* The parts of a note stand three spaces apart, as views write them. */
+static void add_part(GString *text, const char *part)
+{
+    part += strspn(part, " ");
+    g_string_append_printf(text, "%s%s", text->len && *part ? "   " : "", part);
+}
+
+static void draw_panel(const View *view, const ViewHeading *heading, Screen *screen, Box box)
+{
+    g_autoptr(GString) note = g_string_new(heading->note);
+    g_autoptr(GString) foot = g_string_new(NULL);
+    g_autoptr(GString) words = g_string_new(NULL);
+    Table *table = view->class->table ? view->class->table(view->self) : NULL;
+    if (table) {
+        table_describe(table, words);
+        add_part(*heading->note ? foot : note, words->str);
+        g_string_truncate(words, 0);
+        table_describe_hidden(table, words);
+        add_part(foot, words->str);
+        g_string_truncate(words, 0);
+    }
+    if (view->class->describe)
+        view->class->describe(view->self, words);
+    add_part(*heading->note ? foot : note, words->str);
+    add_part(foot, heading->foot);
+    panel_draw(screen, box,
+               &(Panel){heading->title, note->str, heading->note_role, foot->str, true});
+}
+
+void frame_draw(Console *console)
+{
+    Screen *screen = console->screen;
+    const View *view = console_view(console);
+    Box body = body_box(console), panel = panel_box(console, view),
+        inside = panel_inside(panel);
+    SectionBar bar;
+    Heading heading;
+    fill_section_bar(console, &bar);
+    tabs_draw_in(screen, bar_box(console), bar.names, current_section(console));
+    if (view->class->own_panels) {
+        view->class->draw(view->self, screen, body);
+        return;
+    }
+    fill_heading(view, &heading);
+    if (heading.heading.tabs) {
+        tabs_draw_in(screen, tabs_box(panel), heading.heading.tabs, heading.heading.tab);
+        inside.row++;
+        inside.rows--;
+    }
+    view->class->draw(view->self, screen, inside);
+    /* Again, for only now does the view know what did not fit. */
+    fill_heading(view, &heading);
+    draw_panel(view, &heading.heading, screen, panel);
+    if (panel.columns < body.columns)
+        view->class->detail(
+            view->self, screen,
+            (Box){body.row, panel.columns, body.rows, body.columns - panel.columns});
+}
+
+static void open_tab(Console *console, const Heading *heading, guint tab)
+{
+    const View *view = console_view(console);
+    if (heading->heading.tabs == heading->names)
+        console_replace_view(console, heading->rows[tab]->view);
+    else if (view->class->open_tab)
+        view->class->open_tab(view->self, tab);
+}
+
+void frame_step_tab(Console *console, int by)
+{
+    Heading heading;
+    int count = 0;
+    fill_heading(console_view(console), &heading);
+    while (heading.heading.tabs && heading.heading.tabs[count])
+        count++;
+    if (count)
+        open_tab(console, &heading, (guint)(((int)heading.heading.tab + by + count) % count));
+}
+
+bool frame_click(Console *console, int row, int column)
+{
+    const View *view = console_view(console);
+    Box tabs = tabs_box(panel_box(console, view));
+    Heading heading;
+    if (row == BAR_ROW) {
+        SectionBar bar;
+        fill_section_bar(console, &bar);
+        int section = tabs_at(bar_box(console), bar.names, current_section(console), column);
+        if (section >= 0)
+            console_open(console, section_first_view((Section)section), NULL);
+        return section >= 0;
+    }
+    fill_heading(view, &heading);
+    if (row != tabs.row || !heading.heading.tabs)
+        return false;
+    int tab = tabs_at(tabs, heading.heading.tabs, heading.heading.tab, column);
+    if (tab >= 0)
+        open_tab(console, &heading, (guint)tab);
+    return tab >= 0;
+}

@@ -1,0 +1,25 @@
+/* app/frame - what is drawn around every view, so that no view needs to know of it.
+ *
+ *      lab  ● quorate 3/3   14 guests: 12 ● 2 ○            14:02    health.c
+ *      1 Home [2 Guests] 3 Nodes  4 Storage                         frame.c
+ *     ╭─ title ──────────────── note ─╮╭─ the view's detail ────╮
+ *     │[Tab] Tab  Tab                 ││                        │
+ *     │ the view                      ││                        │
+ *     ╰───────────────────────────────╯╰────────────────────────╯
+ *      Enter open  a actions  ? help                                footer.c
+ */
+#pragma once
+
+#include "tui/app/console_private.h"
+
+void health_draw(Console *console);
+/* The last line: a dialog's keys, the filter that is being typed, a message or the view's keys.
+ */
+void footer_draw(Console *console);
+
+/* The section bar and the view in its panel. */
+void frame_draw(Console *console);
+/* Goes so many tabs to the right, or to the left, and around. */
+void frame_step_tab(Console *console, int by);
+/* TRUE when the click was on a section or a tab, which is shown then. */
+bool frame_click(Console *console, int row, int column);

@@ -1,0 +1,84 @@
+#include "tui/view/sections.h"
+
+#include <string.h>
+
+static const char *const titles[SECTION_COUNT] = {
+    [SECTION_HOME] = "Home",       [SECTION_GUESTS] = "Guests",   [SECTION_NODES] = "Nodes",
+    [SECTION_STORAGE] = "Storage", [SECTION_NETWORK] = "Network", [SECTION_TASKS] = "Tasks",
+    [SECTION_BACKUP] = "Backup",   [SECTION_CLUSTER] = "Cluster",
+};
+
+static const SectionRow rows[] = {
+    {SECTION_HOME, "Home", &view_dashboard},
+
+    {SECTION_GUESTS, "Guests", &view_guests},
+    {SECTION_GUESTS, NULL, &view_guest},
+
+    {SECTION_NODES, "Nodes", &view_nodes},
+    {SECTION_NODES, NULL, &view_node},
+    {SECTION_NODES, NULL, &view_setup},
+
+    {SECTION_STORAGE, "Storages", &view_storage},
+
+    {SECTION_NETWORK, "Interfaces", &view_links},
+
+    {SECTION_TASKS, "Tasks", &view_tasks},
+    {SECTION_TASKS, "Alarms", &view_alarms},
+    {SECTION_TASKS, "Events", &view_events},
+    {SECTION_TASKS, "Audit", &view_audit},
+    {SECTION_TASKS, NULL, &view_task},
+
+    {SECTION_BACKUP, "Jobs", &view_backups},
+
+    {SECTION_CLUSTER, "Status", &view_quorum},
+    {SECTION_CLUSTER, "HA", &view_ha},
+    {SECTION_CLUSTER, "Settings", &view_settings},
+
+    {SECTION_NONE, NULL, &view_clusters},
+    {SECTION_NONE, NULL, &view_consoles},
+    {SECTION_NONE, NULL, &view_messages},
+    {.view = NULL},
+};
+
+const SectionRow *section_rows(void)
+{
+    return rows;
+}
+
+const char *section_title(Section section)
+{
+    return titles[section];
+}
+
+const ViewClass *section_first_view(Section section)
+{
+    const SectionRow *row = rows;
+    while (row->view && row->section != section)
+        row++;
+    return row->view;
+}
+
+const SectionRow *section_row_of(const ViewClass *view)
+{
+    for (const SectionRow *row = rows; row->view; row++)
+        if (row->view == view)
+            return row;
+    return NULL;
+}
+
+guint section_tabs(Section section, const SectionRow *out[SECTION_TABS_MAX])
+{
+    guint count = 0;
+    for (const SectionRow *row = rows; row->view && count < SECTION_TABS_MAX; row++)
+        if (row->section == section && row->tab)
+            out[count++] = row;
+    return count;
+}
+
+const ViewClass *view_class_find(const char *name)
+{
+    for (const SectionRow *row = rows; row->view; row++)
+        if ((row->view->top || row->view == &view_setup) && strcmp(row->view->name, name) == 0)
+            return row->view;
+    return NULL;
+}
