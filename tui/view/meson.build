@@ -31,6 +31,7 @@ view_sources += files(
   'plain.c',
   'quorum.c',
   'run.c',
+  'sections.c',
   'settings.c',
   'setup.c',
   'storage.c',

@@ -7,6 +7,7 @@ widget_lib = static_library('widget',
   'input.c',
   'method_form.c',
   'pager.c',
+  'panel.c',
   'picker.c',
   'table.c',
   include_directories: root_inc, dependencies: widget_deps)
