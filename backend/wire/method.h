@@ -88,7 +88,8 @@ typedef struct {
                            said so far, and answers `offers`, words by parameter */
     struct {
         const char *when, *initial;
-    } unless; /* another initial value, for calls that say so */
+    } unless;          /* another initial value, for calls that say so */
+    const char *loses; /* what a call loses when it has this parameter; see WireMethod */
 } WireParameter;
 
 /* What a method does, in people's words. Without them the console shows the method's name. */
@@ -113,6 +114,9 @@ typedef struct {
     const char *words; /* of the command that calls it, where those are not its name */
     bool waits;        /* the answer comes when a task or stream has ended, however late */
     WireVerb verb;
+    /* What it loses for good: "the backup is deleted for good". The console says so, and has a
+     * name typed. */
+    const char *loses;
 } WireMethod;
 
 /* The rows, ended by one without a name. */

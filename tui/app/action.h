@@ -15,6 +15,8 @@
 
 #include <stdbool.h>
 
+struct Console;
+
 /* Where an action makes sense: kinds of objects (1 << ObjectKind) and places. */
 enum {
     ON_NODE = 1 << OBJECT_NODE,
@@ -129,6 +131,12 @@ typedef struct {
         *synonyms; /* words that people know from elsewhere, for the palette; may be NULL */
     bool places;   /* of DO_FORM: the cluster chooses the node, unless one is selected */
     bool retired;  /* only settings files name it: the palette and the help leave it out */
+    /* Of its form. Names of parameters, with blanks between; each may be NULL. */
+    const char *usual;  /* all other optional fields are under "More" */
+    const char *rare;   /* or else these are */
+    const char *button; /* "Create"; default: the first word of the label */
+    /* Gets the method's answer, where that holds something for the person. May be NULL. */
+    void (*shows)(struct Console *console, const json_t *result);
 } Action;
 
 #define ACTION_KEYS_MAX 4

@@ -14,6 +14,7 @@
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/task.h"
+#include "tui/app/call.h"
 #include "tui/app/network_form.h"
 #include "tui/model/parameter.h"
 #include "tui/widget/method_form.h"
@@ -110,6 +111,10 @@ static void come_back(Asking *asking, GError *problem)
     if (console->last_key > asking->submitted || console->overlays->len > 0) {
         console_drop_draft(console);
         console->draft = asking;
+    } else if (asking->action->command != DO_FORM) {
+        console_say(console, ROLE_ERROR, "Can't %s: %s", asking->action->label,
+                    problem->message);
+        asking_free(asking);
     } else if (node >= 0 && asking->source && asking->sourced->names == WIRE_NAMES_DIGEST) {
         ask_source(asking, (guint)node); /* the guest may have changed meanwhile */
     } else {
@@ -164,6 +169,8 @@ static void on_reply(const json_t *result, const GError *error, gpointer user)
     if (!is_accepted(asking, error))
         return;
     const char *name = wire_get_string(asking->params, "name", asking->guest);
+    if (asking->action->shows)
+        asking->action->shows(console, result);
     Result *outcome =
         result_new(console, asking->action->method, asking->action->label, 1, name);
     int node = find_node(console_model(console), asking->node);
@@ -733,4 +740,61 @@ void console_fill_in_about(Console *console, const Action *action, const char *n
         json_object_set_new(asking->given, "name", wire_string(name));
     asking->now = now;
     show_form(asking);
+}
+
+static void on_confirmed(const char *const *answers, gpointer user)
+{
+    Asking *asking = *(Asking **)user;
+    json_t *params = answers ? json_copy(asking->given) : NULL;
+    if (params && answers[0] && !json_object_get(params, "confirm") &&
+        wire_parameters_find(parameters_of(asking->action), "confirm"))
+        json_object_set_new(params, "confirm", wire_string(answers[0]));
+    on_answer(params, NULL, user);
+}
+
+void console_call(Console *console, const Action *action, const ActionCall *call)
+{
+    const Model *model = console_model(console);
+    const WireMethod *method = wire_method_find(action->method);
+    const ModelNode *node = call->node == CALL_ANY_NODE ? action_member(model, NULL)
+                                                        : model_node(model, call->node);
+    g_autoptr(json_t) given = call->given;
+    if (!node || console->options->readonly) {
+        console_refuse(console, action, call->name,
+                       node ? CONSOLE_READONLY : "no node is reached");
+        json_decref(call->now);
+        json_decref(call->preset);
+        return;
+    }
+    Asking *asking =
+        asking_new(console, action, node, g_strdup(call->name ? call->name : node->name));
+    (void)json_object_update(asking->given, given);
+    asking->guest = g_strdup(call->name);
+    asking->now = call->now;
+    (void)json_object_update_new(asking->given, call->preset);
+    if (action->command == DO_FORM) {
+        open_form(asking, node->base.node);
+        return;
+    }
+    if (action->params)
+        (void)json_object_update_new(asking->given, json_loads(action->params, 0, NULL));
+    bool typed = method->loses || wire_parameter_find(method, "confirm") ||
+                 action->danger == DANGER_NAME;
+    if (!typed && !action_is_dangerous(action)) {
+        on_answer(json_copy(asking->given), NULL, &asking);
+        return;
+    }
+    g_autofree char *text = g_strdup_printf("%s: %s\n%s", asking->about,
+                                            method->loses ? method->loses : action->help,
+                                            call->loss ? call->loss : "");
+    console_push(console, form_new(&(FormSetup){.title = action->label,
+                                                .text = text,
+                                                .consent = action->label,
+                                                .word = typed ? asking->about : NULL,
+                                                .danger = true,
+                                                .fields = {{"Type the name"}},
+                                                .count = typed,
+                                                .answer = on_confirmed,
+                                                .user = g_memdup2(&asking, sizeof asking),
+                                                .free_user = free_held}));
 }

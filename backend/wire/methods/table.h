@@ -105,6 +105,9 @@ enum { SECONDS_MAX = 86400 };
 #define STORED_COMMAND(...) STORED(__VA_ARGS__, .command = true)
 #define TASK_COMMAND(...)   TASK_ROW(__VA_ARGS__, .command = true)
 
+#define LOSES_LATER_DATA "everything written since the snapshot is lost"
+#define LOSES_SNAPSHOT   "the snapshot is deleted for good, and nothing can be rolled back to it"
+
 #define VERB(...) .verb = {__VA_ARGS__}
 
 /* Each ended by a row without a name. */
