@@ -36,6 +36,7 @@ view_sources += files(
   'setup.c',
   'storage.c',
   'summary.c',
+  'tabbed.c',
   'table_view.c',
   'tabs.c',
   'task.c',
