@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+extern const ViewClass view_pools;
+
 static const char *const titles[SECTION_COUNT] = {
     [SECTION_HOME] = "Home",       [SECTION_GUESTS] = "Guests",   [SECTION_NODES] = "Nodes",
     [SECTION_STORAGE] = "Storage", [SECTION_NETWORK] = "Network", [SECTION_TASKS] = "Tasks",
@@ -32,6 +34,7 @@ static const SectionRow rows[] = {
 
     {SECTION_CLUSTER, "Status", &view_quorum},
     {SECTION_CLUSTER, "HA", &view_ha},
+    {SECTION_CLUSTER, "Pools", &view_pools, "groups"},
     {SECTION_CLUSTER, "Settings", &view_settings},
 
     {SECTION_NONE, NULL, &view_clusters},
