@@ -31,6 +31,8 @@ static void test_table(void)
         g_autoptr(json_t) params =
             action->params ? json_loads(action->params, 0, NULL) : json_object();
         g_assert_nonnull(params);
+        if (!action->where) /* a page gives the parameters: test_tui_list.c */
+            continue;
         if (!(action->where & ON_NODE))
             json_object_set_new(params, action->where & ON_TASK ? "task" : "guest",
                                 json_string("vm/100"));

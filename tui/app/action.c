@@ -149,6 +149,8 @@ static const Action table[] = {
      "schedule.remove", NULL, NULL, NULL, "remove the job and keep its backups",
      RUN_ON_NODE | RUN_AT_NODE | RUN_TAKES, NULL},
 
+#include "tui/app/page_actions.inc"
+
     ACT("guest.start", "start", "s", START, NONE, NULL, "start the guest"),
     ACT("guest.start.paused", "start paused", "P", START, NONE, "{\"paused\":true}",
         "start the guest, and pause it at once"),

@@ -1,5 +1,6 @@
 #include "tui/app/frame.h"
 #include "tui/screen/stop.h"
+#include "tui/view/list_page.h"
 
 #include <string.h>
 
@@ -325,6 +326,8 @@ static void run_command(Console *console, const Action *action)
 
 void console_do(Console *console, const Action *action, GPtrArray *targets)
 {
+    if (list_page_do(console, action, targets))
+        return;
     if (action_is_act(action))
         console_act(console, action, targets);
     else if (!action_opens_object(action))

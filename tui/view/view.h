@@ -63,6 +63,10 @@ struct ViewClass {
     Table *(*table)(gpointer view);
     /* The object that acts are about, where there is no table. May be NULL. */
     ModelObject *(*object)(gpointer view);
+    /* Does an action with its selected row, or says FALSE: list_page_act(). May be NULL. */
+    bool (*act)(gpointer view, const Action *action);
+    /* What it is made from, if it is a list page. */
+    const struct ListSetup *list;
     /* Once a second. May be NULL. */
     void (*tick)(gpointer view);
     /* Gets no panel: draw() fills the box with its own. */
