@@ -1,6 +1,7 @@
 #include "agent/local/task_info.h"
 
 #include "backend/wire/method.h"
+#include "backend/wire/phrase.h"
 
 TaskInfo *task_info_new(void)
 {
@@ -54,27 +55,53 @@ gboolean task_info_ended(const TaskInfo *info)
     return task_state_has_ended(info->state);
 }
 
+static PhraseFacts facts_of(const TaskInfo *info)
+{
+    return (PhraseFacts){info->method, *info->name ? info->name : info->object, info->params,
+                         info->result};
+}
+
+char *task_info_title(const TaskInfo *info)
+{
+    const PhraseFacts facts = facts_of(info);
+    return phrase_title(&facts);
+}
+
+char *task_info_outcome(const TaskInfo *info)
+{
+    const PhraseFacts facts = facts_of(info);
+    return info->state == TASK_DONE ? phrase_outcome(&facts) : NULL;
+}
+
+char *task_info_warning(const TaskInfo *info)
+{
+    WireStrings warnings = wire_strings(json_object_get(info->result, "warnings"));
+    g_auto(GStrv) each = wire_strings_dup(warnings);
+    return warnings.count ? g_strjoinv(". ", each) : NULL;
+}
+
+char *task_info_busy(const TaskInfo *info, const char *subject)
+{
+    g_autofree char *title = task_info_title(info);
+    return g_strdup_printf("%s is busy: \"%s\" of %s (%s) is %s; wait for it or cancel it",
+                           subject, title, info->owner, info->id, task_state_name(info->state));
+}
+
 static json_t *time_json(double time)
 {
     return time > 0 ? json_real(time) : json_null();
 }
 
-static json_t *warning_json(const json_t *warnings)
-{
-    g_autoptr(GString) text = g_string_new(NULL);
-    for (size_t i = 0; i < json_array_size(warnings); i++)
-        g_string_append_printf(text, "%s%s", i ? ". " : "",
-                               json_string_value(json_array_get(warnings, i)));
-    return text->len ? wire_string(text->str) : json_null();
-}
-
 json_t *task_info_json(const TaskInfo *info, gboolean full)
 {
+    g_autofree char *title = task_info_title(info), *outcome = task_info_outcome(info);
+    g_autofree char *warning = task_info_warning(info);
     json_t *object = json_object();
     json_object_set_new(object, "id", wire_string(info->id));
     json_object_set_new(object, "method", wire_string(info->method));
     json_object_set_new(object, "object", wire_string(info->object));
     json_object_set_new(object, "name", wire_string(info->name));
+    json_object_set_new(object, "title", wire_string(title));
     json_object_set_new(object, "owner", wire_string(info->owner));
     json_object_set_new(object, "state", json_string(task_state_name(info->state)));
     json_object_set_new(object, "progress",
@@ -84,8 +111,8 @@ json_t *task_info_json(const TaskInfo *info, gboolean full)
     json_object_set_new(object, "started", time_json(info->started));
     json_object_set_new(object, "ended", time_json(info->ended));
     json_object_set_new(object, "error", wire_string(info->error));
-    json_object_set_new(object, "warning",
-                        warning_json(json_object_get(info->result, "warnings")));
+    json_object_set_new(object, "outcome", wire_string(outcome));
+    json_object_set_new(object, "warning", wire_string(warning));
     json_object_set_new(object, "log_size", json_integer((json_int_t)info->log_size));
     if (full) {
         json_object_set_new(object, "field", wire_string(info->field));

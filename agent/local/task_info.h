@@ -42,5 +42,14 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(TaskInfo, task_info_free)
 
 gboolean task_info_ended(const TaskInfo *info);
 
+/* For people; the caller frees them. See backend/wire/phrase.h. */
+char *task_info_title(const TaskInfo *info);
+/* NULL unless it is done. */
+char *task_info_outcome(const TaskInfo *info);
+/* All its warnings in one line, or NULL. */
+char *task_info_warning(const TaskInfo *info);
+/* Why what this task holds can't be used now. */
+char *task_info_busy(const TaskInfo *info, const char *subject);
+
 /* The object of the wire, without its node; full adds params, without secrets, and result. */
 json_t *task_info_json(const TaskInfo *info, gboolean full);

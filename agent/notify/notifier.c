@@ -9,6 +9,7 @@
 #include "agent/rpc/request.h"
 #include "agent/store/document.h"
 #include "backend/wire/message.h"
+#include "backend/wire/phrase.h"
 
 #include <string.h>
 
@@ -70,9 +71,10 @@ static void take_task(const Notifier *notifier, const json_t *task)
         g_str_has_prefix(method, "notify."))
         return;
     g_autofree char *key = g_strdup_printf("task/%s/%s", method, object);
-    g_autofree char *text = g_strdup_printf(
-        "%s of %s by %s failed: %s", method, wire_get_string(task, "name", object),
-        wire_get_string(task, "owner", "?"), wire_get_string(task, "error", "see its log"));
+    g_autofree char *title = phrase_title_of(task), *wanted = phrase_lower(title);
+    g_autofree char *text =
+        g_strdup_printf("%s could not %s: %s", wire_get_string(task, "owner", "?"), wanted,
+                        wire_get_string(task, "error", "see its log"));
     outbox_fail(notifier->outbox, key, text);
 }
 

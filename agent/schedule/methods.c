@@ -116,9 +116,21 @@ static StoreTransaction *build_run(const Store *store, gpointer user, GError **e
     return document_replace(store, path, schedule);
 }
 
+/* The answer tells a backup job from other schedules. */
+static void on_run(guint64 revision, const GError *error, gpointer user)
+{
+    Request *request = user;
+    g_autofree char *path = error ? NULL : find_path(request->agent->store, request, NULL);
+    g_autoptr(json_t) schedule = path ? document_read(request->agent->store, path, NULL) : NULL;
+    json_t *answer =
+        error ? NULL : json_pack("{s:O*}", "method", json_object_get(schedule, "method"));
+    request_on_worked(answer, error, request);
+}
+
 static void serve_run(Request *request)
 {
-    schedule_change(request, build_run);
+    request->object = g_strdup(schedule_run_params(request->params).name);
+    audit_change(request, build_run, on_run);
 }
 
 const HandlerRow handlers_schedule[] = {

@@ -3,6 +3,15 @@
 #include "agent/rpc/roles.h"
 #include "agent/session/session_private.h"
 #include "backend/wire/error.h"
+#include "backend/wire/phrase.h"
+
+/* "starting a guest" */
+static char *name_call(const WireMethod *method)
+{
+    g_autofree char *title = phrase_title(&(PhraseFacts){.method = method->name});
+    g_autofree char *ongoing = phrase_ongoing(title);
+    return phrase_lower(ongoing);
+}
 
 static gboolean may_call(const Session *session, const WireMethod *method, GError **error)
 {
@@ -10,6 +19,7 @@ static gboolean may_call(const Session *session, const WireMethod *method, GErro
         return TRUE;
     if (session->identity->token && session->identity->role == WIRE_ROLE_NONE)
         return wire_fail(error, WIRE_ERROR_AUTH, "the token of this session is good no more");
+    g_autofree char *call = name_call(method);
     if (method->role == WIRE_ROLE_PEER || session->identity->role == WIRE_ROLE_PEER)
         wire_error_set(error, WIRE_ERROR_NOT_ALLOWED,
                        method->role == WIRE_ROLE_PEER ? "%s is for the agents of other nodes"
@@ -20,7 +30,7 @@ static gboolean may_call(const Session *session, const WireMethod *method, GErro
             error, WIRE_ERROR_NOT_ALLOWED,
             "%s needs the role %s, %s is %s on %s: ask an administrator to add the user "
             "to a role in gantryd.yaml",
-            method->name, wire_role_name(method->role), session->identity->user,
+            call, wire_role_name(method->role), session->identity->user,
             wire_role_name(session->identity->role), session->table->agent->node);
     return FALSE;
 }
@@ -31,10 +41,12 @@ static gboolean may_give(const Session *session, const WireMethod *method, const
     const Identity *identity = session->identity;
     for (const WireParameter *row = method->parameters; row && row->name; row++)
         if (row->admin && identity->role != WIRE_ROLE_ADMIN &&
-            json_object_get(params, row->name))
+            json_object_get(params, row->name)) {
+            g_autofree char *call = name_call(method);
             return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, row->name,
-                                   "%s with %s needs the role admin, %s is %s", method->name,
-                                   row->name, identity->user, wire_role_name(identity->role));
+                                   "%s with %s needs the role admin, %s is %s", call, row->name,
+                                   identity->user, wire_role_name(identity->role));
+        }
     return TRUE;
 }
 

@@ -5,6 +5,7 @@
 #include "agent/core/inventory.h"
 #include "backend/store/store.h"
 #include "backend/wire/error.h"
+#include "backend/wire/phrase.h"
 
 #include <string.h>
 
@@ -105,14 +106,17 @@ void task_board_wait(TaskBoard *board, const char *id, guint timeout, Request *r
 
 static void tell_end(const TaskBoard *board, const TaskInfo *info)
 {
-    if (info->state == TASK_FAILED)
-        event_log_add(board->agent->events, EVENT_ERROR, info->object, info->owner,
-                      "%s of %s failed: %s", info->method, info->name,
-                      info->error ? info->error : "for an unknown reason");
+    EventLog *events = board->agent->events;
+    g_autofree char *title = task_info_title(info), *wanted = phrase_lower(title);
+    g_autofree char *outcome = task_info_outcome(info), *warning = task_info_warning(info);
+    if (outcome)
+        event_log_add(events, warning ? EVENT_WARNING : EVENT_INFO, info->object, info->owner,
+                      "%s%s%s", outcome, warning ? ". Warning: " : "", warning ? warning : "");
+    else if (info->state == TASK_FAILED)
+        event_log_add(events, EVENT_ERROR, info->object, info->owner, "Could not %s: %s",
+                      wanted, info->error ? info->error : "the reason is not known");
     else
-        event_log_add(board->agent->events, EVENT_INFO, info->object, info->owner,
-                      "%s of %s %s", info->method, info->name,
-                      info->state == TASK_DONE ? "is done" : "was cancelled");
+        event_log_add(events, EVENT_INFO, info->object, info->owner, "Cancelled: %s", title);
 }
 
 /* A plan that was only looked at changes nothing, so it is in no list of tasks. */

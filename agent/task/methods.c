@@ -80,9 +80,10 @@ static gboolean may_cancel(const Request *request, const TaskInfo *info, GError 
     WireRole needed = method ? MIN(method->role, WIRE_ROLE_ADMIN) : WIRE_ROLE_ADMIN;
     if (!info || wire_role_permits(request->role, needed))
         return TRUE;
+    g_autofree char *title = task_info_title(info);
     return wire_fail(error, WIRE_ERROR_NOT_ALLOWED,
-                     "cancelling %s needs the role %s, as starting it does; %s is %s",
-                     info->method, wire_role_name(needed), request->user,
+                     "cancelling \"%s\" needs the role %s, as starting it does; %s is %s",
+                     title, wire_role_name(needed), request->user,
                      wire_role_name(request->role));
 }
 

@@ -57,6 +57,7 @@ static gboolean check_submission(const TaskEngine *engine, const TaskInfo *info,
     g_autoptr(GPtrArray) wanted = locks_wanted(kind, info);
     const char *contested = NULL;
     const Task *other = locks_find_conflict(engine, kind, wanted, overruled, &contested);
+    g_autofree char *busy = other ? task_info_busy(other->info, contested) : NULL;
     if (!engine->is_loaded)
         wire_error_set(error, reason ? WIRE_ERROR_STORAGE : WIRE_ERROR_UNAVAILABLE,
                        "tasks can't be started yet: %s",
@@ -65,11 +66,8 @@ static gboolean check_submission(const TaskEngine *engine, const TaskInfo *info,
         wire_error_set(error, WIRE_ERROR_LIMIT,
                        "%d tasks are waiting already: try again when some have ended",
                        TASK_QUEUE_MAX);
-    else if (other)
-        wire_error_set(error, WIRE_ERROR_BUSY,
-                       "%s is busy: %s of %s (%s) is %s; wait for it or cancel it", contested,
-                       other->info->method, other->info->owner, other->info->id,
-                       task_state_name(other->info->state));
+    else if (busy)
+        wire_error_set(error, WIRE_ERROR_BUSY, "%s", busy);
     else
         return TRUE;
     return FALSE;
@@ -162,7 +160,8 @@ void task_engine_submit(TaskEngine *engine, const TaskSubmission *submission,
         refuse(engine, done, user, error);
         return;
     }
-    g_autofree char *who = g_strdup_printf("%s (%s)", submission->owner, submission->method);
+    g_autofree char *title = task_info_title(info);
+    g_autofree char *who = g_strdup_printf("%s (%s)", submission->owner, title);
     for (guint i = 0; i < overruled->len; i++)
         (void)task_engine_cancel(engine, ((const Task *)overruled->pdata[i])->info->id, who,
                                  NULL);

@@ -1,4 +1,5 @@
 #include "agent/tables.h"
+#include "backend/wire/phrase.h"
 
 static void test_every_method_is_served(void)
 {
@@ -31,11 +32,68 @@ static void test_roles_and_audit(void)
     }
 }
 
+/* A kind of task is found by its method, so these are all kinds too. */
+static void test_every_method_has_phrases(void)
+{
+    for (const WireMethod *method = wire_methods(); method->name; method++) {
+        g_autofree char *fault = phrase_find_fault(method->name);
+        g_assert_cmpstr(fault, ==, NULL);
+        const PhraseFacts nothing = {.method = method->name};
+        g_autofree char *title = phrase_title(&nothing), *outcome = phrase_outcome(&nothing);
+        g_autofree char *both = g_strjoin("|", title, outcome, NULL);
+        g_assert_true(g_ascii_isupper(*title));
+        if (g_regex_match_simple("[][{}_]|[a-z]\\.[a-z]|  | [|:,]|\\| | $|\\bdone\\b", both, 0,
+                                 0))
+            g_error("%s reads badly without its parameters: %s", method->name, both);
+    }
+}
+
+static void test_phrases(void)
+{
+    static const struct {
+        const char *method, *name, *params, *result, *title, *ongoing, *outcome;
+    } cases[] = {
+        {"cluster.add", "node3", "{'node':'node3'}", "{}", "Add node3 to the cluster",
+         "Adding node3 to the cluster", "node3 added to the cluster"},
+        {"guest.stop", NULL, "{'guest':'vm/100'}", "{}", "Stop vm/100", "Stopping vm/100",
+         "vm/100 stopped"},
+        {"guest.configure", "db", "{'guest':'100','memory':25769803776}",
+         "{'pending':['memory']}", "Change the settings of db", "Changing the settings of db",
+         "db has 24 GiB of memory from its next start"},
+        {"guest.configure", "db", "{'cores':1,'tpm':true,'password':'hidden'}",
+         "{'pending':['tpm']}", "Change the settings of db", "Changing the settings of db",
+         "db has 1 core, a new password now, and TPM 2.0 on from its next start"},
+        {"guest.template", "box", "{'off':false}", "{}", "Turn box into a template",
+         "Turning box into a template", "box turned into a template"},
+        {"guest.disk_add", "db", "{'size':1610612736}", "{'disk':'vdb'}",
+         "Add a disk of 1.5 GiB to db", "Adding a disk of 1.5 GiB to db",
+         "Disk vdb of 1.5 GiB added to db"},
+        {"schedule.run", NULL, "{'name':'n'}", "{'method':'backup.all'}", "Run backup job n",
+         "Running backup job n", "Backup job n started"},
+        {"guest.later_on", "db", "{}", "{}", "Run \"guest later on\" on db",
+         "Running \"guest later on\" on db", "Run \"guest later on\" on db: succeeded"},
+    };
+    for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
+        g_autofree char *given = g_strdelimit(g_strdup(cases[i].params), "'", '"');
+        g_autofree char *answered = g_strdelimit(g_strdup(cases[i].result), "'", '"');
+        g_autoptr(json_t) params = json_loads(given, 0, NULL);
+        g_autoptr(json_t) result = json_loads(answered, 0, NULL);
+        const PhraseFacts facts = {cases[i].method, cases[i].name, params, result};
+        g_autofree char *title = phrase_title(&facts), *outcome = phrase_outcome(&facts);
+        g_autofree char *ongoing = phrase_ongoing(title);
+        g_assert_cmpstr(title, ==, cases[i].title);
+        g_assert_cmpstr(ongoing, ==, cases[i].ongoing);
+        g_assert_cmpstr(outcome, ==, cases[i].outcome);
+    }
+}
+
 int main(int argc, char **argv)
 {
     g_test_init(&argc, &argv, NULL);
     g_test_add_func("/methods/served", test_every_method_is_served);
     g_test_add_func("/methods/handlers", test_every_handler_has_its_method_once);
     g_test_add_func("/methods/roles", test_roles_and_audit);
+    g_test_add_func("/methods/phrases-complete", test_every_method_has_phrases);
+    g_test_add_func("/methods/phrases", test_phrases);
     return g_test_run();
 }

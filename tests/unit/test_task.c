@@ -467,7 +467,7 @@ static void test_busy_and_overrule(Fixture *fixture, gconstpointer data)
     WAIT_DOING(shutdown, "waiting");
     g_assert_null(submit_for(fixture, "bob", "test.echo", "vm/100", "{}"));
     g_assert_cmpint(fixture->code, ==, WIRE_ERROR_BUSY);
-    g_assert_nonnull(strstr(fixture->message, "guest.shutdown of anna"));
+    g_assert_nonnull(strstr(fixture->message, "\"Shut down web\" of anna"));
     g_assert_nonnull(strstr(fixture->message, shutdown));
     g_assert_cmpstr(task_engine_find_object(fixture->engine, "vm/100")->id, ==, shutdown);
 
@@ -476,7 +476,7 @@ static void test_busy_and_overrule(Fixture *fixture, gconstpointer data)
     WAIT_ENDED(stop);
     g_assert_cmpint(info_of(fixture, stop)->state, ==, TASK_DONE);
     g_assert_cmpint(info_of(fixture, shutdown)->state, ==, TASK_CANCELLED);
-    g_assert_cmpstr(info_of(fixture, shutdown)->error, ==, "cancelled by bob (guest.stop)");
+    g_assert_cmpstr(info_of(fixture, shutdown)->error, ==, "cancelled by bob (Stop web)");
     g_assert_cmpfloat(info_of(fixture, stop)->started, >=, info_of(fixture, shutdown)->ended);
 }
 

@@ -1,5 +1,7 @@
 #include "tui/app/results.h"
 
+#include "backend/wire/message.h"
+#include "backend/wire/phrase.h"
 #include "tui/model/verbs.h"
 
 #include <math.h>
@@ -9,7 +11,9 @@ enum { MESSAGES_MAX = 200, ERRORS_SHOWN = 3 };
 
 struct Result {
     Console *console;
-    char *method, *label, *name;
+    char *method, *name;
+    json_t *params;
+    char *title, *outcome; /* of the only object, once its answer or its task tells them */
     guint count, done, failed;
     GString *errors, *warnings;
     const char *advice;
@@ -51,39 +55,48 @@ static void result_free(gpointer data)
 {
     Result *result = data;
     g_free(result->method);
-    g_free(result->label);
     g_free(result->name);
+    json_decref(result->params);
+    g_free(result->title);
+    g_free(result->outcome);
     g_string_free(result->errors, TRUE);
     g_string_free(result->warnings, TRUE);
     g_free(result);
 }
 
-/* While it goes on: "Starting web1", "Starting 10: 3 done". */
+static char *title_of(const Result *result, const char *name)
+{
+    return result->title ? g_strdup(result->title)
+                         : phrase_title(&(PhraseFacts){result->method, name, result->params});
+}
+
+/* While it goes on: "Starting web1", "Starting 10 guests: 3 done". */
 static char *say_now(const Result *result)
 {
-    const WireVerb *verb = verb_of(result->method);
-    g_autofree char *begin = verb->now ? g_strdup(verb->now) : g_strdup(result->label);
-    *begin = g_ascii_toupper(*begin);
-    if (result->count == 1)
-        return g_strdup_printf("%s %s", begin, result->name ? result->name : "");
-    return g_strdup_printf("%s %u: %u done", begin, result->count, result->done);
+    g_autofree char *several = g_strdup_printf("%u guests", result->count);
+    g_autofree char *title = title_of(result, result->count == 1 ? result->name : several);
+    g_autofree char *ongoing = phrase_ongoing(title);
+    return result->count == 1 ? g_steal_pointer(&ongoing)
+                              : g_strdup_printf("%s: %u done", ongoing, result->done);
 }
 
 /* "web1 started", "10 of 10 started", "9 of 10 started. db: the name is taken" */
 static char *say_end(const Result *result)
 {
-    const WireVerb *verb = verb_of(result->method);
-    const char *name = result->name ? result->name : "";
-    if (result->count == 1 && result->failed)
-        return g_strdup_printf("Can't %s%s%s: %s%s", verb->plain ? verb->plain : result->label,
-                               *name ? " " : "", name, result->errors->str,
+    g_autofree char *several = g_strdup_printf("%u of %u", result->done, result->count);
+    const char *name = result->count == 1 ? result->name : several;
+    if (result->count == 1 && result->failed) {
+        g_autofree char *title = title_of(result, name), *wanted = phrase_lower(title);
+        return g_strdup_printf("Can't %s: %s%s", wanted, result->errors->str,
                                result->advice ? result->advice : "");
-    if (result->count == 1)
-        return verb->done && *name ? g_strdup_printf("%s %s", name, verb->done)
-                                   : g_strdup_printf("%s: done", result->label);
-    return g_strdup_printf("%u of %u %s%s%s", result->done, result->count,
-                           verb->done ? verb->done : "done", result->failed ? ". " : "",
-                           result->errors->str);
+    }
+    if (result->outcome)
+        return g_strdup(result->outcome);
+    g_autofree char *outcome =
+        phrase_outcome(&(PhraseFacts){result->method, name, result->params});
+    bool counted = result->count == 1 || strstr(outcome, several);
+    return g_strdup_printf("%s%s%s%s%s", outcome, counted ? "" : ": ", counted ? "" : several,
+                           result->failed ? ". " : "", result->errors->str);
 }
 
 /* Frees it after its last object. */
@@ -108,10 +121,16 @@ static void tell(Result *result)
 Result *result_new(Console *console, const char *method, const char *label, guint count,
                    const char *name)
 {
+    return result_begin(console, method, NULL, count, name);
+}
+
+Result *result_begin(Console *console, const char *method, const json_t *params, guint count,
+                     const char *name)
+{
     Result *result = g_new0(Result, 1);
     *result = (Result){.console = console,
                        .method = g_strdup(method),
-                       .label = g_strdup(label),
+                       .params = json_deep_copy(params),
                        .name = g_strdup(name),
                        .count = count,
                        .errors = g_string_new(NULL),
@@ -138,16 +157,24 @@ void result_end(Result *result, const char *name, const char *error)
     tell(result);
 }
 
+static void add_warning(Result *result, const char *name, const char *warning)
+{
+    if (warning && name && result->count > 1)
+        g_string_append_printf(result->warnings, ". Warning for %s: %s", name, warning);
+    else if (warning)
+        g_string_append_printf(result->warnings, ". Warning: %s", warning);
+}
+
 static void end_with(Result *result, const ModelTask *task)
 {
     bool failed = g_strcmp0(task->state, "done") != 0;
     if ((failed || task->warning) && !result->failed)
         subject_set(&result->task, &task->base);
-    if (task->warning && result->count > 1 && task->name)
-        g_string_append_printf(result->warnings, ". Warning for %s: %s", task->name,
-                               task->warning);
-    else if (task->warning)
-        g_string_append_printf(result->warnings, ". Warning: %s", task->warning);
+    add_warning(result, task->name, task->warning);
+    if (result->count == 1) {
+        result->title = g_strdup(task->title);
+        result->outcome = g_strdup(task->outcome);
+    }
     if (g_strcmp0(task->state, "failed") != 0)
         result->advice = NULL;
     result_end(result,
@@ -174,6 +201,26 @@ void result_follow(Result *result, guint node, const char *task)
         end_with(result, (const ModelTask *)object);
     else
         g_hash_table_insert(console->own_tasks, g_strdup(task), result);
+}
+
+void result_answer(Result *result, guint node, const char *name, const json_t *answer,
+                   const GError *error)
+{
+    const char *task = wire_get_string(answer, "task", NULL);
+    if (task) {
+        result_follow(result, node, task);
+        return;
+    }
+    /* A refusal of parameters begins with the method's name, for those who write programs. */
+    g_autofree char *prefix = g_strconcat(result->method, ": ", NULL);
+    const char *reason = error ? error->message : NULL;
+    if (reason && g_str_has_prefix(reason, prefix))
+        reason += strlen(prefix);
+    add_warning(result, name, wire_get_string(answer, "warning", NULL));
+    if (result->count == 1 && !error)
+        result->outcome = phrase_outcome(
+            &(PhraseFacts){result->method, result->name, result->params, answer});
+    result_end(result, name ? name : "", reason);
 }
 
 void results_task_changed(Console *console, const ModelTask *task)

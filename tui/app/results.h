@@ -1,8 +1,9 @@
-/* app/results - what came of acts, in one sentence for all that an act was about, and the
- * messages that were shown, to be read again.
+/* app/results - what came of an action, in one sentence for all its objects, and the messages
+ * that were shown, to be read again. The words are those of backend/wire/phrase.h.
  *
- * An act makes a Result for its objects. Each of them ends in it once: refused or done at once
- * (result_end()), or with its task (result_follow()). After the last the result frees itself.
+ * An action makes a Result for its objects. Each of them ends in it once: with the agent's
+ * answer (result_answer()), or without one (result_end()). After the last the result frees
+ * itself.
  */
 #pragma once
 
@@ -10,7 +11,13 @@
 
 typedef struct Result Result;
 
-/* name: of the only object; NULL when there are several. */
+/* name: of the only guest or node, or NULL. params: of the call, or NULL; they are copied. */
+Result *result_begin(Console *console, const char *method, const json_t *params, guint count,
+                     const char *name);
+/* Of one object, from that node: follows the task that the answer names, if it names one. */
+void result_answer(Result *result, guint node, const char *name, const json_t *answer,
+                   const GError *error);
+/* The same as result_begin() without parameters. */
 Result *result_new(Console *console, const char *method, const char *label, guint count,
                    const char *name);
 /* A static text that follows the reason when the only object's task fails. */

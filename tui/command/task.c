@@ -3,6 +3,7 @@
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
+#include "backend/wire/phrase.h"
 #include "tui/command/act.h"
 #include "tui/command/ask.h"
 #include "tui/command/output.h"
@@ -31,9 +32,9 @@ static void draw_progress(const json_t *task)
     g_autofree char *percent = json_is_number(progress)
                                    ? g_strdup_printf("%3.0f%%  ", json_number_value(progress))
                                    : NULL;
+    g_autofree char *title = phrase_title_of(task);
     g_autofree char *raw =
-        g_strdup_printf("%s %s  %s%s", wire_get_string(task, "method", "task"),
-                        wire_get_string(task, "object", ""), percent ? percent : "",
+        g_strdup_printf("%s  %s%s", title, percent ? percent : "",
                         wire_get_string(task, "doing", wire_get_string(task, "state", "")));
     g_strdelimit(raw, "\n\t", ' ');
     g_autofree char *line = text_clean(raw);
@@ -188,8 +189,8 @@ gboolean act_follow_task(const Act *act, Connection *connection, const char *tas
         return TRUE;
     }
     WireErrorCode code = state == TASK_CANCELLED ? WIRE_ERROR_CANCELLED : WIRE_ERROR_FAILED;
-    return wire_fail(error, code, "%s: %s %s: %s", connection_name(connection),
-                     wire_get_string(end, "method", act->method->name), task_state_name(state),
+    g_autofree char *title = phrase_title_of(end), *wanted = phrase_lower(title);
+    return wire_fail(error, code, "%s: could not %s: %s", connection_name(connection), wanted,
                      wire_get_string(end, "error", "see gantry task log"));
 }
 
@@ -228,9 +229,9 @@ gboolean act_confirm(const Act *act, GError **error)
     if (!p || json_object_get(params, "confirm"))
         return TRUE;
 
+    g_autofree char *title = phrase_title(&(PhraseFacts){act->method->name, .params = params});
     g_autofree char *question =
-        g_strdup_printf("%s %s can't be undone. Type %s: ", act->method->name,
-                        wire_get_string(params, act->command->parameters->name, ""), p->help);
+        g_strdup_printf("%s: this can't be undone. Type %s: ", title, p->help);
     g_autofree char *typed = ask_line(question);
     if (typed && *typed) {
         json_t *value = wire_parameter_from_text(p, typed, error);

@@ -3,6 +3,7 @@
 #include "backend/wire/channel.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/phrase.h"
 #include "backend/wire/version.h"
 #include "config.h"
 
@@ -237,12 +238,13 @@ static gboolean on_deadline(gpointer user)
     Call *call = user;
     RpcClient *client = call->client;
     g_autoptr(GError) error = NULL;
+    g_autofree char *title = phrase_title(&(PhraseFacts){.method = call->method});
+    g_autofree char *wanted = phrase_lower(title);
     if (client->channel)
-        wire_error_set(&error, WIRE_ERROR_TIMEOUT, "%s did not answer %s in time", client->name,
-                       call->method);
+        wire_error_set(&error, WIRE_ERROR_TIMEOUT, "%s did not answer in time when asked to %s",
+                       client->name, wanted);
     else
-        wire_error_set(&error, WIRE_ERROR_UNREACHABLE, "%s: not connected to %s", call->method,
-                       client->name);
+        wire_error_set(&error, WIRE_ERROR_UNREACHABLE, "not connected to %s", client->name);
     client->references++;
     answer(call, NULL, error);
     release(client);

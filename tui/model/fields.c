@@ -69,7 +69,7 @@ static double storage_percent(const Model *model, const ModelObject *object)
 static const char *task_what(const Model *model, const ModelObject *object)
 {
     const ModelTask *task = (const ModelTask *)object;
-    return task->method ? task->method : "";
+    return task->title ? task->title : task->method ? task->method : "";
 }
 
 static const char *task_how(const Model *model, const ModelObject *object)
@@ -222,10 +222,12 @@ static const ModelField link_fields[] = {
     END};
 
 static const ModelField task_fields[] = {
-    FIELD(ModelTask, "created", "Asked", DOUBLE, CLOCK, 12, created),
-    WORD("what", "What", 20, task_what), /* both are written by verbs.h */
+    FIELD(ModelTask, "created", "Time", DOUBLE, CLOCK, 12, created),
+    WORD("what", "Task", 28, task_what), /* both are written by verbs.h */
     WORD("how", "Result", 24, task_how),
     FIELD(ModelTask, "state", "State", STRING, TEXT, 9, state),
+    FIELD(ModelTask, "title", "Title", STRING, TEXT, 28, title),
+    FIELD(ModelTask, "outcome", "Outcome", STRING, TEXT, 28, outcome),
     FIELD(ModelTask, "method", "Method", STRING, TEXT, 15, method),
     FIELD(ModelTask, "object", "On", STRING, TEXT, 9, object),
     FIELD(ModelTask, "name", "Name", STRING, TEXT, 12, name),

@@ -1,5 +1,6 @@
 #include "tui/model/verbs.h"
 
+#include "backend/wire/phrase.h"
 #include "tui/model/units.h"
 
 #include <math.h>
@@ -10,13 +11,6 @@ const WireVerb *verb_of(const char *method)
     static const WireVerb none = {NULL, NULL, NULL};
     const WireMethod *row = method ? wire_method_find(method) : NULL;
     return row ? &row->verb : &none;
-}
-
-const char *verb_plain(const char *method, char *buffer, size_t size)
-{
-    const char *plain = verb_of(method)->plain;
-    g_strlcpy(buffer, plain ? plain : method ? method : "?", size);
-    return plain ? buffer : g_strdelimit(buffer, "._", ' ');
 }
 
 bool task_is_whole(const ModelObject *object, gpointer model)
@@ -35,19 +29,38 @@ bool task_is_whole(const ModelObject *object, gpointer model)
     return true;
 }
 
+static PhraseFacts facts_of(const ModelTask *task)
+{
+    return (PhraseFacts){.method = task->method ? task->method : "",
+                         .name = task->name ? task->name : task->object};
+}
+
+char *task_title(const ModelTask *task)
+{
+    const PhraseFacts facts = facts_of(task);
+    return task->title ? g_strdup(task->title) : phrase_title(&facts);
+}
+
+char *task_outcome(const ModelTask *task)
+{
+    const PhraseFacts facts = facts_of(task);
+    return task->outcome ? g_strdup(task->outcome) : phrase_outcome(&facts);
+}
+
 void task_say_what(const ModelTask *task, char *buffer, size_t size)
 {
-    const char *object = task->object ? task->object : "";
-    const char *name = task->name && strcmp(task->name, object) != 0 ? task->name : "";
-    (void)verb_plain(task->method, buffer, size);
-    if (*object) {
-        g_strlcat(buffer, " ", size);
-        g_strlcat(buffer, object, size);
-    }
-    if (*name) {
-        g_strlcat(buffer, " ", size);
-        g_strlcat(buffer, name, size);
-    }
+    g_autofree char *title = task_title(task);
+    g_strlcpy(buffer, title, size);
+}
+
+void task_say_verb(const ModelTask *task, char *buffer, size_t size)
+{
+    static const char *const particles[] = {"back", "down", "over", "up", NULL};
+    g_autofree char *title = task_title(task), *ongoing = phrase_ongoing(title);
+    g_auto(GStrv) words = g_strsplit(ongoing, " ", 3);
+    bool two = words[1] && g_strv_contains(particles, words[1]);
+    g_snprintf(buffer, size, "%c%s%s%s", g_ascii_tolower(*ongoing), words[0] + 1,
+               two ? " " : "", two ? words[1] : "");
 }
 
 void task_say_how(const ModelTask *task, char *buffer, size_t size)

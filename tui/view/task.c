@@ -4,6 +4,7 @@
 #include "backend/wire/message.h"
 #include "tui/model/units.h"
 #include "tui/model/verbs.h"
+#include "tui/screen/text.h"
 #include "tui/widget/cell.h"
 
 #include <math.h>
@@ -78,36 +79,43 @@ static const ModelTask *find(const TaskView *view)
     return (const ModelTask *)subject_find(&view->subject, console_model(view->console));
 }
 
-static void draw_head(const TaskView *view, const ModelTask *task, Screen *screen, Box box)
+/* Returns how many rows it took: what came of a task is shown whole. */
+static int draw_head(const TaskView *view, const ModelTask *task, Screen *screen, Box box)
 {
-    char from[32], what[128], how[512];
+    char from[32], how[2048];
     double now = (double)g_get_real_time() / G_USEC_PER_SEC;
     Role role;
     Glyph glyph = cell_task_glyph(task, &role);
     const ModelNode *node = model_node(console_model(view->console), task->base.node);
+    g_autofree char *title = task_title(task);
     units_when(isnan(task->started) ? task->created : task->started, now, from, sizeof from);
-    task_say_what(task, what, sizeof what);
     task_say_how(task, how, sizeof how);
     draw_glyph(screen, box.row, 1, role, glyph);
-    draw_text(screen, box.row, 3, box.columns - 4, ROLE_TITLE, what);
+    draw_text(screen, box.row, 3, box.columns - 4, ROLE_TITLE, title);
     draw_printf(screen, box.row + 1, 3, box.columns - 4, ROLE_TEXT, "on %s, by %s, %s",
                 node ? node->name : "?", task->owner ? task->owner : "?", from);
     bool runs = isnan(task->ended) && task->progress >= 0;
+    int column = runs ? 24 : 3, row = 2;
     if (runs)
-        gauge_draw(screen, box.row + 2, 3, 20, task->progress);
-    draw_text(screen, box.row + 2, runs ? 24 : 3, box.columns - 25, role, how);
+        gauge_draw(screen, box.row + row, 3, 20, task->progress);
+    g_autofree char *outcome = g_strcmp0(task->state, "done") == 0 ? task_outcome(task) : NULL;
+    g_autofree char *text = outcome ? g_strdup_printf("%s; %s", outcome, how) : g_strdup(how);
+    g_auto(GStrv) lines = text_wrap(text, MAX(box.columns - column - 1, 1));
+    for (char **line = lines; *line && row < (runs ? 3 : box.rows / 2); line++)
+        draw_text(screen, box.row + row++, column, box.columns - column - 1,
+                  task->warning && !task->error ? ROLE_WARNING : role, *line);
+    return MAX(row, 3);
 }
 
 static void task_draw(gpointer data, Screen *screen, Box box)
 {
     TaskView *view = data;
     const ModelTask *task = find(view);
-    if (task)
-        draw_head(view, task, screen, box);
-    else
+    int head = 1 + (task ? draw_head(view, task, screen, box) : 1);
+    if (!task)
         draw_text(screen, box.row, 3, box.columns - 4, ROLE_DIM,
                   "this task is not kept any more");
-    Box log = {box.row + 4, 1, box.rows - 4, box.columns - 2};
+    Box log = {box.row + head, 1, box.rows - head, box.columns - 2};
     if (view->trouble)
         draw_text(screen, log.row, 3, box.columns - 4, ROLE_ERROR, view->trouble);
     else if (pager_is_empty(view->pager))

@@ -39,6 +39,7 @@ const WireMethod wire_methods_schedule[] = {
     STORED_COMMAND("schedule.remove", ADMIN, name_parameters,
                    "removes a schedule or a backup job", "an empty object"),
     STORED_COMMAND("schedule.run", ADMIN, name_parameters,
-                   "runs a schedule's task now, on the nodes it applies to", "an empty object"),
+                   "runs a schedule's task now, on the nodes it applies to",
+                   "method, that of the schedule's task"),
     {.name = NULL},
 };

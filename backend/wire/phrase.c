@@ -1,0 +1,251 @@
+#include "backend/wire/phrase.h"
+
+#include "backend/wire/message.h"
+#include "backend/wire/method.h"
+#include "backend/wire/struct.h"
+
+#include <string.h>
+
+enum { VALUE_MAX = 80 /* characters of a value that a phrase shows */ };
+
+typedef struct {
+    const char *method, *title, *outcome, *condition;
+} Phrase;
+
+static const Phrase phrases[] = {
+#include "backend/wire/phrases.inc"
+    {NULL}};
+
+/* ---- values ---- */
+
+static char *format_bytes(double bytes)
+{
+    static const char *const units[] = {"bytes", "KiB", "MiB", "GiB", "TiB", "PiB"};
+    size_t unit = 0;
+    for (; bytes >= 1024 && unit + 1 < G_N_ELEMENTS(units); unit++)
+        bytes /= 1024;
+    char number[G_ASCII_DTOSTR_BUF_SIZE];
+    return g_strjoin(" ", g_ascii_formatd(number, sizeof number, "%.4g", bytes), units[unit],
+                     NULL);
+}
+
+static const WireParameter *find_parameter(const char *method, const char *key)
+{
+    const WireMethod *row = wire_method_find(method);
+    return row ? wire_parameter_find(row, key) : NULL;
+}
+
+/* NULL: it is not known, or secret. */
+static char *format_value(const PhraseFacts *facts, const char *key)
+{
+    static const WireParameter plain = {.type = WIRE_TYPE_STRING};
+    const WireParameter *row = find_parameter(facts->method, key);
+    const json_t *value = json_object_get(facts->params, key);
+    if (!value)
+        value = json_object_get(facts->result, key);
+    if (!value || (row && row->secret))
+        return NULL;
+    if (row && row->type == WIRE_TYPE_BYTES && json_is_integer(value))
+        return format_bytes(json_number_value(value));
+    g_autofree char *text = wire_parameter_to_text(row ? row : &plain, value);
+    if (text && g_utf8_strlen(text, -1) > VALUE_MAX)
+        memcpy(g_utf8_offset_to_pointer(text, VALUE_MAX - 3), "...", sizeof "...");
+    return g_steal_pointer(&text);
+}
+
+static char *format_subject(const PhraseFacts *facts)
+{
+    return facts->name && *facts->name ? g_strdup(facts->name) : format_value(facts, "guest");
+}
+
+/* ---- the settings that a call gives ---- */
+
+/* "24 GiB of memory", "4 cores", "CPU type host", "a new password" */
+static char *format_setting(const PhraseFacts *facts, const WireParameter *row)
+{
+    g_autofree char *value = format_value(facts, row->name);
+    g_autofree char *label = phrase_lower(row->label ? row->label : row->name);
+    g_strdelimit(label, "_", ' ');
+    if (!value || row->names == WIRE_NAMES_FILE)
+        return g_strdup_printf("%snew %s", g_str_has_suffix(label, "s") ? "" : "a ", label);
+    if (g_str_equal(row->name, "unset"))
+        return g_strdup_printf("the default of %s", value);
+    if (row->type == WIRE_TYPE_BOOLEAN)
+        return g_strdup_printf("%s %s", label, g_str_equal(value, "yes") ? "on" : "off");
+    if (row->type == WIRE_TYPE_BYTES)
+        return g_strdup_printf("%s of %s", value, label);
+    if (g_str_equal(row->name, "cores") || g_str_equal(row->name, "sockets"))
+        return g_strdup_printf("%s %.*s", value,
+                               (int)strlen(label) - (int)g_str_equal(value, "1"), label);
+    return *value ? g_strdup_printf("%s %s", label, value) : g_strdup_printf("no %s", label);
+}
+
+static WireStrings pending_of(const PhraseFacts *facts)
+{
+    return wire_strings(json_object_get(facts->result, "pending"));
+}
+
+static void append_settings(GString *text, const PhraseFacts *facts)
+{
+    g_autoptr(GString) now = g_string_new(NULL), later = g_string_new(NULL);
+    for (const WireParameter *row = wire_method_find(facts->method)->parameters; row->name;
+         row++) {
+        if (row->required || row->names == WIRE_NAMES_DIGEST ||
+            !json_object_get(facts->params, row->name))
+            continue;
+        g_autofree char *setting = format_setting(facts, row);
+        GString *list = wire_strings_contain(pending_of(facts), row->name) ? later : now;
+        g_string_append_printf(list, "%s%s", list->len ? ", " : "", setting);
+    }
+    g_string_append(text, now->len || later->len ? now->str : "new settings");
+    if (later->len)
+        g_string_append_printf(text, "%s%s", now->len ? " now, and " : "", later->str);
+    if (pending_of(facts).count)
+        g_string_append(text, " from its next start");
+}
+
+/* ---- the table ---- */
+
+static gboolean holds(const char *condition, const PhraseFacts *facts)
+{
+    if (!condition)
+        return TRUE;
+    g_auto(GStrv) halves = g_strsplit(condition, "=", 2);
+    g_autofree char *value = format_value(facts, halves[0]);
+    if (halves[1])
+        return g_strcmp0(value, halves[1]) == 0;
+    return value && !json_is_false(json_object_get(facts->params, halves[0]));
+}
+
+static const Phrase *find_phrase(const PhraseFacts *facts)
+{
+    for (const Phrase *phrase = phrases; phrase->method; phrase++)
+        if (g_str_equal(phrase->method, facts->method) && holds(phrase->condition, facts))
+            return phrase;
+    return NULL;
+}
+
+/* Of "key|fallback". FALSE: nothing is known. */
+static gboolean append_field(GString *text, const char *field, const PhraseFacts *facts)
+{
+    if (*field == '*') {
+        append_settings(text, facts);
+        return TRUE;
+    }
+    g_auto(GStrv) halves = g_strsplit(field, "|", 2);
+    g_autofree char *value =
+        *field == '@' ? format_subject(facts) : format_value(facts, halves[0]);
+    const char *fallback = halves[1] ? halves[1] : *field == '@' ? "a guest" : "";
+    const char *shown = value && *value ? value : fallback;
+    g_string_append(text, shown);
+    return *shown != '\0';
+}
+
+static GString *expand(const char *pattern, const PhraseFacts *facts)
+{
+    GString *text = g_string_new(NULL);
+    gsize optional = 0; /* where the part in brackets begins */
+    gboolean known = TRUE;
+    for (const char *at = pattern; *at; at++) {
+        if (*at == '[') {
+            optional = text->len;
+            known = TRUE;
+        } else if (*at == ']') {
+            g_string_truncate(text, known ? text->len : optional);
+        } else if (*at == '{') {
+            g_autofree char *field = g_strndup(at + 1, strcspn(at + 1, "}"));
+            known &= append_field(text, field, facts);
+            at += strlen(field) + 1;
+        } else {
+            g_string_append_c(text, *at);
+        }
+    }
+    return text;
+}
+
+char *phrase_title(const PhraseFacts *facts)
+{
+    const Phrase *phrase = find_phrase(facts);
+    if (phrase)
+        return g_string_free(expand(phrase->title, facts), FALSE);
+    g_autofree char *words = g_strdelimit(g_strdup(facts->method), "._", ' ');
+    g_autofree char *subject = format_subject(facts);
+    return g_strdup_printf("Run \"%s\"%s%s", words, subject ? " on " : "",
+                           subject ? subject : "");
+}
+
+char *phrase_outcome(const PhraseFacts *facts)
+{
+    const Phrase *phrase = find_phrase(facts);
+    if (!phrase || !phrase->outcome) {
+        g_autofree char *title = phrase_title(facts);
+        return g_strconcat(title, ": succeeded", NULL);
+    }
+    GString *text = expand(phrase->outcome, facts);
+    if (pending_of(facts).count && !strstr(phrase->outcome, "{*}"))
+        g_string_append(text, "; in effect from its next start");
+    return g_string_free(text, FALSE);
+}
+
+char *phrase_title_of(const json_t *object)
+{
+    const char *title = wire_get_string(object, "title", NULL);
+    const char *name = wire_get_string(object, "name", NULL);
+    return title ? g_strdup(title)
+                 : phrase_title(&(PhraseFacts){wire_get_string(object, "method", ""), name,
+                                               json_object_get(object, "params"), NULL});
+}
+
+/* ---- other forms of a title ---- */
+
+char *phrase_ongoing(const char *title)
+{
+    static const char *const doubling[] = {"Cancel", "Log", "Plan", "Put",  "Reset",
+                                           "Run",    "Set", "Shut", "Stop", NULL};
+    size_t length = strcspn(title, " ");
+    g_autofree char *verb = g_strndup(title, length);
+    if (g_strv_contains(doubling, verb))
+        return g_strdup_printf("%s%cing%s", verb, verb[length - 1], title + length);
+    if (g_str_has_suffix(verb, "e") && !g_str_has_suffix(verb, "ee"))
+        verb[length - 1] = '\0';
+    return g_strdup_printf("%sing%s", verb, title + length);
+}
+
+char *phrase_lower(const char *title)
+{
+    char *text = g_strdup(title);
+    if (*text && g_ascii_islower(text[1])) /* not CPU or SSH */
+        *text = g_ascii_tolower(*text);
+    return text;
+}
+
+/* ---- the table's check ---- */
+
+/* A title has only parameters to go by, so a key that is none is a mistake. */
+static char *find_unknown_key(const Phrase *phrase)
+{
+    for (const char *at = phrase->title; (at = strchr(at, '{')); at++) {
+        g_autofree char *key = g_strndup(at + 1, strcspn(at + 1, "|}"));
+        if (*key != '@' && !find_parameter(phrase->method, key))
+            return g_steal_pointer(&key);
+    }
+    return NULL;
+}
+
+char *phrase_find_fault(const char *method)
+{
+    const WireMethod *row = wire_method_find(method);
+    for (const Phrase *phrase = phrases; phrase->method; phrase++) {
+        if (!g_str_equal(phrase->method, method))
+            continue;
+        g_autofree char *key = find_unknown_key(phrase);
+        if (key)
+            return g_strdup_printf("the title of %s names %s, which is no parameter", method,
+                                   key);
+        if (!phrase->outcome && (!row || row->audited))
+            return g_strdup_printf("%s has no outcome in phrases.inc", method);
+        if (!phrase->condition)
+            return NULL;
+    }
+    return g_strdup_printf("%s needs a row without a condition in phrases.inc", method);
+}
