@@ -164,6 +164,7 @@ static StoreTransaction *build_remove(const Store *store, gpointer user, GError 
     const Request *request = user;
     g_autofree char *path = g_strdup_printf(STORAGE_CATALOG_PATH "/%s", asked(request));
     const TaskInfo *task = storage_find_user(request->agent, asked(request));
+    g_autofree char *busy = task ? task_info_busy(task, asked(request)) : NULL;
     if (!g_str_equal(asked(request), storage_remove_params(request->params).confirm))
         wire_error_set_field(error, WIRE_ERROR_PARAMS, "confirm",
                              "the storage is named %s: it stays", asked(request));
@@ -172,11 +173,8 @@ static StoreTransaction *build_remove(const Store *store, gpointer user, GError 
                              "the cluster has no storage %s (one of gantryd.yaml is removed "
                              "there)",
                              asked(request));
-    else if (task)
-        wire_error_set(error, WIRE_ERROR_BUSY,
-                       "the storage %s is busy: %s of %s (%s) is %s; wait for it or cancel it",
-                       asked(request), task->method, task->owner, task->id,
-                       task_state_name(task->state));
+    else if (busy)
+        wire_error_set(error, WIRE_ERROR_BUSY, "the storage %s", busy);
     else
         return document_replace(store, path, NULL);
     return NULL;

@@ -102,7 +102,7 @@ def changes(lab, console):
         to_summary(console, "--disconnect=no --unset=mtu")
         console.go("Enter", "somebody has changed")
         to_summary(console, "--disconnect=no --unset=mtu")
-        console.go("Enter", "change its settings: done")
+        console.go("Enter", "^ web has .*disconnect off")
     fields = lab.rpc().call("guest.fields", guest="web")["fields"]
     same("an emptied setting is removed, and the other's change stays", (None, 200), (fields.get("mtu"), fields["cpuunits"]))
     with proves("a typed value that is another system's default comes back too"):

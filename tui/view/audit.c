@@ -1,4 +1,5 @@
 /* Who did what: the audit of all nodes as one list, newest first. */
+#include "backend/wire/phrase.h"
 #include "backend/wire/task.h"
 #include "tui/app/console_private.h"
 
@@ -86,15 +87,13 @@ static char *say_result(const Model *model, const json_t *entry)
 
 static void add_row(PageTable *table, const Model *model, const json_t *entry)
 {
-    char what[64];
-    (void)verb_plain(wire_get_string(entry, "method", "?"), what, sizeof what);
     const char *id = wire_get_string(entry, "object", "");
     const ModelGuest *guest = *id ? model_find_guest(model, id) : NULL;
     g_autofree char *params = say_params(json_object_get(entry, "params"));
     g_autofree char *result = say_result(model, entry);
     page_table_add(table, page_when(entry, "time"));
     page_table_add(table, g_strdup(wire_get_string(entry, "who", "?")));
-    page_table_add(table, g_strdup(what));
+    page_table_add(table, phrase_title_of(entry));
     page_table_add(table, g_strjoin(guest ? " " : "", id, guest ? guest->name : "", NULL));
     page_table_add(table, g_strdup(wire_get_string(entry, "node", "?")));
     page_table_add(table, g_strjoin(*result && *params ? "   " : "", result, params, NULL));
