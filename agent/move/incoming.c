@@ -411,22 +411,26 @@ gboolean incoming_run(const TaskRequest *request, const Job *job, json_t **resul
 
 /* ---- recovery ---- */
 
-/* Whether the source has it. Asks until there is an answer: nothing may be guessed. */
-static gboolean ask_source(Incoming *incoming, gboolean *has, GError **error)
+typedef enum { SOURCE_KEEPS, SOURCE_GAVE_UP, SOURCE_LOST } SourceAnswer;
+
+/* Asks until there is an answer: nothing may be guessed. */
+static gboolean ask_source(Incoming *incoming, SourceAnswer *source, GError **error)
 {
     const MigrationOffer *offer = incoming->offer;
     for (gboolean told = FALSE;;) {
         g_autoptr(GError) failure = NULL;
         MigrationOutcome found = {0};
         gboolean answer =
-            move_route_outcome(&incoming->route, offer->kind, offer->native, &found, &failure);
-        *has = offer->mode == MIGRATION_LIVE ? WIRE_OR(found, active, true)
-                                             : WIRE_OR(found, defined, true);
+            move_route_outcome(&incoming->route, offer->kind, offer->native,
+                               offer->streams ? offer->id : NULL, &found, &failure);
+        gboolean has = WIRE_OR(found, defined, true);
         /* While its task is at work it may be about to give the guest up. */
-        if (answer && !(*has && found.busy))
+        if (answer && !(has && found.busy)) {
+            *source = found.withdrawn || has ? SOURCE_KEEPS : SOURCE_GAVE_UP;
             return TRUE;
+        }
         if (!answer && move_route_is_given(&incoming->route, offer->native)) {
-            *has = FALSE;
+            *source = SOURCE_LOST;
             return TRUE;
         }
         if (!told)
@@ -458,7 +462,7 @@ static gboolean shut_door(Incoming *incoming, GError **error)
 }
 
 /* *here: something of it is. */
-static gboolean look_here(Incoming *incoming, gboolean *here, gboolean *runs, GError **error)
+static gboolean look_here(Incoming *incoming, gboolean *here, GError **error)
 {
     const GuestDriver *driver = incoming->driver;
     g_autoptr(GError) failure = NULL;
@@ -473,7 +477,6 @@ static gboolean look_here(Incoming *incoming, gboolean *here, gboolean *runs, GE
             driver->mover->look(incoming->settings, incoming->offer->native, &found,
                                 &failure)) {
             *here = found.defined;
-            *runs = found.active && !found.paused;
             return TRUE;
         }
         g_usleep(SETTLE_US);
@@ -521,13 +524,29 @@ static gboolean keep_here(Incoming *incoming, gboolean run, char **outcome, GErr
     return TRUE;
 }
 
+/* Memory that is older than the disks would corrupt them. */
+static gboolean discard_memory(const Incoming *incoming, GError **error)
+{
+    const char *native = incoming->offer->native;
+    GuestPresence here;
+    g_autoptr(json_t) none = json_object(), result = NULL;
+    if (!incoming->driver->mover->look(incoming->settings, native, &here, error))
+        return FALSE;
+    if (!here.paused)
+        return TRUE;
+    job_warn(incoming->job, "%s boots anew: it may have run on before %s was lost",
+             incoming->offer->name, incoming->offer->from);
+    return incoming->driver->act(incoming->settings, native, GUEST_ACT_STOP, none,
+                                 incoming->job, &result, error);
+}
+
 static gboolean settle(Incoming *incoming, char **outcome, GError **error)
 {
-    gboolean here = FALSE, runs = FALSE, has = TRUE;
+    gboolean here = FALSE;
+    SourceAnswer source = SOURCE_KEEPS;
     const MigrationOffer *offer = incoming->offer;
     gboolean committed = g_strcmp0(incoming->journal.step, "committed") == 0;
-    if ((!committed && !shut_door(incoming, error)) ||
-        !look_here(incoming, &here, &runs, error))
+    if ((!committed && !shut_door(incoming, error)) || !look_here(incoming, &here, error))
         return FALSE;
     if (here && committed)
         return keep_here(incoming, incoming->journal.run, outcome, error);
@@ -535,12 +554,13 @@ static gboolean settle(Incoming *incoming, char **outcome, GError **error)
         return wire_fail(error, WIRE_ERROR_STATE,
                          "%s was handed over, but is not defined here; its volumes are kept",
                          offer->name);
-    if (here && !ask_source(incoming, &has, error))
+    if ((here && !ask_source(incoming, &source, error)) ||
+        (source == SOURCE_LOST && !discard_memory(incoming, error)))
         return FALSE;
     gboolean run =
         offer->mode == MIGRATION_RESTART || (offer->mode == MIGRATION_LIVE && !offer->paused);
-    return here && !has ? keep_here(incoming, run, outcome, error)
-                        : take_back(incoming, outcome, error);
+    return source != SOURCE_KEEPS ? keep_here(incoming, run, outcome, error)
+                                  : take_back(incoming, outcome, error);
 }
 
 gboolean incoming_recover(const TaskRequest *request, const json_t *note, const Job *job,

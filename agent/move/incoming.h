@@ -18,9 +18,11 @@
  * Until "commit" the guest is the source's. An incoming migration that fails or dies before, or
  * whose source is cut off, is recovered: it shuts the door, waits until who was let in to
  * libvirt has gone and libvirt is done with what they asked (place.h, calls.h), and asks the
- * source's agent (migration.outcome) until it gets an answer. The source has the guest:
- * everything that was made here is removed. The source does not have it any more: it is this
- * node's, and runs here. So it is on exactly one node whatever broke, and nothing is decided by
+ * source's agent (migration.outcome) until it gets an answer. The source has the guest, running
+ * or not, or has kept it when this migration ended: everything that was made here is removed.
+ * The source has given it up: it is this node's, and runs here. The source is lost and high
+ * availability gives the guest to this node: it boots anew, since it may have run on there and
+ * written to its disks. So it is on exactly one node whatever broke, and nothing is decided by
  * guessing.
  */
 #pragma once

@@ -21,6 +21,7 @@ move_lib = static_library('move',
   'route.c',
   'tree.c',
   'volume.c',
+  'withdrawn.c',
   include_directories: root_inc, dependencies: move_deps)
 move = declare_dependency(link_with: move_lib, dependencies: move_deps)
 agent_sources += files(

@@ -5,6 +5,7 @@
 #include "agent/move/incoming_plan.h"
 #include "agent/move/place.h"
 #include "agent/move/protocol.h"
+#include "agent/move/withdrawn.h"
 #include "agent/rpc/handlers.h"
 #include "agent/storage/catalog.h"
 #include "agent/task/board.h"
@@ -57,7 +58,7 @@ typedef struct {
     MigrationOffer *offer; /* of a check */
     json_t *catalog;
     GuestKind kind; /* of a look */
-    char *native;
+    char *native, *state, *migration;
 } Question;
 
 static Question *question_new(const Request *request)
@@ -78,6 +79,8 @@ static void question_free(gpointer data)
     g_free(question->uri);
     json_decref(question->catalog);
     g_free(question->native);
+    g_free(question->state);
+    g_free(question->migration);
     g_free(question);
 }
 
@@ -130,8 +133,10 @@ static gpointer run_look(gpointer data, GError **error)
     if (!guest_driver_of(question->kind)
              ->mover->look(&question->settings, question->native, &here, error))
         return NULL;
+    gboolean withdrawn =
+        question->migration && move_withdrawn_has(question->state, question->migration);
     return migration_outcome_json(&(MigrationOutcome){here.working, here.defined, here.active,
-                                                      here.paused,
+                                                      here.paused, .withdrawn = withdrawn,
                                                       .given = {true, true, true, true}});
 }
 
@@ -162,6 +167,9 @@ static void serve_outcome(Request *request)
     const MigrationOutcomeParams params = migration_outcome_params(request->params);
     (void)guest_kind_from_name(params.kind, &question->kind);
     question->native = g_strdup(params.native);
+    question->state = g_strdup(request->agent->config->state);
+    if (params.migration && peer_id_is_valid(params.migration))
+        question->migration = g_strdup(params.migration);
     ask(request, question, run_look, LOOK_DEADLINE, on_looked);
 }
 

@@ -3,6 +3,7 @@
 #include "agent/move/legacy.h"
 #include "agent/move/outgoing_private.h"
 #include "agent/move/place.h"
+#include "agent/move/withdrawn.h"
 #include "backend/storage/handle.h"
 #include "backend/wire/error.h"
 #include "backend/wire/params/migration.h"
@@ -93,6 +94,29 @@ static gboolean look(const Outgoing *outgoing, GuestPresence *here, GError **err
                                          error);
 }
 
+/* Where it is here, when libvirt answers and works on it no more: a job that is still at work
+ * is given up. */
+static gboolean look_here(const Outgoing *outgoing, GuestPresence *found, GError **error)
+{
+    gint64 deadline = g_get_monotonic_time() + (gint64)LIBVIRT_SECONDS * G_USEC_PER_SEC;
+    for (;;) {
+        g_autoptr(GError) failure = NULL;
+        gboolean told = look(outgoing, found, &failure);
+        if (told && !found->working)
+            return TRUE;
+        if (told && outgoing->mode == MIGRATION_LIVE)
+            outgoing->driver->mover->abort(outgoing->settings, outgoing->request->native);
+        if (!job_continue(outgoing->job, error))
+            return FALSE;
+        if (g_get_monotonic_time() > deadline)
+            return wire_fail(error, WIRE_ERROR_TIMEOUT,
+                             "it is not known whether %s is here: %s", outgoing->request->name,
+                             failure ? failure->message : "libvirt still works on it");
+        job_progress(outgoing->job, -1, "waiting for libvirt");
+        g_usleep(AGAIN_US);
+    }
+}
+
 gboolean outgoing_stop_guest(Outgoing *outgoing, GError **error)
 {
     const GuestShutdownParams params = {.timeout = SHUTDOWN_SECONDS, .then = "stop"};
@@ -103,18 +127,22 @@ gboolean outgoing_stop_guest(Outgoing *outgoing, GError **error)
     return act(outgoing, GUEST_ACT_SHUTDOWN, guest_shutdown_params_json(&params), error);
 }
 
-/* It is this node's no more. Live: libvirt has done it. */
+/* It is this node's no more. After a live migration libvirt has seen to that, unless its last
+ * step has failed, which it does not report: the VM is then still here, paused or shut off. */
 static gboolean give_up(const Outgoing *outgoing, GError **error)
 {
-    GuestPresence here;
-    if (outgoing->mode == MIGRATION_LIVE)
-        return TRUE;
-    if (!look(outgoing, &here, error))
+    GuestPresence here = {0};
+    gboolean live = outgoing->mode == MIGRATION_LIVE;
+    if (!(live ? look_here : look)(outgoing, &here, error))
         return FALSE;
-    if (here.active)
+    if (here.active && !(live && here.paused))
         return wire_fail(error, WIRE_ERROR_CONFLICT,
                          "%s was started during its migration: it stays here",
                          outgoing->request->name);
+    if (live && !here.defined)
+        return TRUE;
+    if (live)
+        job_log(outgoing->job, "libvirt has left the VM on this node, too: removing it");
     return outgoing->driver->mover->remove(outgoing->settings, outgoing->request->native,
                                            outgoing->job, error);
 }
@@ -346,35 +374,12 @@ gboolean outgoing_run(const TaskRequest *request, const Job *job, json_t **resul
 
 /* ---- recovery ---- */
 
-/* Where it is here, when libvirt answers and works on it no more: a job that is still at work
- * is given up. */
-static gboolean look_here(const Outgoing *outgoing, GuestPresence *found, GError **error)
-{
-    gint64 deadline = g_get_monotonic_time() + (gint64)LIBVIRT_SECONDS * G_USEC_PER_SEC;
-    for (;;) {
-        g_autoptr(GError) failure = NULL;
-        gboolean told = look(outgoing, found, &failure);
-        if (told && !found->working)
-            return TRUE;
-        if (told && outgoing->mode == MIGRATION_LIVE)
-            outgoing->driver->mover->abort(outgoing->settings, outgoing->request->native);
-        if (!job_continue(outgoing->job, error))
-            return FALSE;
-        if (g_get_monotonic_time() > deadline)
-            return wire_fail(error, WIRE_ERROR_TIMEOUT,
-                             "it is not known whether %s is here: %s", outgoing->request->name,
-                             failure ? failure->message : "libvirt still works on it");
-        job_progress(outgoing->job, -1, "waiting for libvirt");
-        g_usleep(AGAIN_US);
-    }
-}
-
 /* Whether the other node has it for good: it is defined there and nobody is receiving. */
 static gboolean is_there(const Outgoing *outgoing, GError **error)
 {
     MigrationOutcome found;
     return move_route_outcome(&outgoing->route, outgoing->driver->kind,
-                              outgoing->request->native, &found, error) &&
+                              outgoing->request->native, NULL, &found, error) &&
            found.defined && !found.busy;
 }
 
@@ -415,8 +420,12 @@ static gboolean push_through(const Outgoing *outgoing, gboolean *refused, GError
 static gboolean stay_here(const Outgoing *outgoing, char **outcome, GError **error)
 {
     GuestPresence here;
+    g_autoptr(GError) failure = NULL;
     if (!look(outgoing, &here, error))
         return FALSE;
+    if (here.defined && !move_withdrawn_add(outgoing->route.state, outgoing->id, &failure))
+        job_warn(outgoing->job, "keep it on this node until %s has dropped its copy: %s",
+                 outgoing->route.node, failure->message);
     if (outgoing->mode == MIGRATION_LIVE && here.active && here.paused &&
         !outgoing->journal.paused &&
         !outgoing->driver->mover->resume(outgoing->settings, outgoing->request->native, error))
@@ -424,7 +433,9 @@ static gboolean stay_here(const Outgoing *outgoing, char **outcome, GError **err
     if (outgoing->mode == MIGRATION_RESTART && !here.active &&
         !act(outgoing, GUEST_ACT_START, json_object(), error))
         return FALSE;
-    *outcome = g_strdup_printf("%s stays on %s", outgoing->request->name, outgoing->route.own);
+    *outcome = g_strdup_printf(
+        "%s stays on %s%s", outgoing->request->name, outgoing->route.own,
+        outgoing->mode == MIGRATION_LIVE && !here.active ? ", and is shut off" : "");
     return TRUE;
 }
 
@@ -434,7 +445,7 @@ gboolean outgoing_recover(const TaskRequest *request, const json_t *note, const 
     g_auto(Outgoing) outgoing = {0};
     const OutgoingJournal journal = outgoing_journal(note);
     gboolean refused = FALSE;
-    GuestPresence here;
+    GuestPresence here = {0};
     outgoing_remove_probes(journal.probes);
     if (g_strcmp0(journal.step, "move") != 0) {
         *outcome = g_strdup("nothing was begun");
@@ -448,7 +459,7 @@ gboolean outgoing_recover(const TaskRequest *request, const json_t *note, const 
     outgoing.id = g_strdup(journal.id); /* its sockets go at the end */
     if (!look_here(&outgoing, &here, error))
         return FALSE;
-    if (outgoing.mode == MIGRATION_LIVE ? here.active : here.defined) {
+    if (here.defined) {
         outgoing_sweep(&outgoing);
         return stay_here(&outgoing, outcome, error);
     }

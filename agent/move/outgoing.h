@@ -5,15 +5,15 @@
  *   receive   migration.receive there starts the incoming migration (incoming.h)
  *   transfer  live: libvirt's migration over relays; else the guest is stopped (restart)
  *             and its volumes are sent and it is defined there
- *   give up   it is not this node's any more: libvirt has ended it, or its definition is
- *             removed or put aside
+ *   give up   it is not this node's any more: its definition is removed or put aside
  *   commit    the target lets it run
  *   release   the originals of what was copied go back to their storages
  *
  * Before "give up" whatever fails leaves the guest here, after it the guest is the other
  * node's. A run that fails, is cancelled or killed is recovered from its journal: whether the
- * guest is still here says which of the two it is. It is then let go on (started again, if
- * the migration had stopped it), or the commit is made, as often as it takes.
+ * guest is still defined here says which of the two it is, running or not. It is then let go on
+ * (started again, if the migration had stopped it) and that is recorded (withdrawn.h), or the
+ * commit is made, as often as it takes.
  */
 #pragma once
 

@@ -22,7 +22,8 @@ WIRE_STRUCT(MigrationReceipt, migration_receipt, MIGRATION_RECEIPT)
 
 /* The result of migration.outcome. */
 #define MIGRATION_OUTCOME(X)                                                                   \
-    X(BOOLEAN, working) X(BOOLEAN, defined) X(BOOLEAN, active) X(BOOLEAN, paused) X(BOOLEAN, busy)
+    X(BOOLEAN, working) X(BOOLEAN, defined) X(BOOLEAN, active) X(BOOLEAN, paused)            \
+    X(BOOLEAN, busy) X(BOOLEAN, withdrawn)
 WIRE_STRUCT(MigrationOutcome, migration_outcome, MIGRATION_OUTCOME)
 
 /* What the agent adds to the parameters of guest.migrate and guest.plan. A managed guest is

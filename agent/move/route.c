@@ -17,6 +17,7 @@ gboolean move_route_open(MoveRoute *route, const TaskRequest *request, const Job
                          .job = job,
                          .own = wire_get_string(settings, "node", ""),
                          .node = g_strdup(node),
+                         .state = wire_get_string(settings, "state", "/var/lib/gantry"),
                          .port = (guint)wire_get_integer(settings, "cluster_port", PEER_PORT),
                          .lxc_paths = g_ptr_array_new()};
     json_array_foreach(json_object_get(settings, "lxc_paths"), index, path)
@@ -63,9 +64,10 @@ json_t *move_route_call(const MoveRoute *route, const char *method, json_t *para
 }
 
 gboolean move_route_outcome(const MoveRoute *route, GuestKind kind, const char *native,
-                            MigrationOutcome *outcome, GError **error)
+                            const char *id, MigrationOutcome *outcome, GError **error)
 {
-    const MigrationOutcomeParams params = {.kind = guest_kind_name(kind), .native = native};
+    const MigrationOutcomeParams params = {
+        .kind = guest_kind_name(kind), .native = native, .migration = id};
     g_autoptr(json_t) answer = move_route_call(route, "migration.outcome",
                                                migration_outcome_params_json(&params), error);
     *outcome = migration_outcome(answer);

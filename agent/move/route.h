@@ -12,8 +12,9 @@
 typedef struct {
     const TaskRequest *request;
     const Job *job;
-    const char *own; /* this node */
-    char *node;      /* the other one */
+    const char *own;   /* this node */
+    char *node;        /* the other one */
+    const char *state; /* the agent's directory */
     guint port;
     PeerBook *book;
     GuestNeedsDoor door;
@@ -33,9 +34,10 @@ PeerTarget move_route_target(const MoveRoute *route);
 json_t *move_route_call(const MoveRoute *route, const char *method, json_t *params,
                         GError **error);
 
-/* Where the other node has a guest: migration.outcome. */
+/* Where the other node has a guest: migration.outcome. id: of a migration from there, or NULL;
+ * 0.1.0 takes none. */
 gboolean move_route_outcome(const MoveRoute *route, GuestKind kind, const char *native,
-                            MigrationOutcome *outcome, GError **error);
+                            const char *id, MigrationOutcome *outcome, GError **error);
 
 /* Lets the other node have a lease; waits for it. */
 gboolean move_route_let_move(const MoveRoute *route, const char *guest, GError **error);

@@ -146,8 +146,9 @@ gboolean kvm_move_state(KvmConnection *connection, const char *native, GuestPres
     state->defined = TRUE;
     state->active = now != VIR_DOMAIN_SHUTOFF && now != VIR_DOMAIN_CRASHED;
     state->paused = now == VIR_DOMAIN_PAUSED;
-    state->working = state->active && virDomainGetJobInfo(domain, &job) == 0 &&
-                     job.type != VIR_DOMAIN_JOB_NONE;
+    /* While libvirt ends a domain that has migrated, it is paused still and tells of no job. */
+    state->working = state->active &&
+                     (virDomainGetJobInfo(domain, &job) < 0 || job.type != VIR_DOMAIN_JOB_NONE);
     return TRUE;
 }
 

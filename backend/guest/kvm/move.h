@@ -9,8 +9,9 @@
  *   both     kvm_move_state(), kvm_move_resume(), kvm_move_remove()
  *
  * Never twice. A live migration ends with the domain paused at the target: libvirt calls
- * it moved (and has ended it at the source) before it ever ran there. Only then does
- * the source say "commit", at which the target lets it run. So a target that never heard
+ * it moved before it ever ran there, and also when its last step, which ends and undefines the
+ * domain at the source, has failed. Only once the source has seen it gone does
+ * it say "commit", at which the target lets it run. So a target that never heard
  * it holds a domain that did not run, and a source whose domain is still there may always let
  * it go on; libvirt alone would let both run when the connection breaks in its last step.
  */

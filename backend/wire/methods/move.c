@@ -94,6 +94,8 @@ static const WireParameter outcome_parameters[] = {
     {"kind", WIRE_TYPE_STRING, true, .choices = "vm|ct", .help = "the guest's type"},
     {"native", WIRE_TYPE_STRING, true, 1, 4096,
      .help = "the guest's identifier in libvirt or LXC"},
+    {"migration", WIRE_TYPE_STRING, false, 1, 64,
+     .help = "the identifier of a migration from this node"},
     END_OF_PARAMETERS};
 
 static const WireParameter task_parameters[] = {TASK, END_OF_PARAMETERS};
@@ -159,6 +161,8 @@ const WireMethod wire_methods_move[] = {
      "an empty object"},
     {"migration.outcome", PEER, false, false, outcome_parameters,
      "whether a guest is on this node after an interrupted migration",
-     "defined, active, paused, working, and busy: a task is at work on it"},
+     "defined, active, paused, working; busy: a task is at work on it; withdrawn: that "
+     "migration "
+     "has ended with the guest staying here"},
     {.name = NULL},
 };

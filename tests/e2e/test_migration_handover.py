@@ -1,0 +1,82 @@
+#!/usr/bin/env python3
+"""test_migration_handover.py - a live migration breaks when both nodes have the whole VM."""
+import subprocess
+
+import lib
+from lib import becomes, check, holds, same
+from making import MIB
+from migration import Guest, Site, no_task_left, other, wait_ended
+
+# The target's libvirt saves the definition in its last step, under this name. A lease keeps it from opening the file.
+LEASE = """
+import fcntl, os, signal, sys
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGIO])
+fcntl.fcntl(os.open(sys.argv[1], os.O_RDONLY | os.O_CREAT), fcntl.F_SETLEASE, fcntl.F_RDLCK)
+print("held", flush=True)
+print("opened" if signal.sigtimedwait([signal.SIGIO], int(sys.argv[2])) else "never opened", flush=True)
+sys.stdin.read()
+"""
+
+
+def at_hand_over(site, vm, fault):
+    """Migrates the VM, and calls fault(task) while the target's libvirt is in its last step. The ended task."""
+    holder = site.lab.popen("run", other(vm.node), "python3", "-c", LEASE, f"/etc/libvirt/qemu/{vm.name}.xml.new",
+                            int(lib.SLOW), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+    holder.stdout.readline()
+    vm.await_idle()
+    task = site.rpc[vm.node].call("guest.migrate", guest=vm.name, node=other(vm.node), with_disks=True)["task"]
+    same(f"the target has all of {vm.name}", "opened\n", holder.stdout.readline())
+    fault(task)
+    holder.communicate()
+    return wait_ended(site, vm.name, vm.node, task)
+
+
+def running(site, name):
+    vm = Guest.vm(site.lab, site.rpc, name, "local", 64 * MIB)
+    vm.write(1)
+    vm.start(paused=False)
+    return vm
+
+
+def libvirt_dies(site, vm):
+    ended = at_hand_over(site, vm, lambda _task: site.lab.fault("kill", "libvirtd", vm.node))
+    same("the source's libvirtd dies: the migration succeeds", "done", ended["state"])
+    holds("by removing what libvirt has left", "libvirt has left the VM",
+          site.rpc[vm.node].call("task.log", task=ended["id"]))
+    vm.node = other(vm.node)
+    same("the VM is on the target alone", ({vm.node: "running"}, [vm.node]),
+         (site.runs(vm.name), site.defined(vm.name)))
+
+
+def cut_off(site, vm, what, *commands):
+    """The source takes the VM back, and runs these commands of virsh on it before the target can ask."""
+    target = other(vm.node)
+    before = site.lab.sh("find /var/lib/libvirt/images -name 'vm-*'", node=target)
+
+    def fault(task):
+        site.lab("fault", "partition", target)
+        lib.kill_task(task)
+    holds(f"{what}: the source keeps it", f"stays on {vm.node}", at_hand_over(site, vm, fault)["error"])
+    becomes("and runs it, while the target holds a copy", {vm.node: "running", target: "paused"},
+            lambda: site.runs(vm.name))
+    for command in commands:
+        site.lab.run("virsh", command, vm.name, node=vm.node)
+    site.lab("fault", "heal", target)
+    no_task_left(site, what)
+    check("the target has dropped its outdated copy", not site.runs(vm.name) and target not in site.defined(vm.name),
+          (site.runs(vm.name), site.defined(vm.name)))
+    same("with its disk", before, site.lab.sh("find /var/lib/libvirt/images -name 'vm-*'", node=target))
+
+
+def test(lab):
+    site = Site(lab)
+    first, second = running(site, "first"), running(site, "second")
+    libvirt_dies(site, first)
+    cut_off(site, second, "cut off, then shut down", "destroy")
+    second.has("the source has its data", 1)
+    becomes("the nodes are a cluster again", [True, True], lambda: [
+        rpc.call("cluster.status").get("quorate") for rpc in site.rpc.values()])
+    cut_off(site, first, "cut off, then deleted", "destroy", "undefine")
+
+
+lib.run(test, nodes=2, cluster=True)
