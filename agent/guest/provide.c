@@ -4,7 +4,9 @@
 #include "backend/guest/cloud_init.h"
 #include "backend/guest/nameservers.h"
 #include "backend/guest/spec_check.h"
+#include "backend/import/image.h"
 #include "backend/proc/program.h"
+#include "backend/storage/files.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -130,6 +132,38 @@ static gboolean find_owner(const GuestCreation *task, const GuestSpec *spec,
     return TRUE;
 }
 
+/* For an image on its way: the disk's storage if it holds files, else one that does. */
+static char *scratch_directory(const GuestCreation *task, const char *storage)
+{
+    const json_t *catalog = task->volumes.catalog;
+    StoragePlace place;
+    const StorageDriver *driver =
+        guest_volumes_place(catalog, storage, STORAGE_IMAGES, &place, NULL);
+    return (driver && (driver->contents & STORAGE_ISO) && driver->activate(&place, NULL)) ||
+                   storage_files_choose(catalog, FALSE, &place)
+               ? storage_files_path(&place)
+               : g_strdup("/var/tmp");
+}
+
+/* A disk is never smaller than its image. */
+static gboolean import_disk(GuestCreation *task, const char *storage, VolumeSpec volume,
+                            const StorageAddress *from, StorageAddress *address, GError **error)
+{
+    g_autofree char *scratch = scratch_directory(task, storage);
+    g_autoptr(ImportImage) image = NULL;
+    if (from->kind == STORAGE_AT_FILE &&
+        !(image = import_image_open(from->path, scratch, task->job, error)))
+        return FALSE;
+    if (image && volume.size && volume.size < image->size) {
+        g_autofree char *size = g_format_size_full(image->size, G_FORMAT_SIZE_IEC_UNITS);
+        job_warn(task->job,
+                 "the disk has %s, more than was asked for, as its image is that large", size);
+        volume.size = 0;
+    }
+    return guest_volumes_make(&task->volumes, storage, "disk", volume,
+                              image ? &image->address : from, address, error);
+}
+
 static gboolean make_disk(GuestCreation *task, GuestSpec *spec, GuestDiskSpec *disk,
                           const GuestSpec *old, StorageAddress *address, GError **error)
 {
@@ -143,8 +177,9 @@ static gboolean make_disk(GuestCreation *task, GuestSpec *spec, GuestDiskSpec *d
         (disk->image &&
          !find_medium(task, disk->image, tree ? "template" : "image",
                       tree ? STORAGE_TEMPLATE : STORAGE_IMPORT, !old, &image, error)) ||
-        !guest_volumes_make(&task->volumes, storage, "disk", volume,
-                            disk->image && !tree ? &image : NULL, address, error))
+        !(disk->image && !tree ? import_disk(task, storage, volume, &image, address, error)
+                               : guest_volumes_make(&task->volumes, storage, "disk", volume,
+                                                    NULL, address, error)))
         return FALSE;
     if (tree)
         disk->archive = guest_spec_keep(spec, image.path);

@@ -5,6 +5,7 @@
 #include "backend/storage/download.h"
 #include "backend/storage/files.h"
 #include "backend/wire/error.h"
+#include "backend/wire/image_name.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/image.h"
 #include "conf/schema.h"
@@ -16,27 +17,30 @@ enum { DEADLINE = 5000 /* ms */ };
 
 /* ---- what is what ---- */
 
-/* By the ending of the address, as people and publishers have it. */
-static const struct {
-    const char *ending;
-    StorageContent content;
-    const char *folder;
-} kinds[] = {
-    {".qcow2", STORAGE_IMPORT, "import"},
-    {".img", STORAGE_IMPORT, "import"},
-    {".raw", STORAGE_IMPORT, "import"},
-    {".iso", STORAGE_ISO, "template/iso"},
-    {".tar.xz", STORAGE_TEMPLATE, "template/cache"},
-    {".tar.gz", STORAGE_TEMPLATE, "template/cache"},
-    {".tar.zst", STORAGE_TEMPLATE, "template/cache"},
-};
-
-static int kind_of(const char *url)
+/* The name of the file at that address; caller frees. Some servers have it in the query. */
+static char *file_of(const char *url)
 {
-    for (size_t i = 0; i < G_N_ELEMENTS(kinds); i++)
-        if (g_str_has_suffix(url, kinds[i].ending))
-            return (int)i;
-    return -1;
+    g_autofree char *path = image_name_of_url(url);
+    return g_path_get_basename(image_name_kind(path, NULL) ? path : url);
+}
+
+static ImageKind kind_at(const char *url)
+{
+    g_autofree char *file = file_of(url);
+    return image_name_kind(file, NULL);
+}
+
+static gboolean refuse_name(const char *field, const char *name, GError **error)
+{
+    if (g_regex_match_simple("\\.(ova|zip|7z|iso\\.(gz|xz|zst|bz2))$", name, G_REGEX_CASELESS,
+                             0))
+        return wire_fail_field(
+            error, WIRE_ERROR_PARAMS, field,
+            "'%s' is an archive: unpack it, and upload the disk or CD that is in it", name);
+    return wire_fail_field(
+        error, WIRE_ERROR_PARAMS, field,
+        "'%s' is no name of an image: give one that ends in what it is: " IMAGE_NAME_ENDINGS,
+        name);
 }
 
 static bool is_address(const char *text)
@@ -46,7 +50,7 @@ static bool is_address(const char *text)
 
 static bool is_image_address(const char *text)
 {
-    return is_address(text) && kind_of(text) >= 0;
+    return is_address(text) && kind_at(text) != IMAGE_UNKNOWN;
 }
 
 static bool is_cpu_level(const char *text)
@@ -68,9 +72,9 @@ static const ConfEntry image_entries[] = {
      .expected = "a name of letters, digits, dot, dash and underscore"},
     {"about", CONF_STRING, .max = 256},
     {"url", CONF_STRING, .required = true, .check = is_image_address, .max = 2048,
-     .expected = "an address (https://...) that ends in .qcow2, .img, .raw, .iso or .tar.xz"},
+     .expected = "an address (https://...) that ends in " IMAGE_NAME_ENDINGS},
     {"checksums", CONF_STRING, .check = is_address, ADDRESS},
-    {"checksum", CONF_STRING, .min = 64, .max = 128},
+    {"checksum", CONF_STRING, .min = 64, .max = 256},
     {"cpu", CONF_STRING, .max = 16, .check = is_cpu_level,
      .expected = "x86-64-v2, x86-64-v2-AES, x86-64-v3 or x86-64-v4"},
     {"shell", CONF_STRING, .max = 64, .check = is_absolute,
@@ -91,7 +95,7 @@ static void add_image(json_t *images, const ConfNode *node)
         json_pack("{s:s,s:s?,s:s,s:s?,s:s?,s:s,s:s*,s:s*}", "name", conf_string(node, "name"),
                   "about", conf_string(node, "about"), "url", url, "checksums",
                   conf_string(node, "checksums"), "checksum", conf_string(node, "checksum"),
-                  "content", storage_content_name(kinds[kind_of(url)].content), "cpu",
+                  "content", storage_content_name(media_kinds[kind_at(url)].content), "cpu",
                   conf_string(node, "cpu"), "shell", conf_string(node, "shell")));
 }
 
@@ -177,7 +181,10 @@ static json_t *find_image(const ImageGetParams *params, GError **error)
     size_t index;
     json_t *image;
     if (params->url)
-        return image_get_params_json(params);
+        return json_pack("{s:s,s:s*}", "url", params->url,
+                         params->checksum && is_address(params->checksum) ? "checksums"
+                                                                          : "checksum",
+                         params->checksum);
     g_autoptr(json_t) images = images_read(error);
     json_array_foreach(images, index, image)
     {
@@ -196,40 +203,35 @@ static json_t *find_image(const ImageGetParams *params, GError **error)
 static gboolean check_image(const ImageGetParams *params, const json_t *image, GError **error)
 {
     const char *url = wire_get_string(image, "url", "");
-    if (!is_address(url) || (kind_of(url) < 0 && kind_of(params->image) < 0))
-        wire_error_set_field(
-            error, WIRE_ERROR_PARAMS, "url",
-            "an address begins with https:// or http://, and ends in what it is: "
-            ".qcow2, .img, .raw, .iso, .tar.xz, .tar.gz or .tar.zst");
-    else if (!field(image, "checksum") && !field(image, "checksums") && !params->unchecked)
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "checksum",
-                             "say the image's --checksum, as its publisher tells it");
-    else if (!conf_check_name(params->image))
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "image",
-                             "an image's name has letters, digits, dot, dash and underscore");
-    else
-        return TRUE;
-    return FALSE;
+    if (!is_address(url))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "url",
+                               "an address begins with https:// or http://");
+    if (!kind_at(url) && !image_name_kind(params->image, NULL))
+        return refuse_name("url", url, error);
+    return field(image, "checksum") || field(image, "checksums") || params->unchecked ||
+           wire_fail_field(error, WIRE_ERROR_PARAMS, "checksum",
+                           "say the image's --checksum, as its publisher tells it");
 }
 
-gboolean images_place(const json_t *catalog, const char *storage, const char *name,
+gboolean images_place(const json_t *catalog, const char *storage, const char *given,
                       StoragePlace *place, char **volume, char **path, GError **error)
 {
-    int kind = kind_of(name);
+    g_autofree char *name = image_name_clean(given, NULL);
+    size_t stem;
+    ImageKind kind = image_name_kind(name, &stem);
     const VolumeSpec spec = {.format = STORAGE_RAW};
-    if (kind < 0 || !conf_check_name(name))
+    if (!kind)
+        return refuse_name("image", given, error);
+    if (!stem)
         return wire_fail_field(
             error, WIRE_ERROR_PARAMS, "image",
-            "'%s' is no name of an image: it has letters, digits, dot, dash and "
-            "underscore, and ends in what it is: .qcow2, .img, .raw, .iso, "
-            ".tar.xz, .tar.gz or .tar.zst",
-            name);
+            "'%s' has no Latin letter or digit before its ending: give it another name", given);
     const StorageDriver *driver =
-        guest_volumes_place(catalog, storage, kinds[kind].content, place, error);
+        guest_volumes_place(catalog, storage, media_kinds[kind].content, place, error);
     if (!driver || !driver->activate(place, error))
         return FALSE;
     g_autofree char *top = storage_files_path(place);
-    g_autofree char *made = g_strdup_printf("%s/%s", kinds[kind].folder, name);
+    g_autofree char *made = g_strdup_printf("%s/%s", media_kinds[kind].folder, name);
     g_autofree char *full = g_build_filename(top, made, NULL);
     g_autofree char *folder = g_path_get_dirname(full);
     if (!storage_files_make_parent(folder, &spec, error) ||
@@ -249,9 +251,7 @@ static gboolean get_image(const TaskRequest *request, const ImageGetParams *para
         return FALSE;
     const char *url = field(image, "url");
     g_autofree char *volume = NULL, *path = NULL;
-    const char *given = params->image;
-    g_autofree char *name =
-        g_strconcat(given, kind_of(given) < 0 ? kinds[kind_of(url)].ending : NULL, NULL);
+    g_autofree char *file = file_of(url), *name = image_name_clean(params->image, file);
     if (!images_place(json_object_get(request->settings, "storages"), params->storage, name,
                       &place, &volume, &path, error))
         return FALSE;
@@ -278,9 +278,9 @@ gboolean images_fetch(const TaskRequest *request, const char *name, const Job *j
 static char *listed_name(const char *source)
 {
     char *name = g_path_get_basename(source);
-    int kind = kind_of(name);
-    if (kind >= 0)
-        name[strlen(name) - strlen(kinds[kind].ending)] = '\0';
+    size_t stem;
+    (void)image_name_kind(name, &stem);
+    name[stem] = '\0';
     return name;
 }
 

@@ -47,8 +47,15 @@ const StorageDriver *guest_volumes_place(const json_t *catalog, const char *name
 
 static const char refusal[] = "%s can't be used: %s";
 
-/* What the file is, from its first bytes. */
-static gboolean read_image(const char *path, StorageImage *image, GError **error)
+const MediaKind media_kinds[] = {
+    [IMAGE_DISK] = {STORAGE_IMPORT, "image", "import"},
+    [IMAGE_CD] = {STORAGE_ISO, "iso", "template/iso"},
+    [IMAGE_TEMPLATE] = {STORAGE_TEMPLATE, "template", "template/cache"},
+};
+
+/* What the file is, from its first bytes. *page, if asked for: storage_image_web_page(). */
+static gboolean read_image(const char *path, StorageImage *image, const char **page,
+                           GError **error)
 {
     guint8 head[STORAGE_IMAGE_HEAD];
     int descriptor = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
@@ -65,39 +72,38 @@ static gboolean read_image(const char *path, StorageImage *image, GError **error
                          refusal, path,
                          descriptor < 0 ? g_strerror(reason) : "it is no plain file");
     storage_image_probe(head, (size_t)length, image);
+    if (page)
+        *page = storage_image_web_page(head, (size_t)length);
     return TRUE;
+}
+
+static const char *judge_cd(const StorageImage *image)
+{
+    return image->damaged     ? "its header is damaged"
+           : image->dependent ? STORAGE_IMAGE_DEPENDENT
+           : image->packed    ? "it is packed, and a CD is read as it is; unpack it"
+                              : NULL;
+}
+
+static const char *judge_template(const StorageImage *image)
+{
+    return image->packed || g_str_equal(image->format, "raw") ? NULL
+           : g_str_equal(image->format, "iso")
+               ? "it is a CD, not a root file system; make a VM of it, with --iso"
+               : "it is a disk, not a root file system; make a VM of it, with --image";
 }
 
 static gboolean probe(StorageAddress *address, StorageContent content, GError **error)
 {
-    StorageImage image = {0};
-    if (!read_image(address->path, &image, error))
-        return FALSE;
-    const char *format = image.format;
-    gboolean iso = strcmp(format, "iso") == 0;
-    address->format = strcmp(format, "qcow2") == 0 ? STORAGE_QCOW2 : STORAGE_RAW;
+    StorageImage image = {.format = "raw"};
     const char *why = NULL;
-    if (image.damaged)
-        why = "its header is damaged";
-    else if (image.dependent)
-        why = "it stands on another file; make it whole with 'qemu-img convert'";
-    else if (content == STORAGE_IMPORT && address->format == STORAGE_RAW && !iso &&
-             strcmp(format, "raw") != 0)
-        why = "it is neither qcow2 nor raw; turn it into one with 'qemu-img convert'";
-    if (why)
-        wire_error_set(error, WIRE_ERROR_PARAMS, refusal, address->path, why);
-    return !why;
+    if (!read_image(address->path, &image, &why, error))
+        return FALSE;
+    address->format = g_str_equal(image.format, "qcow2") ? STORAGE_QCOW2 : STORAGE_RAW;
+    if (!why && content != STORAGE_IMPORT)
+        why = content == STORAGE_ISO ? judge_cd(&image) : judge_template(&image);
+    return !why || wire_fail(error, WIRE_ERROR_PARAMS, refusal, address->path, why);
 }
-
-static const struct {
-    StorageContent content;
-    const char *parameter; /* of guest.create */
-    const char *endings[6];
-} kinds[] = {
-    {STORAGE_IMPORT, "image", {".qcow2", ".raw", ".img"}},
-    {STORAGE_ISO, "iso", {".iso"}},
-    {STORAGE_TEMPLATE, "template", {".tar", ".tar.gz", ".tar.xz", ".tar.zst", ".tgz"}},
-};
 
 /* vm-101-disk-0 is somebody's disk, and nothing to make others from. */
 static gboolean has_owner(const char *name)
@@ -106,11 +112,13 @@ static gboolean has_owner(const char *name)
            g_ascii_isdigit(name[3]);
 }
 
-/* "import/debian-13.qcow2" is meant by itself, by its last part, and by that without ending. */
+/* "import/debian-13.qcow2" is meant by itself, by its last part, and by that without ending;
+ * an upload also by the name that its file had. */
 static gboolean is_meant(const char *volume, const char *text, StorageContent content)
 {
     const char *slash = strrchr(volume, '/'), *last = slash ? slash + 1 : volume;
-    size_t length = strlen(text), kind = 0;
+    size_t stem;
+    ImageKind kind = image_name_kind(last, &stem);
     /* An operator may change CDs, and must not read another guest's disk as one. */
     if (content == STORAGE_ISO &&
         (has_owner(last) || !g_regex_match_simple("\\.iso$|^(template/)?iso/", volume,
@@ -118,12 +126,10 @@ static gboolean is_meant(const char *volume, const char *text, StorageContent co
         return FALSE;
     if (strcmp(volume, text) == 0 || strcmp(last, text) == 0)
         return TRUE;
-    while (kinds[kind].content != content)
-        kind++;
-    for (const char *const *ending = kinds[kind].endings; *ending; ending++)
-        if (strncmp(last, text, length) == 0 && strcmp(last + length, *ending) == 0)
-            return TRUE;
-    return FALSE;
+    g_autofree char *clean = image_name_clean(text, last);
+    return media_kinds[kind].content == content &&
+           ((strlen(text) == stem && strncmp(last, text, stem) == 0) ||
+            (!strchr(text, '/') && g_str_equal(clean, last)));
 }
 
 typedef struct {
@@ -229,7 +235,8 @@ static gboolean check_layers(const json_t *catalog, const char *path, GError **e
     for (int depth = 0; depth < LAYERS_MAX; depth++) {
         StorageImage image = {0};
         char *real = realpath(at, NULL);
-        gboolean good = real && is_volume(catalog, real) && read_image(real, &image, error);
+        gboolean good =
+            real && is_volume(catalog, real) && read_image(real, &image, NULL, error);
         free(real);
         if (good && !image.dependent && !image.damaged)
             return TRUE;
@@ -278,14 +285,12 @@ static void add_media(json_t *media, const json_t *storage, const StorageDriver 
     for (guint i = 0; i < listing.volumes->len; i++) {
         const char *name = ((const StorageVolume *)listing.volumes->pdata[i])->name;
         const char *slash = strrchr(name, '/'), *last = slash ? slash + 1 : name;
-        for (size_t k = 0; k < G_N_ELEMENTS(kinds) && !has_owner(last); k++)
-            for (const char *const *ending = kinds[k].endings; *ending; ending++)
-                if (g_str_has_suffix(last, *ending) &&
-                    storage_holds(storage, driver, kinds[k].content)) {
-                    g_autofree char *word = g_strdup_printf("%s:%s", place->name, last);
-                    json_array_append_new(json_object_get(media, kinds[k].parameter),
-                                          wire_string(word));
-                }
+        const MediaKind *kind = &media_kinds[image_name_kind(last, NULL)];
+        if (!kind->parameter || has_owner(last) ||
+            !storage_holds(storage, driver, kind->content))
+            continue;
+        g_autofree char *word = g_strdup_printf("%s:%s", place->name, last);
+        json_array_append_new(json_object_get(media, kind->parameter), wire_string(word));
     }
     storage_listing_clear(&listing);
 }

@@ -4,6 +4,15 @@
 #pragma once
 
 #include "backend/storage/driver.h"
+#include "backend/wire/image_name.h"
+
+typedef struct {
+    StorageContent content;
+    const char *parameter; /* of guest.create */
+    const char *folder;    /* in a storage */
+} MediaKind;
+
+extern const MediaKind media_kinds[]; /* by ImageKind */
 
 /* The storage of that name, or the oldest that may hold such things and is there. place borrows
  * from the catalog. */
@@ -27,7 +36,8 @@ json_t *guest_volumes_media(const json_t *catalog);
  *                    that may hold such things
  *   /PATH            a file of the node, for root only: an administrator is not everybody
  *
- * An image that stands on another file is refused: it would show the node's files to a guest.
+ * A CD or a template that is clearly something else is refused. A file for a disk is not looked
+ * at: it must go through import_image_open(), or it could show the node's files to a guest.
  */
 gboolean guest_volumes_find(const json_t *catalog, const char *text, StorageContent content,
                             gboolean root, StorageAddress *address, GError **error);

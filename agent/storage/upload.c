@@ -3,6 +3,7 @@
 #include "agent/storage/catalog.h"
 #include "agent/storage/images.h"
 #include "agent/stream/stream.h"
+#include "backend/storage/checksum.h"
 #include "backend/storage/download.h"
 #include "backend/storage/files.h"
 #include "backend/wire/error.h"
@@ -109,7 +110,10 @@ gboolean upload_receive(const json_t *upload, int data, GError **error)
                          "%s:%s is there already: delete that volume first to have it anew",
                          place.name, volume);
     g_autofree char *part = storage_files_temporary(path);
-    const char *sum = params.checksum;
+    g_autofree char *sum =
+        params.checksum ? storage_checksum_parse(params.checksum, error) : NULL;
+    if (params.checksum && !sum)
+        return FALSE;
     int file = open_part(part, sum ? size : 0, &offset, error);
     if (file < 0)
         return FALSE;
@@ -119,6 +123,7 @@ gboolean upload_receive(const json_t *upload, int data, GError **error)
                                error) &&
         io_write_text(data, line) && receive(data, file, part, size - offset, error) &&
         (!sum || check_sum(part, sum, error)) &&
+        storage_part_check(part, params.image, error) &&
         (fchmod(file, 0644) == 0 || fail(error, part)) && storage_files_put(part, path, error);
     (void)close(file);
     return good;

@@ -16,8 +16,8 @@ static const struct {
     const char *magic;
     const char *argv[3];
 } compressors[] = {
-    {"\x28\xb5\x2f\xfd", {"zstd", "-qdc"}},
-    {"\x1f\x8b", {"gzip", "-dc"}},
+    {"\x28\xb5\x2f\xfd", {"zstd", "-qdc"}}, {"\x1f\x8b", {"gzip", "-dc"}},
+    {"\xfd\x37zX", {"xz", "-dc"}},          {"BZh", {"bzip2", "-dc"}},
     {"\x89LZO", {"lzop", "-dc"}},
 };
 

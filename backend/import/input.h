@@ -1,8 +1,8 @@
 /* import/input - the bytes of an archive that may be compressed, from front to back.
  *
- * Its first bytes tell zstd, gzip and lzop from a plain one. The compressor's own program
- * unpacks it beside the reader, and its checksum has been checked when the end is reported.
- * One thread at a time; every call blocks.
+ * Its first bytes tell zstd, gzip, xz, bzip2 and lzop from a plain one. The compressor's own
+ * program unpacks it beside the reader, and its checksum has been checked when the end is
+ * reported. One thread at a time; every call blocks.
  */
 #pragma once
 

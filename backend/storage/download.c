@@ -1,8 +1,12 @@
 #include "backend/storage/download.h"
 
 #include "backend/proc/program.h"
+#include "backend/storage/checksum.h"
 #include "backend/storage/files.h"
+#include "backend/storage/image.h"
 #include "backend/wire/error.h"
+#include "backend/wire/image_name.h"
+#include "backend/wire/io.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>
@@ -15,64 +19,32 @@
 enum {
     LIST_SECONDS = 60,
     PIECE = 1 << 20,
-    SHA256_DIGITS = 64,
+    LIST_MAX = 16 << 20,
     SHA512_DIGITS = 128,
     WAIT = 200000 /* us */
 };
 
 /* ---- checksums ---- */
 
-static gboolean is_sum(const char *word)
-{
-    size_t length = strlen(word);
-    return (length == SHA256_DIGITS || length == SHA512_DIGITS) &&
-           strspn(word, "0123456789abcdefABCDEF") == length;
-}
-
-/* The sum in a line, and whether the line is about that file; with no other word it is about
- * the only file there is. */
-static char *sum_in_line(char *const *words, const char *name)
-{
-    g_autofree char *bracketed = g_strdup_printf("(%s)", name);
-    const char *sum = NULL;
-    gboolean named = FALSE, other = FALSE;
-    for (size_t i = 0; words[i]; i++) {
-        const char *plain = words[i] + (*words[i] == '*');
-        if (!*words[i])
-            continue;
-        if (is_sum(words[i]))
-            sum = words[i];
-        else if (strcmp(plain, name) == 0 || strcmp(plain, bracketed) == 0)
-            named = TRUE;
-        else
-            other = TRUE;
-    }
-    return sum && (named || !other) ? g_ascii_strdown(sum, -1) : NULL;
-}
-
-char *storage_checksum_find(const char *list, const char *name)
-{
-    g_auto(GStrv) lines = g_strsplit_set(list, "\r\n", -1);
-    char *found = NULL;
-    for (size_t i = 0; lines[i] && !found; i++) {
-        g_auto(GStrv) words = g_strsplit_set(lines[i], " \t", -1);
-        found = sum_in_line(words, name);
-    }
-    return found;
-}
-
+/* The list may be in UTF-16, so it comes as a file and not as a program's output. */
 static char *fetch_sum(const char *url, const char *checksums, GError **error)
 {
-    g_autofree char *list = NULL, *name = g_path_get_basename(url);
-    const char *words[] = {"curl",        "--silent",   "--show-error", "--fail",
-                           "--location",  "--max-time", "50",           "--proto",
-                           "=http,https", "--",         checksums,      NULL};
-    if (!program_run(words, LIST_SECONDS, &list, error))
-        return NULL;
-    char *sum = storage_checksum_find(list, name);
+    int file = io_memory_file("checksums", "");
+    g_autofree char *output = g_strdup_printf("/proc/%d/fd/%d", (int)getpid(), file);
+    g_autofree char *most = g_strdup_printf("%d", LIST_MAX), *path = image_name_of_url(url);
+    const char *words[] = {"curl",       "--silent",   "--show-error", "--fail",
+                           "--location", "--max-time", "50",           "--max-filesize",
+                           most,         "--proto",    "=http,https",  "--output",
+                           output,       "--",         checksums,      NULL};
+    gboolean fetched = program_run(words, LIST_SECONDS, NULL, error);
+    g_autoptr(GString) list = fetched ? io_read_rest(file, LIST_MAX) : NULL;
+    if (file >= 0)
+        (void)close(file);
+    if (fetched && !list)
+        wire_error_set(error, WIRE_ERROR_LIMIT, "it is larger than 16 MiB");
+    char *sum = list ? storage_checksum_find(list->str, list->len, path, error) : NULL;
     if (!sum)
-        wire_error_set(error, WIRE_ERROR_NOT_FOUND, "%s has no SHA-256 or SHA-512 sum of %s",
-                       checksums, name);
+        g_prefix_error(error, "the list of checksums %s: ", checksums);
     return sum;
 }
 
@@ -101,6 +73,20 @@ char *storage_file_sum(const char *path, const char *like, const Job *job, GErro
 
 /* ---- the file ---- */
 
+gboolean storage_part_check(const char *part, const char *name, GError **error)
+{
+    guint8 head[STORAGE_IMAGE_HEAD];
+    int file = open(part, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    ssize_t length = file < 0 ? 0 : io_read_up_to_at(file, head, sizeof head, 0);
+    const char *why = length > 0 ? storage_image_web_page(head, (size_t)length) : NULL;
+    if (file >= 0)
+        (void)close(file);
+    if (!why)
+        return TRUE;
+    (void)unlink(part);
+    return wire_fail(error, WIRE_ERROR_PARAMS, "%s is not kept: %s", name, why);
+}
+
 static gboolean has_come(const char *part)
 {
     struct stat status;
@@ -113,13 +99,30 @@ static gboolean load(const StoragePlace *place, const char *url, const char *par
 {
     g_autofree char *limit = /* 0: none */
         g_strdup_printf("%" G_GUINT64_FORMAT, storage_place_limit(place));
-    const char *words[] = {
-        "curl",     "--fail",  "--limit-rate", limit,     "--location", "--continue-at",
-        "-",        "--proto", "=http,https",  "--retry", "3",          "--progress-bar",
-        "--stderr", "-",       "--output",     part,      "--",         url,
-        NULL};
+    const char *words[] = {"curl",
+                           "--fail",
+                           "--globoff",
+                           "--limit-rate",
+                           limit,
+                           "--location",
+                           "--continue-at",
+                           "-",
+                           "--proto",
+                           "=http,https",
+                           "--retry",
+                           "3",
+                           "--progress-bar",
+                           "--stderr",
+                           "-",
+                           "--output",
+                           part,
+                           "--",
+                           url,
+                           NULL};
     g_autoptr(GError) failure = NULL;
     gboolean loaded = program_work(words, job, "downloading", &failure);
+    if (!storage_part_check(part, url, error))
+        return FALSE;
     g_autofree char *found =
         sum && (loaded || has_come(part)) ? storage_file_sum(part, sum, job, NULL) : NULL;
     if (sum ? g_strcmp0(found, sum) == 0 : loaded)
@@ -163,7 +166,9 @@ gboolean storage_download(const StoragePlace *place, const char *url, const char
                           GError **error)
 {
     g_autofree char *part = storage_files_temporary(path);
-    g_autofree char *sum = checksum ? g_ascii_strdown(checksum, -1) : NULL;
+    g_autofree char *sum = checksum ? storage_checksum_parse(checksum, error) : NULL;
+    if (checksum && !sum)
+        return FALSE;
     if (g_file_test(path, G_FILE_TEST_EXISTS))
         return wire_fail(error, WIRE_ERROR_STATE,
                          "%s is there already: delete that volume first to have it anew", path);
@@ -193,7 +198,7 @@ json_t *storage_download_probe(const char *url, GError **error)
         "--proto",   "=http,https", "--output",
         "/dev/null", "--write-out", "%header{content-length} %{content_type}",
         "--",        url,           NULL};
-    g_autofree char *said = NULL, *path = g_strndup(url, strcspn(url, "?#"));
+    g_autofree char *said = NULL, *path = image_name_of_url(url);
     g_autofree char *name = g_path_get_basename(path);
     if (!program_run(words, LIST_SECONDS, &said, error))
         return NULL;

@@ -8,17 +8,15 @@
 
 #include "backend/storage/driver.h"
 
-/* The sum of the file `name` in a list as publishers have them, of SHA-256 or SHA-512:
- * "SUM  name", "SUM *name", "SHA256 (name) = SUM", or nothing but one sum. In small letters, to
- * be g_freed; NULL: the list has none. Pure. */
-char *storage_checksum_find(const char *list, const char *name);
-
 /* Makes the file at path, which must not be there, from what is at url. The sum is checksum, or
- * stands in the list at the address checksums; one of both may be NULL. The limit of the
- * storage that the path is in holds. */
+ * stands in the list at the address checksums; either may be NULL (checksum.h has their forms).
+ * The limit of the storage that the path is in holds. */
 gboolean storage_download(const StoragePlace *place, const char *url, const char *checksum,
                           const char *checksums, const char *path, const Job *job,
                           GError **error);
+
+/* Refuses and removes a part that is a web page. name: for the message. */
+gboolean storage_part_check(const char *part, const char *name, GError **error);
 
 /* The file's sum of the same kind as `like`, SHA-256 or SHA-512; NULL when it can't be read, or
  * the job is cancelled. */

@@ -3,6 +3,7 @@
 
 #include "backend/storage/image.h"
 #include "backend/wire/error.h"
+#include "backend/wire/image_name.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -14,9 +15,6 @@
 /* Names looked at in one listing, so that a directory of other people's files costs
  * bounded time. */
 enum { ENTRIES_MAX = 100000, STAT_BLOCK = 512 };
-
-static const char *const image_suffixes[] = {".raw", ".img",    ".iso",    ".qcow2",   ".vmdk",
-                                             ".tar", ".tar.gz", ".tar.xz", ".tar.zst", ".tgz"};
 
 void storage_volume_free(StorageVolume *volume)
 {
@@ -46,14 +44,6 @@ static size_t read_head(int descriptor, guint8 *head)
     return length > 0 ? (size_t)length : 0;
 }
 
-static gboolean has_image_suffix(const char *name)
-{
-    for (size_t i = 0; i < G_N_ELEMENTS(image_suffixes); i++)
-        if (g_str_has_suffix(name, image_suffixes[i]))
-            return TRUE;
-    return FALSE;
-}
-
 /* name was a regular file a moment ago. */
 static void add_file(Walk *walk, int directory, const char *name, const char *prefix)
 {
@@ -67,7 +57,8 @@ static void add_file(Walk *walk, int directory, const char *name, const char *pr
     if (regular)
         storage_image_probe(walk->head, read_head(descriptor, walk->head), &image);
     (void)close(descriptor);
-    if (!regular || (*prefix && strcmp(image.format, "raw") == 0 && !has_image_suffix(name)))
+    if (!regular ||
+        (*prefix && strcmp(image.format, "raw") == 0 && !image_name_kind(name, NULL)))
         return;
     if (walk->listing.volumes->len >= STORAGE_VOLUMES_MAX) {
         walk->listing.more = TRUE;

@@ -2,6 +2,8 @@
 
 #include "backend/wire/error.h"
 
+#include <string.h>
+
 enum { REPLACEMENT = 0xfffd };
 
 char *wire_text_clean(const char *text, gssize length, gboolean lines)
@@ -17,6 +19,20 @@ char *wire_text_clean(const char *text, gssize length, gboolean lines)
                                     g_unichar_iscntrl(character) ? REPLACEMENT : character);
     }
     return g_string_free(clean, FALSE);
+}
+
+char *wire_text_decode(const char *bytes, gsize size)
+{
+    gboolean wide =
+        size >= 2 && (memcmp(bytes, "\xff\xfe", 2) == 0 || memcmp(bytes, "\xfe\xff", 2) == 0);
+    if (!wide && memchr(bytes, '\0', size))
+        return NULL;
+    g_autofree char *text = !wide && g_utf8_validate_len(bytes, size, NULL)
+                                ? g_strndup(bytes, size)
+                                : g_convert(bytes, (gssize)size, "UTF-8",
+                                            wide ? "UTF-16" : "ISO-8859-1", NULL, NULL, NULL);
+    return text && g_str_has_prefix(text, "\xef\xbb\xbf") ? g_strdup(text + 3)
+                                                          : g_steal_pointer(&text);
 }
 
 gboolean wire_text_is_argument(const char *word, GError **error)

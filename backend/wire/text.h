@@ -13,6 +13,10 @@
  * become spaces. */
 char *wire_text_clean(const char *text, gssize length, gboolean lines);
 
+/* A text file's bytes in UTF-8 (g_free), as they are or from what Windows saves: with a byte
+ * order mark, in UTF-16 or in Latin-1. NULL when they are no text. */
+char *wire_text_decode(const char *bytes, gsize size);
+
 /* For a name that becomes an argument of a program. With a dash in front it would be an option,
  * and options of ssh, rsync and others run commands: WIRE_ERROR_PARAMS. */
 gboolean wire_text_is_argument(const char *word, GError **error);

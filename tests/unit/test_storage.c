@@ -1,7 +1,8 @@
-#include "backend/storage/download.h"
+#include "backend/storage/checksum.h"
 #include "backend/storage/image.h"
 #include "backend/storage/storage.h"
 #include "backend/wire/error.h"
+#include "backend/wire/image_name.h"
 
 #include <fcntl.h>
 #include <glib/gstdio.h>
@@ -241,28 +242,101 @@ static void test_libvirt_pools(void)
 
 #define SUM "9F86D081884C7D659A2FEAA0C55AD015A3BF4F1B2B0B822CD15D6C15B0F00A08"
 
-/* Lists as Debian, Ubuntu, Fedora, Alpine and openSUSE publish them. */
+#define OTHER "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
+#define MD5   "0123456789abcdef0123456789abcdef"
+
+/* Lists as distributions and their tools publish them. */
 static void test_checksums(void)
 {
     static const struct {
-        const char *list;
-        gboolean found;
+        const char *list, *found; /* the sum, or a part of the refusal */
     } lists[] = {
-        {"0123  other.img\n" SUM "  a.img\n", TRUE},
-        {SUM " *a.img\r\n", TRUE},
-        {"-----BEGIN PGP SIGNED MESSAGE-----\n# a.img: 5 bytes\nSHA256 (a.img) = " SUM "\n",
-         TRUE},
-        {SUM "\n", TRUE},
-        {SUM "  other.img\n", FALSE},
-        {SUM "  a.img.asc\n", FALSE},
-        {"SHA1 (a.img) = 0123456789012345678901234567890123456789\n", FALSE},
-        {"<html>a.img</html>", FALSE},
-        {"", FALSE},
+        {"0123  other.img\n" SUM "  a+b.img\n", SUM},
+        {SUM " *a+b.img\r\n", SUM},
+        {OTHER OTHER "  other.img\n" SUM SUM "  a+b.img", SUM SUM},
+        {"-----BEGIN PGP SIGNED MESSAGE-----\nHash: SHA256\n\n# a+b.img: 5 bytes\n"
+         "SHA256 (a+b.img) = " SUM "\n",
+         SUM},
+        {SUM "\n", SUM},
+        {SUM "  -\n", SUM},
+        {"sha256:" SUM, SUM},
+        {"SHA256(a+b.img)= " SUM, SUM},
+        {"SHA2-256(a+b.img)= " SUM, SUM},
+        {"\ufeff" SUM "  a+b.img\n", SUM},
+        {SUM "  ./a+b.img\n", SUM},
+        {SUM "  /home/build/out/a+b.img\n", SUM},
+        {OTHER "  arm64/a+b.img\n" SUM "  amd64/a+b.img\n", SUM},
+        {OTHER "  not a+b.img\n" SUM "  a%2Bb.img\n", SUM},
+        {MD5 "  a+b.img\n" SUM "  a+b.img\n", SUM},
+        {"# BLAKE2B HASH\n" OTHER OTHER "  a+b.img\n# SHA512 HASH\n" SUM SUM "  a+b.img\n",
+         SUM SUM},
+        {"BLAKE2b (a+b.img) = " OTHER OTHER "\nSHA512 (a+b.img) = " SUM SUM "\n", SUM SUM},
+        {"DIST a+b.img 5 BLAKE2B " OTHER OTHER " SHA512 " SUM SUM "\n", SUM SUM},
+        {"other.img:\n" OTHER "\na+b.img:\n" SUM "\n", SUM},
+        {OTHER "\nother.img\n" SUM "\na+b.img\n", SUM},
+        {"File: a+b.img\nMD5: " MD5 "\nSHA256: " SUM "\n", SUM},
+        {"Algorithm Hash Path\r\nSHA256 " SUM " C:\\out\\a+b.img\r\n", SUM},
+        {SUM "  other.img\n", "no sum of a+b.img"},
+        {"other.img\n" SUM "\n", "no sum of a+b.img"},
+        {SUM "  a+b.img.asc\n", "no sum of a+b.img"},
+        {"<html>a+b.img</html>", "no sum of a+b.img"},
+        {"", "no sum of a+b.img"},
+        {MD5 "  a+b.img\n", "only one of another kind"},
+        {"SHA1 (a+b.img) = " MD5 "01234567\n", "only one of another kind"},
+        {"SHA3-256(a+b.img)= " OTHER "\n", "only one of another kind"},
     };
-    g_autofree char *small = g_ascii_strdown(SUM, -1);
-    for (size_t i = 0; i < G_N_ELEMENTS(lists); i++) {
-        g_autofree char *sum = storage_checksum_find(lists[i].list, "a.img");
-        g_assert_cmpstr(sum, ==, lists[i].found ? small : NULL);
+    g_autofree char *path = image_name_of_url("https://example.org/amd64/a%2Bb.img?mirror=1");
+    for (size_t i = 0; i < 2 * G_N_ELEMENTS(lists); i++) {
+        gsize size = 0;
+        const char *list = lists[i / 2].list;
+        g_autoptr(GError) error = NULL;
+        g_autofree char *bytes =
+            g_convert(list, -1, i % 2 ? "UTF-16" : "UTF-8", "UTF-8", NULL, &size, NULL);
+        g_autofree char *sum = storage_checksum_find(bytes, size, path, &error);
+        g_autofree char *lower = g_ascii_strdown(lists[i / 2].found, -1);
+        g_test_message("%s", list);
+        if (sum)
+            g_assert_cmpstr(sum, ==, lower);
+        else
+            g_assert_nonnull(strstr(error->message, lower));
+    }
+}
+
+static void test_checksum_alone(void)
+{
+    static const char *const good[] = {SUM, "sha256:" SUM, " SHA-256=" SUM " "};
+    g_autofree char *lower = g_ascii_strdown(SUM, -1);
+    for (size_t i = 0; i < G_N_ELEMENTS(good); i++) {
+        g_autofree char *sum = storage_checksum_parse(good[i], NULL);
+        g_assert_cmpstr(sum, ==, lower);
+    }
+    g_assert_null(storage_checksum_parse(MD5, NULL));
+    g_assert_null(storage_checksum_parse("blake2b:" SUM, NULL));
+}
+
+static void test_image_names(void)
+{
+    static const struct {
+        const char *name, *file, *clean;
+        ImageKind kind;
+    } rows[] = {
+        {"debian-13.1_a.qcow2", NULL, "debian-13.1_a.qcow2", IMAGE_DISK},
+        {"BIG.ISO", NULL, "BIG.iso", IMAGE_CD},
+        {"my disc (1).iso", NULL, "my_disc_1.iso", IMAGE_CD},
+        {"a+b [x].Tgz", NULL, "a_b_x.tgz", IMAGE_TEMPLATE},
+        {"../-caf\u00e9.tar", NULL, "cafe.tar", IMAGE_TEMPLATE},
+        {"root.tar.bz2", NULL, "root.tar.bz2", IMAGE_TEMPLATE},
+        {"win", "Disk 1.VHDX.XZ", "win.vhdx.xz", IMAGE_DISK},
+        {"win.raw", "download", "win.raw", IMAGE_DISK},
+        {"cd.iso.gz", NULL, "cd.iso.gz", IMAGE_UNKNOWN},
+        {"", NULL, "", IMAGE_UNKNOWN},
+    };
+    for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
+        g_autofree char *clean = image_name_clean(rows[i].name, rows[i].file);
+        g_autofree char *again = image_name_clean(clean, NULL);
+        g_assert_cmpstr(clean, ==, rows[i].clean);
+        g_assert_cmpstr(again, ==, clean);
+        g_assert_cmpint(image_name_kind(clean, NULL), ==, rows[i].kind);
     }
 }
 
@@ -273,6 +347,8 @@ int main(int argc, char **argv)
     g_test_add_func("/storage/qcow2-damaged", test_qcow2_damaged);
     g_test_add_func("/storage/other-formats", test_other_formats);
     g_test_add_func("/storage/checksums", test_checksums);
+    g_test_add_func("/storage/checksum-alone", test_checksum_alone);
+    g_test_add_func("/storage/image-names", test_image_names);
     g_test_add_func("/storage/pool", test_pool);
     g_test_add_func("/storage/directory", test_directory);
     g_test_add_func("/storage/libvirt-pools", test_libvirt_pools);

@@ -1,5 +1,6 @@
 /* image put: a file of this machine becomes an image in a storage. */
 #include "backend/wire/error.h"
+#include "backend/wire/image_name.h"
 #include "backend/wire/io.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/image.h"
@@ -88,13 +89,13 @@ static gboolean print_volume(const Act *act, Connection *connection,
 static gboolean send_image(const Act *act, int file, const char *path, gint64 size,
                            GError **error)
 {
-    g_autofree char *name = g_path_get_basename(path);
+    const UploadArguments arguments = upload_arguments(act->params);
+    g_autofree char *own = g_path_get_basename(path);
+    g_autofree char *name = image_name_clean(WIRE_OR(arguments, name, own), own);
     g_autofree char *sum = read_sum(file, path, size, error);
     Connection *connection = sum ? act_find_connection(act, error) : NULL;
-    ImagePutParams params = {.image = name,
-                             .storage = upload_arguments(act->params).storage,
-                             .size = size,
-                             .checksum = sum};
+    ImagePutParams params = {
+        .image = name, .storage = arguments.storage, .size = size, .checksum = sum};
     g_autoptr(json_t) answer =
         act_call(act, connection, act->method->name, image_put_params_json(&params), error);
     int descriptor = act_open_stream(connection, answer, error);

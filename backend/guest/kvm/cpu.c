@@ -1,6 +1,9 @@
 #include "backend/guest/kvm/cpu.h"
 
+#include "backend/wire/error.h"
+
 #include <string.h>
+#include <sys/utsname.h>
 
 #define BASE_MODEL "qemu64"
 
@@ -22,6 +25,35 @@ static size_t level_number(const char *name)
     while (number > 0 && strcmp(levels[number - 1].name, name) != 0)
         number--;
     return number;
+}
+
+gboolean kvm_cpu_resolve(KvmConnection *connection, GuestSpec *spec, GError **error)
+{
+    struct utsname node;
+    char **models = NULL;
+    if (!spec->cpu || level_number(spec->cpu) || uname(&node) < 0)
+        return TRUE;
+    int count = virConnectGetCPUModelNames(connection, node.machine, &models, 0);
+    g_autoptr(GPtrArray) types = g_ptr_array_new_with_free_func(free);
+    for (int i = 0; i < count; i++)
+        g_ptr_array_add(types, models[i]);
+    free(models);
+    g_ptr_array_add(types, strdup("host"));
+    g_ptr_array_add(types, strdup("host-model"));
+    for (size_t i = 0; i < G_N_ELEMENTS(levels); i++)
+        g_ptr_array_add(types, strdup(levels[i].name));
+    for (guint i = 0; i < types->len; i++)
+        if (g_ascii_strcasecmp(types->pdata[i], spec->cpu) == 0) {
+            spec->cpu = guest_spec_keep(spec, types->pdata[i]);
+            return TRUE;
+        }
+    /* For some architectures libvirt has no list, and takes any. */
+    return count <= 0 ||
+           wire_fail_field(
+               error, WIRE_ERROR_PARAMS, "cpu",
+               "there is no CPU type '%s': take x86-64-v2-AES, x86-64-v3, host, or a model "
+               "from 'virsh cpu-models %s'",
+               spec->cpu, node.machine);
 }
 
 static const xmlNode *find_feature(const xmlNode *cpu, const char *name)

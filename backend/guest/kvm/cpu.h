@@ -1,4 +1,4 @@
-/* guest/kvm/cpu - the field `cpu` of a VM as the <cpu> element of its definition. Pure.
+/* guest/kvm/cpu - the field `cpu` of a VM as the <cpu> element of its definition.
  *
  * A value is "host", "host-model", a CPU model of libvirt, or a level of the x86-64 psABI
  * (https://gitlab.com/x86-psABIs/x86-64-ABI) as Proxmox VE names them. A level runs on every
@@ -7,6 +7,12 @@
 #pragma once
 
 #include "backend/guest/kvm/edit.h"
+#include "backend/guest/kvm/kvm.h"
+#include "backend/guest/spec.h"
+
+/* Gives the spec's CPU type the case that libvirt knows it in, or refuses one that does not
+ * exist. The only function here that blocks. */
+gboolean kvm_cpu_resolve(KvmConnection *connection, GuestSpec *spec, GError **error);
 
 /* Keeps the topology. */
 void kvm_cpu_put(xmlNode *domain, const char *type);

@@ -86,15 +86,11 @@ gboolean lxc_root_user(const Job *job, uid_t *user, GError **error)
 /* tar can't look at what it reads from a descriptor, so it is told. */
 static const char *compression(int archive)
 {
-    static const char *const known[] = {"gzip", "xz", "zstd"};
     guint8 head[STORAGE_IMAGE_HEAD];
     ssize_t length = pread(archive, head, sizeof head, 0);
     StorageImage image;
     storage_image_probe(head, length > 0 ? (size_t)length : 0, &image);
-    for (size_t i = 0; i < G_N_ELEMENTS(known); i++)
-        if (strcmp(image.format, known[i]) == 0)
-            return known[i];
-    return NULL;
+    return image.packed ? image.format : NULL;
 }
 
 /* How far the archive is read says how far the work is. */
@@ -169,7 +165,12 @@ static gboolean tar_check(const Tar *tar, int status, const Job *job, GError **e
         g_strlcpy(text, "tar does not say why", sizeof text);
     g_autofree char *valid = g_utf8_make_valid(g_strchomp(text), -1);
     if (status)
-        return wire_fail(error, WIRE_ERROR_FAILED, "%s can't be unpacked: %s", tar->path,
+        return wire_fail(error, WIRE_ERROR_FAILED, "%s can't be unpacked: %s%s", tar->path,
+                         g_regex_match_simple(
+                             "Unexpected EOF|unexpected end|ends unexpectedly|premature end",
+                             valid, G_REGEX_CASELESS, 0)
+                             ? "it is cut short; get it again: "
+                             : "",
                          valid);
     if (*valid)
         job_warn(job, "unpacking the template: %.*s%s", (int)strcspn(valid, "\n"), valid,
