@@ -3,8 +3,8 @@
 # stands before the one here.
 #
 #   name:       what it is called, and in the storage
-#   url:        where it is; its ending says what it is: .qcow2 and .img are disks with cloud-init,
-#               .tar.xz and the like root file systems of containers, .iso a CD
+#   url:        where it is; its ending says what it is: .qcow2, .raw.xz and the like are disks
+#               with cloud-init, .tar.xz and the like root file systems of containers, .iso a CD
 #   checksums:  the publisher's list of SHA-256 or SHA-512 sums that has its file name. Or
 #   checksum:   the sum itself
 #   about:      for people

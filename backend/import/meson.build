@@ -1,7 +1,7 @@
 # Sources of guests: backups, and the archives of other programs.
 import_deps = [guest, proxmox_config]
 import_lib = static_library('import',
-  'backup.c', 'child.c', 'input.c', 'proxmox.c', 'tar.c', 'tar_write.c', 'vma_read.c', 'vma_write.c', 'vzdump.c',
+  'backup.c', 'child.c', 'image.c', 'input.c', 'proxmox.c', 'tar.c', 'tar_write.c', 'vma_read.c', 'vma_write.c', 'vzdump.c',
   'vzdump_export.c', 'vzdump_source.c',
   include_directories: root_inc, dependencies: import_deps)
 guest_import = declare_dependency(link_with: import_lib, dependencies: import_deps)

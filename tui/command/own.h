@@ -74,9 +74,9 @@ WIRE_STRUCT(ScreenshotArguments, screenshot_arguments, SCREENSHOT)
 
 #define UPLOAD(X) \
     X(STRING, file, true, 1, 4096, \
-      .help = "a local file whose extension matches its format: .qcow2, .img, .raw, .iso, " \
-              ".tar.xz, .tar.gz or .tar.zst") \
+      .help = "a local disk image, CD image or container template") \
     X(STRING, storage, true, 1, 64, .names = WIRE_NAMES_STORAGE, \
-      .help = "the storage for the image")
+      .help = "the storage for the image") \
+    X(STRING, name, false, 1, 100, .help = "its name in the storage; default: the file's")
 WIRE_STRUCT(UploadArguments, upload_arguments, UPLOAD)
 /* clang-format on */

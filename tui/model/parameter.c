@@ -2,6 +2,7 @@
 
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/text.h"
 
 #include <errno.h>
 #include <glob.h>
@@ -94,18 +95,6 @@ static const char *check_secrecy(const char *text)
                : NULL;
 }
 
-/* In UTF-8, as it is or from what Windows saves; NULL when it is no text. */
-static char *decode(const char *bytes, gsize size)
-{
-    if (g_str_has_prefix(bytes, "\xff\xfe") || g_str_has_prefix(bytes, "\xfe\xff"))
-        return g_convert(bytes, (gssize)size, "UTF-8", "UTF-16", NULL, NULL, NULL);
-    if (strlen(bytes) != size)
-        return NULL;
-    if (g_utf8_validate(bytes, -1, NULL))
-        return g_strdup(bytes + (g_str_has_prefix(bytes, "\xef\xbb\xbf") ? 3 : 0));
-    return g_convert(bytes, (gssize)size, "UTF-8", "ISO-8859-1", NULL, NULL, NULL);
-}
-
 /* A key in the form of RFC 4716, which PuTTY saves, as a line of OpenSSH's. The key begins with
  * the length of its type, in four bytes, and the type. */
 static gboolean unwrap_key(const GMatchInfo *match, GString *text, gpointer unused)
@@ -132,7 +121,7 @@ static const char *read_text(const char *path, char **text)
     g_autofree char *bytes = NULL;
     if (!g_file_get_contents(whole, &bytes, &size, NULL))
         return "it can't be read";
-    g_autofree char *decoded = decode(bytes, size);
+    g_autofree char *decoded = wire_text_decode(bytes, size);
     if (!decoded)
         return "it is not a text file";
     g_autoptr(GRegex) wrapped =

@@ -1,4 +1,5 @@
 /* Reading a VM's spec, and writing a change into its saved definition. */
+#include "backend/guest/kvm/cpu.h"
 #include "backend/guest/kvm/kvm.h"
 #include "backend/guest/kvm/spec.h"
 
@@ -43,7 +44,8 @@ gboolean kvm_change(const GuestSettings *settings, const char *native, const Gue
     g_autoptr(KvmXml) xml =
         now ? kvm_domain_xml(domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, error)
             : NULL;
-    if (!xml)
+    if (!xml ||
+        (g_strcmp0(spec->cpu, old->cpu) != 0 && !kvm_cpu_resolve(connection, spec, error)))
         return FALSE;
     g_autoptr(GuestSpec) running =
         virDomainIsActive(domain) == 1 ? kvm_domain_spec(domain, FALSE, NULL) : NULL;

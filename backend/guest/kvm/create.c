@@ -1,4 +1,5 @@
 /* Defining a VM that did not exist. */
+#include "backend/guest/kvm/cpu.h"
 #include "backend/guest/kvm/kvm.h"
 #include "backend/guest/kvm/spec.h"
 
@@ -22,12 +23,13 @@ gboolean kvm_create(const GuestSettings *settings, const char *native, GuestSpec
                     const Job *job, GError **error)
 {
     spec->uuid = guest_spec_keep(spec, native);
-    g_autofree char *text = kvm_spec_definition(settings, spec, job, error);
-    g_autoptr(KvmConnection) connection =
-        text ? kvm_connect(settings->libvirt_uri, error) : NULL;
+    g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
+    g_autofree char *text = connection && kvm_cpu_resolve(connection, spec, error)
+                                ? kvm_spec_definition(settings, spec, job, error)
+                                : NULL;
     g_autoptr(KvmDomain) domain =
-        connection ? kvm_define(connection, text, VIR_DOMAIN_DEFINE_VALIDATE) : NULL;
-    if (connection && !domain)
+        text ? kvm_define(connection, text, VIR_DOMAIN_DEFINE_VALIDATE) : NULL;
+    if (text && !domain)
         kvm_error_set(error, "libvirt does not take the definition of vm %s", spec->name);
     return domain != NULL;
 }

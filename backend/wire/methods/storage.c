@@ -80,8 +80,9 @@ static const WireParameter image_get_parameters[] = {
     {"storage", WIRE_TYPE_STRING, false, 1, 64, .names = WIRE_NAMES_STORAGE,
      .help = "the storage for the image; default: the oldest that may hold it"},
     {"url", WIRE_TYPE_STRING, false, 8, 2048, .help = "the URL of an image that is not listed"},
-    {"checksum", WIRE_TYPE_STRING, false, 64, 128,
-     .help = "with url: the image's SHA-256 or SHA-512 checksum"},
+    {"checksum", WIRE_TYPE_STRING, false, 1, 2048,
+     .help =
+         "with url: the image's SHA-256 or SHA-512 checksum, or the URL of a list that has it"},
     {"unchecked", WIRE_TYPE_BOOLEAN, false,
      .help = "download without a checksum; an interrupted download starts over"},
     END_OF_PARAMETERS};
@@ -95,7 +96,7 @@ static const WireParameter image_put_parameters[] = {
     {"storage", WIRE_TYPE_STRING, true, 1, 64, .names = WIRE_NAMES_STORAGE,
      .help = "the storage for the image"},
     {"size", WIRE_TYPE_BYTES, true, 1, G_GINT64_CONSTANT(1) << 50, .help = "the image's size"},
-    {"checksum", WIRE_TYPE_STRING, false, 64, 128,
+    {"checksum", WIRE_TYPE_STRING, false, 1, 256,
      .help = "SHA-256 or SHA-512 checksum; without it, an interrupted upload starts over"},
     END_OF_PARAMETERS};
 
