@@ -27,6 +27,12 @@ View *console_view(Console *console)
     return &console->views[console->view_count - 1];
 }
 
+const char *const *console_view_keys(Console *console)
+{
+    const View *view = console_view(console);
+    return view->class->keys_now ? view->class->keys_now(view->self) : view->class->keys;
+}
+
 static gboolean on_frame(gpointer user)
 {
     Console *console = user;
@@ -197,10 +203,23 @@ void console_restore_views(Console *console, const View *views, guint count)
     console_changed(console);
 }
 
+static bool are_figures(ObjectKind kind, guint64 fields)
+{
+    const ModelField *field = model_fields(kind);
+    for (; fields && field->name; fields >>= 1, field++)
+        if (fields & 1 && field->storage != STORE_FLOAT && field->storage != STORE_FIRST &&
+            field->storage != STORE_DOUBLE)
+            return false;
+    return kind != OBJECT_TASK;
+}
+
+/* Figures wait for the frame of the next second, so that watching costs one frame a second
+ * however many nodes send them. */
 static void on_model(ModelChange change, ModelObject *object, guint64 fields, gpointer user)
 {
     Console *console = user;
-    console_changed(console);
+    if (change != MODEL_CHANGED || !fields || !are_figures((ObjectKind)object->kind, fields))
+        console_changed(console);
     if (object->kind == OBJECT_TASK && change != MODEL_GONE)
         results_task_changed(console, (const ModelTask *)object);
 }
@@ -344,7 +363,7 @@ static void choose_charts(Console *console)
     const char *name = console->options->charts ? console->options->charts
                                                 : state_get(console->state, "charts");
     if (!name || !chart_style_from_name(name, &console->charts))
-        console->charts = CHART_BRAILLE;
+        console->charts = CHART_BLOCKS;
 }
 
 static void run(Console *console)

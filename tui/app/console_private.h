@@ -78,6 +78,8 @@ void console_edit_settings(Console *console);
 Cluster *console_cluster(const Console *console);
 Model *console_model(const Console *console);
 View *console_view(Console *console);
+/* The keys of that view's own, as in ViewClass; or NULL. */
+const char *const *console_view_keys(Console *console);
 /* Something may look different now; draws soon. */
 void console_changed(Console *console);
 /* Without the pause between frames that pushes have: a program answers a key. */
@@ -165,7 +167,7 @@ const ConsoleCommand *console_user_command_for_key(Console *console, Key key);
 void console_user_command_run(Console *console, const ConsoleCommand *command,
                               const GPtrArray *targets);
 
-/* menus.c */
+/* action_menu.c, menus.c, palette.c */
 void console_menu(Console *console);
 void console_sort_menu(Console *console);
 void console_columns_menu(Console *console);

@@ -14,39 +14,25 @@ static void piece(Console *console, int row, int *column, Role role, const char 
                          screen_columns(console->screen) - *column, role, text);
 }
 
-/* What the line of keys offers; the rest is in help. */
-static bool is_worth_a_place(const Action *action, unsigned where)
-{
-    /* The dashboard leads elsewhere; its table is small. */
-    if (where & IN_DASHBOARD && (action->where == IN_TABLE || action->command == DO_SPAN ||
-                                 action->command == DO_SHELL || action->command == DO_SYSLOG))
-        return false;
-    switch (action->command) {
-    case DO_UP:
-    case DO_DOWN:
-    case DO_LEFT:
-    case DO_RIGHT:
-    case DO_PAGE_UP:
-    case DO_PAGE_DOWN:
-    case DO_FIRST:
-    case DO_LAST:
-    case DO_RANGE:
-    case DO_MARK_ALL:
-    case DO_UNMARK:
-    case DO_REVERSE:
-    case DO_REPAINT:
-    case DO_HELP:
-    case DO_QUIT:
-    case DO_RETRY:
-    case DO_PANE:
-    case DO_VIEW:
-        return false;
-    case DO_FORM:
-        return where & IN_TABLE;
-    default:
-        return true;
-    }
-}
+/* What the line offers after a view's own keys, while there is room; the rest is in the help.
+ */
+static const struct {
+    const char *action, *label;
+    unsigned needs; /* one of these places, if any */
+} hints[] = {
+    {"open", "open", IN_TABLE},
+    {"menu", "actions", 0},
+    {"guest.create", "new guest", IN_DASHBOARD | IN_CHARTS},
+    {NULL, "", 0}, /* Tab */
+    {"filter", "filter", 0},
+    {"console", "console", 0},
+    {"shell", "shell", 0},
+    {"guest.migrate", "migrate", 0},
+    {"guest.backup", "back up", 0},
+    {"mark", "mark", 0},
+    {"sort", "sort", 0},
+    {"span", "time span", 0},
+};
 
 static void key_hint(Console *console, int row, int *column, int end, const char *key,
                      const char *label)
@@ -60,32 +46,55 @@ static void key_hint(Console *console, int row, int *column, int end, const char
     piece(console, row, column, ROLE_KEYS, "  ");
 }
 
+static bool is_own(const char *const *own, const char *key)
+{
+    for (; own && *own; own += 2)
+        if (strcmp(*own, key) == 0)
+            return true;
+    return false;
+}
+
+static void draw_hints(Console *console, int row, int *column, int end)
+{
+    unsigned where = console_where(console);
+    const char *const *own = console_view_keys(console);
+    bool top = console_view(console)->class->top;
+    for (const char *const *each = own; each && *each; each += 2)
+        key_hint(console, row, column, end, each[0], each[1]);
+    for (size_t i = 0; i < G_N_ELEMENTS(hints); i++) {
+        const Action *action = hints[i].action ? action_find(hints[i].action) : NULL;
+        char key[32];
+        if (!action) {
+            if (where & IN_DASHBOARD || frame_has_tabs(console))
+                key_hint(console, row, column, end, "Tab",
+                         where & IN_DASHBOARD ? "panels" : "tabs");
+            continue;
+        }
+        action_key_text(console->keys, action, key, sizeof key);
+        if (*key && action->where & where && (!hints[i].needs || hints[i].needs & where) &&
+            !is_own(own, key) && (top || action->command != DO_FORM))
+            key_hint(console, row, column, end, key, hints[i].label);
+    }
+}
+
 static void draw_keys(Console *console)
 {
-    char key[32];
-    int row = screen_rows(console->screen) - 1, column = 1;
-    int end = screen_columns(console->screen) - (int)strlen("? keys  q quit  ");
-    unsigned where = console_where(console);
-    const View *view = console_view(console);
-    draw_fill(console->screen, (Box){row, 0, 1, screen_columns(console->screen)}, ROLE_KEYS);
-    const char *const *own =
-        view->class->keys_now ? view->class->keys_now(view->self) : view->class->keys;
-    for (; own && *own; own += 2)
-        key_hint(console, row, &column, end, own[0], own[1]);
-    for (const Action *action = actions(); action->name; action++) {
-        action_key_text(console->keys, action, key, sizeof key);
-        if (!*key || !(action->where & where) || !is_worth_a_place(action, where))
-            continue;
-        if ((action->command == DO_BACK && console->view_count <= 1) ||
-            (action->command == DO_OPEN && !(where & IN_TABLE)))
-            continue;
-        key_hint(console, row, &column, end, key, action->label);
+    bool top = console_view(console)->class->top;
+    const char *const last[][2] = {{"palette", "search"},
+                                   {"help", "help"},
+                                   {top ? "quit" : "back", top ? "quit" : "back"}};
+    char keys[G_N_ELEMENTS(last)][32];
+    int row = screen_rows(console->screen) - 1, columns = screen_columns(console->screen);
+    int column = 1, end = columns + 2;
+    for (size_t i = 0; i < G_N_ELEMENTS(last); i++) {
+        action_key_text(console->keys, action_find(last[i][0]), keys[i], sizeof keys[i]);
+        end -= (int)(strlen(keys[i]) + strlen(last[i][1])) + 3;
     }
-    int all = screen_columns(console->screen);
-    action_key_text(console->keys, action_find("help"), key, sizeof key);
-    key_hint(console, row, &column, all, key, "keys");
-    action_key_text(console->keys, action_find("quit"), key, sizeof key);
-    key_hint(console, row, &column, all, key, view->class->top ? "quit" : "back");
+    draw_fill(console->screen, (Box){row, 0, 1, columns}, ROLE_KEYS);
+    draw_hints(console, row, &column, end);
+    for (size_t i = 0; i < G_N_ELEMENTS(last); i++)
+        if (*keys[i])
+            key_hint(console, row, &column, columns + 2, keys[i], last[i][1]);
 }
 
 static void draw_dialog_keys(Console *console, Overlay *overlay)

@@ -157,6 +157,13 @@ static void open_tab(Console *console, const Heading *heading, guint tab)
         view->class->open_tab(view->self, tab);
 }
 
+bool frame_has_tabs(Console *console)
+{
+    Heading heading;
+    fill_heading(console_view(console), &heading);
+    return heading.heading.tabs != NULL;
+}
+
 void frame_step_tab(Console *console, int by)
 {
     Heading heading;

@@ -4,6 +4,8 @@
 #include "tui/model/units.h"
 #include "tui/screen/text.h"
 
+#include <string.h>
+
 /* Writes a piece of a line and moves on. */
 static void piece(Console *console, int row, int *column, Role role, const char *text)
 {
@@ -42,6 +44,40 @@ static void draw_nodes_part(Console *console, int *column, const ModelCounts *co
     piece(console, 0, column, whole ? ROLE_STATUS : ROLE_ERROR, text);
 }
 
+/* "14 guests: 12 ● 2 ○". A template is never on, so it counts as stopped. */
+static void draw_guests_part(Console *console, int *column, const ModelCounts *counts)
+{
+    const GPtrArray *guests = model_objects(console_model(console), OBJECT_GUEST);
+    char text[96];
+    guint templates = 0;
+    if (!counts->guests) {
+        piece(console, 0, column, ROLE_STATUS, counts->nodes_ready ? "   no guests" : "");
+        return;
+    }
+    for (guint i = 0; counts->other && i < guests->len; i++)
+        templates += ((const ModelGuest *)guests->pdata[i])->state == GUEST_STATE_TEMPLATE;
+    g_snprintf(text, sizeof text, "   %u guest%s: %u %s %u %s", counts->guests,
+               counts->guests == 1 ? "" : "s", counts->running, sign(console, GLYPH_RUNNING),
+               counts->stopped + templates, sign(console, GLYPH_STOPPED));
+    piece(console, 0, column, ROLE_STATUS, text);
+    if (counts->other > templates) {
+        g_snprintf(text, sizeof text, " %u %s", counts->other - templates,
+                   sign(console, GLYPH_PAUSED));
+        piece(console, 0, column, ROLE_WARNING, text);
+    }
+}
+
+/* The person's own name for the cluster; else its own, rather than that of the node by which it
+ * was reached. */
+static const char *name_of(const Console *console)
+{
+    const ClusterSetup *setup = &console->options->clusters[console->cluster];
+    const ModelNode *node = action_member(console_model(console), NULL);
+    if (node && node->cluster && strcmp(setup->targets[0].target, setup->name) == 0)
+        return node->cluster;
+    return cluster_name(console_cluster(console));
+}
+
 void health_draw(Console *console)
 {
     char text[96], clock[16];
@@ -49,18 +85,11 @@ void health_draw(Console *console)
     int column = 1, columns = screen_columns(console->screen);
     model_counts(console_model(console), &counts);
     draw_fill(console->screen, (Box){0, 0, 1, columns}, ROLE_STATUS);
-    piece(console, 0, &column, ROLE_TITLE, cluster_name(console_cluster(console)));
+    piece(console, 0, &column, ROLE_TITLE, name_of(console));
     piece(console, 0, &column, ROLE_STATUS, " ");
     draw_quorum_part(console, &column, &counts);
     draw_nodes_part(console, &column, &counts);
-    g_snprintf(text, sizeof text, "   %u guest%s: %u %s %u %s", counts.guests,
-               counts.guests == 1 ? "" : "s", counts.running, sign(console, GLYPH_RUNNING),
-               counts.stopped, sign(console, GLYPH_STOPPED));
-    piece(console, 0, &column, ROLE_STATUS, text);
-    if (counts.other) {
-        g_snprintf(text, sizeof text, " %u %s", counts.other, sign(console, GLYPH_PAUSED));
-        piece(console, 0, &column, ROLE_WARNING, text);
-    }
+    draw_guests_part(console, &column, &counts);
     if (counts.alarms) {
         g_snprintf(text, sizeof text, "   %s %u", sign(console, GLYPH_ATTENTION),
                    counts.alarms);
@@ -72,9 +101,9 @@ void health_draw(Console *console)
     }
     if (console->options->readonly)
         piece(console, 0, &column, ROLE_WARNING, "   readonly");
-    units_clock((double)g_get_real_time() / G_USEC_PER_SEC, TRUE, clock, sizeof clock);
-    if (column + 10 < columns)
-        draw_text(console->screen, 0, columns - 9, 8, ROLE_STATUS, clock);
+    units_clock((double)g_get_real_time() / G_USEC_PER_SEC, FALSE, clock, sizeof clock);
+    if (column + 7 < columns)
+        draw_text(console->screen, 0, columns - 6, 5, ROLE_STATUS, clock);
     const char *question = console_question_waiting(console);
     if (question) {
         g_autofree char *waits = g_strdup_printf("   waits for an answer: %s ", question);

@@ -362,7 +362,6 @@ static void mouse_key(Console *console)
 {
     ScreenMouse mouse;
     const View *view = console_view(console);
-    Table *table = current_table(console);
     if (!screen_mouse(console->screen, &mouse))
         return;
     if (mouse.what == MOUSE_WHEEL_UP || mouse.what == MOUSE_WHEEL_DOWN) {
@@ -373,9 +372,9 @@ static void mouse_key(Console *console)
     }
     if (frame_click(console, mouse.row, mouse.column))
         return;
-    bool hit =
-        (view->class->click && view->class->click(view->self, mouse.row, mouse.column)) ||
-        (table && table_click(table, mouse.row, mouse.column));
+    bool hit = view->class->click && view->class->click(view->self, mouse.row, mouse.column);
+    Table *table = current_table(console);
+    hit = hit || (table && table_click(table, mouse.row, mouse.column));
     if (hit && mouse.what == MOUSE_DOUBLE)
         press(console, K_ENTER, "open");
 }

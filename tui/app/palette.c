@@ -3,10 +3,11 @@
 #include "tui/app/console_private.h"
 
 #include "tui/model/match.h"
+#include "tui/view/sections.h"
 
 #include <string.h>
 
-enum { SHOWN = 60, ID_OWN = 1 << 16, ID_OBJECT = 1 << 20 };
+enum { SHOWN = 60, ID_OWN = 1 << 16, ID_OBJECT = 1 << 20, ID_TAB = 1 << 21 };
 
 /* In this order they are offered: who presses Enter too soon shall do no harm. */
 typedef enum { HIT_EXACT, HIT_PLACE, HIT_OBJECT, HIT_ACT, HIT_DANGER } HitGroup;
@@ -14,7 +15,7 @@ typedef enum { HIT_EXACT, HIT_PLACE, HIT_OBJECT, HIT_ACT, HIT_DANGER } HitGroup;
 typedef struct {
     HitGroup group;
     Match match;
-    int id;              /* of an action, of a command (from ID_OWN on), or ID_OBJECT */
+    int id; /* of an action, of a command (from ID_OWN on), ID_OBJECT, or of a tab */
     ModelObject *object; /* what it is about, or NULL */
 } Hit;
 
@@ -66,7 +67,8 @@ static void offer_objects(GArray *hits, const Model *model, const char *typed,
 /* What only moves about in a table has its keys, and no words. */
 static bool is_offered(const Action *action, unsigned where, const char *typed)
 {
-    bool here = action->where & where || (action->command == DO_RUN && *typed);
+    bool here =
+        action->where & where || ((action->command == DO_RUN || !action->where) && *typed);
     return here && !action->retired && action->command != DO_PALETTE &&
            action->command != DO_BACK && (action->command < DO_UP || action->command > DO_LAST);
 }
@@ -91,6 +93,21 @@ static void offer_actions(GArray *hits, Console *console, const char *typed)
             hit.group = HIT_EXACT;
         if (hit.match < MATCH_BEGINS)
             hit.match = match_words(typed, text);
+        if (hit.match >= MATCH_BEGINS)
+            g_array_append_val(hits, hit);
+    }
+}
+
+/* Tabs that no action opens, by their name. */
+static void offer_tabs(GArray *hits, const char *typed)
+{
+    for (const SectionRow *row = section_rows(); row->view; row++) {
+        g_autofree char *action = g_strconcat("view.", row->view->name, NULL);
+        if (!row->tab || action_find(action))
+            continue;
+        g_autofree char *text = g_strconcat(row->tab, " ", row->synonyms, NULL);
+        Hit hit = {match_words(typed, row->tab) == MATCH_WHOLE ? HIT_EXACT : HIT_PLACE,
+                   match_words(typed, text), ID_TAB + (int)(row - section_rows()), NULL};
         if (hit.match >= MATCH_BEGINS)
             g_array_append_val(hits, hit);
     }
@@ -140,7 +157,12 @@ static void add_item(const Palette *palette, GPtrArray *items, const Hit *hit)
         named = g_strdup_printf(
             "%s %s", model_object_id(hit->object),
             hit->object->kind == OBJECT_GUEST ? model_object_name(model, hit->object) : "");
-    if (hit->id >= ID_OWN && hit->id < ID_OBJECT) {
+    if (hit->id >= ID_TAB) {
+        const SectionRow *row = &section_rows()[hit->id - ID_TAB];
+        g_autofree char *place = g_strdup_printf("a tab of %s", section_title(row->section));
+        picker_add(items, hit->id, row->tab, place)->data =
+            GUINT_TO_POINTER(palette->subjects->len);
+    } else if (hit->id >= ID_OWN && hit->id < ID_OBJECT) {
         const ConsoleCommand *own = &console->options->commands[hit->id - ID_OWN];
         g_autofree char *words = g_strjoinv(" ", own->command);
         PickerItem *item = picker_add(items, hit->id, own->name, words);
@@ -173,6 +195,7 @@ static GPtrArray *palette_items(const char *typed, gpointer user)
     GPtrArray *items = picker_items_new();
     Model *model = console_model(palette->console);
     offer_actions(hits, palette->console, typed);
+    offer_tabs(hits, typed);
     offer_own(hits, palette->console, typed);
     if (*typed) {
         offer_objects(hits, model, typed, NULL, HIT_OBJECT);
@@ -207,6 +230,8 @@ static bool palette_picked(PickerWhat what, const PickerItem *item, gpointer use
     }
     if (action)
         console_do(console, action, targets);
+    else if (item->id >= ID_TAB)
+        console_open(console, section_rows()[item->id - ID_TAB].view, NULL);
     else if (item->id < ID_OBJECT)
         console_user_command_run(console, &console->options->commands[item->id - ID_OWN],
                                  targets);

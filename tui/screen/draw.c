@@ -7,6 +7,12 @@
 
 enum { COLUMNS_MAX = 2048 };
 
+bool box_contains(Box box, int row, int column)
+{
+    return row >= box.row && row < box.row + box.rows && column >= box.column &&
+           column < box.column + box.columns;
+}
+
 static void use_style(const ScreenStyle *style)
 {
     int pair = style->pair;
@@ -45,14 +51,22 @@ int draw_printf(Screen *screen, int row, int column, int columns, Role role, con
     return draw_text(screen, row, column, columns, role, buffer);
 }
 
+static cchar_t cell_of(const Screen *screen, Role role, wchar_t sign)
+{
+    int pair = screen->styles[role].pair;
+    const wchar_t text[] = {sign, 0};
+    cchar_t cell;
+    (void)setcchar(&cell, text, screen->styles[role].attributes, (short)MIN(pair, SHRT_MAX),
+                   &pair);
+    return cell;
+}
+
 void draw_fill(Screen *screen, Box box, Role role)
 {
-    int columns = box.columns, pair = screen->styles[role].pair;
-    cchar_t blank;
+    int columns = box.columns;
+    cchar_t blank = cell_of(screen, role, L' ');
     /* ncurses adds what was set last to a blank that has no attributes. */
     use_style(&screen->styles[role]);
-    (void)setcchar(&blank, L" ", screen->styles[role].attributes, (short)MIN(pair, SHRT_MAX),
-                   &pair);
     for (int row = MAX(box.row, 0); row < box.row + box.rows && row < LINES; row++)
         if (clip(row, box.column, &columns))
             (void)mvwhline_set(stdscr, row, box.column, &blank, columns);
@@ -105,14 +119,13 @@ void draw_restyle(Screen *screen, Box box, Role role)
 void draw_border(Screen *screen, Box box, Role role)
 {
     int bottom = box.row + box.rows - 1, right = box.column + box.columns - 1;
-    for (int column = box.column + 1; column < right; column++) {
-        draw_glyph(screen, box.row, column, role, GLYPH_HORIZONTAL);
-        draw_glyph(screen, bottom, column, role, GLYPH_HORIZONTAL);
-    }
-    for (int row = box.row + 1; row < bottom; row++) {
-        draw_glyph(screen, row, box.column, role, GLYPH_VERTICAL);
-        draw_glyph(screen, row, right, role, GLYPH_VERTICAL);
-    }
+    cchar_t across = cell_of(screen, role, glyph_sign(GLYPH_HORIZONTAL, &screen->glyphs));
+    cchar_t down = cell_of(screen, role, glyph_sign(GLYPH_VERTICAL, &screen->glyphs));
+    use_style(&screen->styles[role]);
+    (void)mvwhline_set(stdscr, box.row, box.column, &across, box.columns);
+    (void)mvwhline_set(stdscr, bottom, box.column, &across, box.columns);
+    (void)mvwvline_set(stdscr, box.row, box.column, &down, box.rows);
+    (void)mvwvline_set(stdscr, box.row, right, &down, box.rows);
     draw_glyph(screen, box.row, box.column, role, GLYPH_TOP_LEFT);
     draw_glyph(screen, box.row, right, role, GLYPH_TOP_RIGHT);
     draw_glyph(screen, bottom, box.column, role, GLYPH_BOTTOM_LEFT);

@@ -12,6 +12,8 @@ typedef struct {
     int row, column, rows, columns;
 } Box;
 
+bool box_contains(Box box, int row, int column);
+
 typedef enum { ALIGN_LEFT, ALIGN_RIGHT } Align;
 
 /* Text of at most so many columns; returns the columns used. */

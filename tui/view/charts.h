@@ -1,27 +1,33 @@
-/* view/charts - figures of a guest or a node over time, one below the other, and
- * the title and the page of facts that go with them. */
+/* view/charts - figures over time, each in a panel with its scale and its time span. */
 #pragma once
 
 #include "tui/view/history.h"
-#include "tui/view/page.h"
+
+typedef enum { CHART_IN_PERCENT, CHART_IN_BYTES, CHART_IN_RATE, CHART_IN_NUMBER } ChartUnit;
 
 typedef struct {
     const char *label;
     ChartSeries first, second; /* the same twice: only that one, else their sum */
-    float top;                 /* value of a full column; 0: the greatest */
-    char value[40];            /* how it is now, in words */
+    ChartUnit unit;
+    float top;      /* value of a full column; 0: a round one above the greatest */
+    char brief[24]; /* how it is now */
+    char full[64];  /* the same where there is room; may be empty */
 } Chart;
 
-/* Fills the box as evenly as it can, at least a row a chart; from which on what does
- * not fit is left out. Returns the rows used. */
-int charts_draw(ChartHistory *history, Screen *screen, Box box, const Chart *charts,
-                guint count);
+/* The history of one guest or node, and what its figures count for in a sum. */
+typedef struct {
+    ChartHistory *history;
+    float cpu_weight;
+} ChartSource;
 
-/* Charts and facts: side by side where there is room for both, else the charts first.
- * The facts scroll. */
-void charts_draw_summary(ChartHistory *history, Screen *screen, Box box, const Chart *charts,
-                         guint count, Pager *facts);
+#define CHART_ROWS_MIN 4
 
-/* "used of total" and such, into chart->value. */
-void chart_say_bytes(Chart *chart, double used, double total);
-void chart_say_rates(Chart *chart, const char *first, double a, const char *second, double b);
+/* Fills the box with as many of the charts as fit, from the first on, and returns how many.
+ * Each shows the sum of the sources, of which there may be none. */
+guint charts_draw(const Console *console, Box box, const Chart *charts, guint count,
+                  const ChartSource *sources, guint source_count);
+
+Chart chart_of_percent(const char *label, ChartSeries series, double now, double top);
+Chart chart_of_bytes(const char *label, ChartSeries series, double used, double total);
+Chart chart_of_network(double in, double out);
+Chart chart_of_disk(double read, double written);

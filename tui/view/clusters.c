@@ -1,10 +1,12 @@
 /* The clusters that were given or configured: go to another. */
 #include "tui/app/console_private.h"
 #include "tui/view/list.h"
+#include "tui/widget/panel.h"
 
 typedef struct {
     Console *console;
     List list;
+    Box rows; /* as last drawn */
 } ClustersView;
 
 static gpointer clusters_open(Console *console, const Subject *subject)
@@ -19,6 +21,7 @@ static void clusters_draw(gpointer data, Screen *screen, Box box)
 {
     ClustersView *view = data;
     const Console *console = view->console;
+    view->rows = (Box){box.row + 1, box.column, box.rows - 1, box.columns};
     list_settle(&view->list, console->options->cluster_count, box.rows - 1);
     draw_text(screen, box.row, 3, box.columns - 4, ROLE_HEADING,
               "Cluster               nodes  state");
@@ -35,10 +38,11 @@ static void clusters_draw(gpointer data, Screen *screen, Box box)
             g_snprintf(state, sizeof state, "%u of %u nodes answer, %u guests",
                        counts.nodes_ready, counts.nodes, counts.guests);
         }
-        draw_field(screen, row, 3, 20, list_draw_cursor(&view->list, screen, row, i),
-                   ALIGN_LEFT, setup->name);
+        draw_field(screen, row, 3, 20, ROLE_TEXT, ALIGN_LEFT, setup->name);
         draw_printf(screen, row, 25, box.columns - 26, ROLE_TEXT, "%5u  %s%s",
                     setup->target_count, state, i == console->cluster ? "  (here)" : "");
+        if (i == view->list.at)
+            panel_select(screen, (Box){row, box.column, 1, box.columns});
     }
 }
 
@@ -52,6 +56,12 @@ static bool clusters_key(gpointer data, Key key)
     return true;
 }
 
+static bool clusters_click(gpointer data, int row, int column)
+{
+    ClustersView *view = data;
+    return list_click(&view->list, view->console->options->cluster_count, view->rows, row);
+}
+
 static const char *const clusters_keys[] = {"Enter", "go there", NULL};
 
 const ViewClass view_clusters = {.name = "clusters",
@@ -61,4 +71,5 @@ const ViewClass view_clusters = {.name = "clusters",
                                  .close = g_free,
                                  .draw = clusters_draw,
                                  .key = clusters_key,
+                                 .click = clusters_click,
                                  .keys = clusters_keys};

@@ -1,55 +1,64 @@
-/* How things stand: what is wrong first, then the nodes, the busiest guests and
- * what is being done. */
+/* How things stand: what is wrong first, then the load, the nodes, the busiest guests, storage,
+ * backups and what is being done. Tab moves the cursor from panel to panel. */
 #include "tui/app/console_private.h"
 
-#include "tui/screen/text.h"
-
-#include "tui/model/units.h"
 #include "tui/model/verbs.h"
-#include "tui/view/history.h"
+#include "tui/screen/text.h"
+#include "tui/view/charts.h"
+#include "tui/view/get_started.h"
+#include "tui/view/home_layout.h"
 #include "tui/view/summary.h"
-#include "tui/widget/cell.h"
+#include "tui/widget/panel.h"
 
 #include <math.h>
-#include <string.h>
 
 enum {
-    GAUGE = 20,
-    BUSIEST = 40,
-    TASKS = 40,
-    ALARMS = 8,
-    RESORT = 5,
-    SIDE_BY_SIDE = 158,
-    TALL = 45
+    TROUBLE_LINES = 3, /* of one: what to do stands at its end */
+    TROUBLE_INDENT = 3,
+    HEADINGS_FROM = 4 /* rows inside a panel */
 };
 
 typedef struct {
     Console *console;
-    Table *nodes;
-    GPtrArray *histories; /* of each node, NULL until it first answered */
-    GArray *busiest;      /* Subject; see choose_busiest() */
-    gint64 chosen;        /* when, monotonic */
+    Table *tables[HOME_CURSORS]; /* NULL for the list of first steps */
+    GPtrArray *histories;        /* of each node, NULL until it first answered */
+    HomeFacts facts;
+    GetStarted started;
+    HomePanel focus;
+    bool chosen;            /* the person has placed the focus */
+    Box boxes[HOME_PANELS]; /* as last drawn */
 } Dashboard;
 
 static gpointer dashboard_open(Console *console, const Subject *subject)
 {
+    Model *model = console_model(console);
+    const TableSetup setups[HOME_CURSORS] = {
+        [HOME_NODES] = {OBJECT_NODE, "name state cpu mem guests load boot", "name",
+                        .gauges = "cpu mem"},
+        [HOME_GUESTS] = {OBJECT_GUEST, "id name node state cpu mem_used disk net", "-cpu",
+                         .empty = "No guests yet. Press + to create one."},
+        [HOME_STORAGE] = {OBJECT_STORAGE, "id node full used total state", "-full",
+                          .gauges = "full", .empty = "No storage yet. 4 shows how to add one."},
+        [HOME_TASKS] = {OBJECT_TASK, "created what how", "-created", task_is_whole, model,
+                        .empty = "No task has run yet."},
+    };
     Dashboard *view = g_new0(Dashboard, 1);
-    view->console = console;
-    view->nodes = table_new(console_model(console),
-                            &(TableSetup){.kind = OBJECT_NODE,
-                                          .columns = "name state cpu mem disk load guests boot",
-                                          .sort = "name"});
+    view->console = view->facts.console = console;
+    view->started.facts = &view->facts;
+    view->focus = HOME_NODES;
+    for (guint i = HOME_NODES; i < HOME_CURSORS; i++)
+        view->tables[i] = table_new(model, &setups[i]);
     view->histories = g_ptr_array_new_with_free_func((GDestroyNotify)chart_history_free);
-    view->busiest = g_array_new(FALSE, TRUE, sizeof(Subject));
     return view;
 }
 
 static void dashboard_close(gpointer data)
 {
     Dashboard *view = data;
-    table_free(view->nodes);
+    for (guint i = 0; i < HOME_CURSORS; i++)
+        table_free(view->tables[i]);
     g_ptr_array_unref(view->histories);
-    g_array_unref(view->busiest);
+    home_facts_clear(&view->facts);
     g_free(view);
 }
 
@@ -66,258 +75,220 @@ static void keep_histories(const Dashboard *view)
             chart_history_free(view->histories->pdata[i]);
             view->histories->pdata[i] = NULL;
         }
-        if (!node || view->histories->pdata[i] || node->connection != MODEL_CONNECTION_UP)
+        if (!node || view->histories->pdata[i] || node->connection != MODEL_CONNECTION_UP ||
+            !node->ready)
             continue;
         subject_set(&subject, &node->base);
         view->histories->pdata[i] = chart_history_new(view->console, &subject);
     }
 }
 
-/* Adds a series of all nodes, newest at the end, each times its weight. */
-static guint add_histories(const Dashboard *view, ChartSeries series, bool by_cpus,
-                           guint wanted, float *out)
+static void draw_charts(const Dashboard *view, Box box)
 {
     const Model *model = console_model(view->console);
-    g_autofree float *points = g_new(float, CHART_POINTS);
-    guint longest = 0;
-    for (guint n = 0; n < view->histories->len; n++) {
-        const ModelNode *node = model_node(model, n);
-        if (!view->histories->pdata[n] || !node)
-            continue;
-        guint count = chart_history_sample(view->histories->pdata[n], series, wanted, points);
-        float weight = by_cpus ? (float)MAX(node->cpus, 0) : 1;
-        for (guint i = 0; i < count; i++) {
-            float value = points[count - 1 - i] * weight;
-            float *sum = &out[wanted - 1 - i];
-            if (!isnan(value))
-                *sum = isnan(*sum) ? value : *sum + value;
-        }
-        longest = MAX(longest, count);
-    }
-    return longest;
-}
-
-static void draw_chart(const Dashboard *view, Screen *screen, int row, int rows, Box box,
-                       ChartSeries first, ChartSeries second, float top)
-{
-    float values[CHART_POINTS];
-    int column = box.column + 55, columns = MAX(box.columns - column - 1, 1);
-    ChartStyle style = chart_style_shown(screen, view->console->charts);
-    guint wanted = MIN(chart_width(style, columns), CHART_POINTS);
-    for (guint i = 0; i < wanted; i++)
-        values[i] = NAN;
-    guint count = add_histories(view, first, first == CHART_CPU, wanted, values);
-    if (second != first)
-        (void)add_histories(view, second, false, wanted, values);
-    chart_draw(screen, (Box){row, column, rows, columns}, ROLE_CHART, view->console->charts,
-               values + wanted - count, count, top);
-}
-
-static int draw_figures(const Dashboard *view, Screen *screen, Box box)
-{
-    char used[32], total[32], in[32], out[32];
+    ChartSource sources[MODEL_NODES_MAX];
+    guint count = 0;
     Totals totals;
-    int row = box.row, rows = box.rows >= TALL ? 3 : 1;
-    totals_of(console_model(view->console), &totals);
-    double cpu = totals.cpus > 0 ? 100 * totals.cpu_busy / totals.cpus : NAN;
-    double memory = totals.memory > 0 ? 100 * totals.memory_used / totals.memory : NAN;
-    draw_text(screen, row, 1, 4, ROLE_TEXT, "cpu");
-    gauge_draw(screen, row, 6, GAUGE, cpu);
-    units_percent(cpu, used, sizeof used);
-    draw_printf(screen, row, 27, 28, ROLE_TEXT, "%3s%%  %.1f of %.0f processors", used,
-                totals.cpu_busy, totals.cpus);
-    draw_chart(view, screen, row, rows, box, CHART_CPU, CHART_CPU, (float)totals.cpus * 100);
-    row += rows;
-    draw_text(screen, row, 1, 4, ROLE_TEXT, "mem");
-    gauge_draw(screen, row, 6, GAUGE, memory);
-    units_percent(memory, used, sizeof used);
-    units_bytes(totals.memory, total, sizeof total);
-    units_bytes(totals.memory_used, in, sizeof in);
-    draw_printf(screen, row, 27, 28, ROLE_TEXT, "%3s%%  %s of %s", used, in, total);
-    draw_chart(view, screen, row, rows, box, CHART_MEMORY, CHART_MEMORY, (float)totals.memory);
-    row += rows;
-    units_rate(totals.net_in, in, sizeof in);
-    units_rate(totals.net_out, out, sizeof out);
-    draw_printf(screen, row, 1, 54, ROLE_TEXT, "net  in %s/s  out %s/s", in, out);
-    draw_chart(view, screen, row, rows, box, CHART_NET_IN, CHART_NET_OUT, 0);
-    return row + rows + 1;
+    totals_of(model, &totals);
+    for (guint i = 0; i < view->histories->len && count < MODEL_NODES_MAX; i++) {
+        const ModelNode *node = model_node(model, i);
+        if (node && view->histories->pdata[i] && node->connection == MODEL_CONNECTION_UP)
+            sources[count++] = (ChartSource){view->histories->pdata[i],
+                                             (float)(MAX(node->cpus, 0) / MAX(totals.cpus, 1))};
+    }
+    Chart charts[] = {
+        chart_of_percent("CPU", CHART_CPU,
+                         totals.cpus > 0 ? 100 * totals.cpu_busy / totals.cpus : NAN, 100),
+        chart_of_bytes("Memory", CHART_MEMORY, count ? totals.memory_used : NAN, totals.memory),
+        chart_of_network(count ? totals.net_in : NAN, totals.net_out),
+        chart_of_disk(count ? totals.disk_read : NAN, totals.disk_write),
+    };
+    if (totals.cpus > 0)
+        g_snprintf(charts[0].full, sizeof charts[0].full, "%s of %.0f threads", charts[0].brief,
+                   totals.cpus);
+    (void)charts_draw(view->console, box, charts, G_N_ELEMENTS(charts), sources, count);
 }
 
-static int draw_troubles(const Dashboard *view, Screen *screen, int row, Box box, int end)
+/* Draws the troubles that fit whole, and the first in any case; with a box without rows it only
+ * counts. Returns the lines of all. */
+static int draw_troubles(const GPtrArray *troubles, Screen *screen, Box box)
 {
-    g_autoptr(GPtrArray) troubles = troubles_of(console_model(view->console));
-    if (troubles->len == 0 || row + 2 > end)
-        return row;
-    draw_text(screen, row++, 1, box.columns - 2, ROLE_TITLE, "Needs attention");
-    int last = MIN(row + ALARMS, end - 1);
-    guint i = 0;
-    for (; i < troubles->len && row < last; i++) {
+    Box inside = panel_inside(box);
+    char note[16], foot[48] = "";
+    int used = 0, width = inside.columns - TROUBLE_INDENT - 1;
+    guint shown = 0;
+    for (guint i = 0; i < troubles->len; i++) {
         const Trouble *trouble = troubles->pdata[i];
         Role role = trouble->grave ? ROLE_ERROR : ROLE_WARNING;
-        g_auto(GStrv) lines = text_wrap(trouble->text, box.columns - 4);
-        draw_glyph(screen, row, 1, role, trouble->grave ? GLYPH_FAILED : GLYPH_ATTENTION);
-        /* What to do stands at the end: three lines hold it. */
-        for (int line = 0; lines[line] && line < 3 && row < last; line++)
-            draw_text(screen, row++, 3, box.columns - 4, role, lines[line]);
+        g_auto(GStrv) lines = text_wrap(trouble->text, width);
+        int count = MIN((int)g_strv_length(lines), TROUBLE_LINES);
+        if (inside.rows && (i == 0 || used + count <= inside.rows)) {
+            draw_glyph(screen, inside.row + used, inside.column + 1, role,
+                       trouble->grave ? GLYPH_FAILED : GLYPH_ATTENTION);
+            for (int line = 0; line < count && used + line < inside.rows; line++)
+                draw_text(screen, inside.row + used + line, inside.column + TROUBLE_INDENT,
+                          width, role, lines[line]);
+            shown++;
+        }
+        used += count;
     }
-    if (i < troubles->len)
-        draw_printf(screen, row++, 3, box.columns - 4, ROLE_DIM, "and %u more (8 shows them)",
-                    troubles->len - i);
-    return row + 1;
+    g_snprintf(note, sizeof note, "%u", troubles->len);
+    if (shown < troubles->len)
+        g_snprintf(foot, sizeof foot, "%u more: 8 shows them", troubles->len - shown);
+    panel_draw(screen, box, &(Panel){.title = "Needs attention", .note = note, .foot = foot});
+    return used;
 }
 
-static void draw_guest(const Dashboard *view, Screen *screen, int row, Box box,
-                       const ModelGuest *guest)
+static void draw_table(const Dashboard *view, Screen *screen, HomePanel panel)
 {
-    char cpu[16], memory[16], disk[16], net[16];
-    Role role;
-    const Model *model = console_model(view->console);
-    const ModelNode *node = model_node(model, guest->base.node);
-    Glyph glyph = cell_guest_glyph(guest, &role);
-    Role text = model_is_stale(model, &guest->base, NULL) ? ROLE_DIM : ROLE_TEXT;
-    units_percent(guest->cpu, cpu, sizeof cpu);
-    units_bytes(guest->mem_used, memory, sizeof memory);
-    units_rate((double)guest->disk_read + guest->disk_write, disk, sizeof disk);
-    units_rate((double)guest->net_in + guest->net_out, net, sizeof net);
-    int at = box.column;
-    draw_glyph(screen, row, at + 1, role, glyph);
-    draw_field(screen, row, at + 3, 9, text, ALIGN_LEFT, model_object_id(&guest->base));
-    draw_field(screen, row, at + 13, 16, text, ALIGN_LEFT, guest->name ? guest->name : "-");
-    draw_field(screen, row, at + 30, 10, text, ALIGN_LEFT, node ? node->name : "-");
-    draw_field(screen, row, at + 41, 6, text, ALIGN_RIGHT, cpu);
-    draw_field(screen, row, at + 48, 9, text, ALIGN_RIGHT, memory);
-    draw_field(screen, row, at + 58, 9, text, ALIGN_RIGHT, disk);
-    draw_field(screen, row, at + 68, 9, text, ALIGN_RIGHT, net);
-}
-
-/* Not at each change, for rows that jump can't be read; but a guest that begins to have
- * figures is not kept waiting. */
-static void choose_busiest(Dashboard *view)
-{
-    const ModelGuest *busiest[BUSIEST];
-    gint64 now = g_get_monotonic_time();
-    int count = busiest_guests(console_model(view->console), busiest, BUSIEST);
-    if (count <= (int)view->busiest->len &&
-        now - view->chosen < (gint64)RESORT * G_USEC_PER_SEC)
-        return;
-    g_array_set_size(view->busiest, 0);
-    for (int i = 0; i < count; i++) {
-        Subject subject = {0};
-        subject_set(&subject, &busiest[i]->base);
-        g_array_append_val(view->busiest, subject);
+    static const char *const titles[HOME_CURSORS] = {[HOME_NODES] = "Nodes",
+                                                     [HOME_GUESTS] = "Busiest guests",
+                                                     [HOME_STORAGE] = "Storage",
+                                                     [HOME_TASKS] = "Tasks"};
+    Table *table = view->tables[panel];
+    Box inside = panel_inside(view->boxes[panel]);
+    bool focused = view->focus == panel, alone = view->boxes[HOME_BACKUPS].rows == 0;
+    g_autoptr(GString) note = g_string_new(NULL);
+    g_autoptr(GString) foot = g_string_new(NULL);
+    if (panel == HOME_STORAGE && alone) {
+        inside.rows--;
+        home_facts_draw_coverage(
+            &view->facts, screen,
+            (Box){inside.row + inside.rows, inside.column + 2, 1, inside.columns - 3});
     }
-    view->chosen = now;
+    bool brief = panel == HOME_TASKS || (panel == HOME_STORAGE && alone) ||
+                 (panel == HOME_GUESTS && inside.rows < HEADINGS_FROM &&
+                  inside.rows <= (int)table_shown(table));
+    table_draw_as(table, screen, inside,
+                  (focused ? 0 : TABLE_NO_CURSOR) | (brief ? TABLE_BRIEF : 0));
+    table_describe(table, note);
+    table_describe_hidden(table, foot);
+    panel_draw(screen, view->boxes[panel],
+               &(Panel){titles[panel], note->str, ROLE_DIM, foot->str, focused});
 }
 
-static int draw_busiest(Dashboard *view, Screen *screen, int row, Box box, int end)
+static void draw_backups(const Dashboard *view, Screen *screen, Box box)
 {
-    int room = MIN(end - row - 2, BUSIEST);
-    choose_busiest(view);
-    int count = MIN((int)view->busiest->len, room);
-    if (count <= 0)
-        return row;
-    draw_text(screen, row, box.column + 1, 39, ROLE_TITLE, "Busiest guests");
-    draw_field(screen, row, box.column + 41, 6, ROLE_HEADING, ALIGN_RIGHT, "cpu%");
-    draw_field(screen, row, box.column + 48, 9, ROLE_HEADING, ALIGN_RIGHT, "mem");
-    draw_field(screen, row, box.column + 58, 9, ROLE_HEADING, ALIGN_RIGHT, "disk/s");
-    draw_field(screen, row, box.column + 68, 9, ROLE_HEADING, ALIGN_RIGHT, "net/s");
-    row++;
-    for (int i = 0; i < count; i++) {
-        const ModelObject *guest = subject_find(
-            &g_array_index(view->busiest, Subject, (guint)i), console_model(view->console));
-        if (guest)
-            draw_guest(view, screen, row++, box, (const ModelGuest *)guest);
-    }
-    return row + 1;
+    char foot[32] = "";
+    Box inside = panel_inside(box);
+    guint hidden = home_facts_draw_jobs(
+        &view->facts, screen,
+        (Box){inside.row, inside.column + 1, inside.rows, inside.columns - 2});
+    if (hidden)
+        g_snprintf(foot, sizeof foot, "%u more", hidden);
+    panel_draw(screen, box, &(Panel){.title = "Backups", .foot = foot});
 }
 
-static void draw_task(Screen *screen, int row, Box box, const ModelTask *task)
-{
-    char when[16];
-    Role role;
-    Glyph glyph = cell_task_glyph(task, &role);
-    char what[64], how[256];
-    task_say_what(task, what, sizeof what);
-    task_say_how(task, how, sizeof how);
-    units_clock(task->created, FALSE, when, sizeof when);
-    draw_text(screen, row, 1, 5, ROLE_TEXT, when);
-    draw_field(screen, row, 8, 28, ROLE_TEXT, ALIGN_LEFT, what);
-    draw_field(screen, row, 37, 8, ROLE_TEXT, ALIGN_LEFT, task->owner ? task->owner : "");
-    draw_glyph(screen, row, 46, role, glyph);
-    draw_text(screen, row, 48, box.columns - 49, role, how);
-}
-
-static void draw_tasks(const Dashboard *view, Screen *screen, int row, Box box, int end)
-{
-    const ModelTask *tasks[TASKS];
-    int room = MIN(end - row - 1, TASKS);
-    int count = room > 0 ? newest_tasks(console_model(view->console), tasks, (guint)room) : 0;
-    if (count == 0)
-        return;
-    draw_text(screen, row++, 1, box.columns - 2, ROLE_TITLE, "Tasks");
-    for (int i = 0; i < count; i++)
-        draw_task(screen, row++, box, tasks[i]);
-}
-
-/* One below the other: shares the rows between nodes, guests and tasks. */
-static void draw_stacked(Dashboard *view, Screen *screen, int row, Box box, int end)
+static void lay_out(Dashboard *view, Box box, int trouble_lines)
 {
     const Model *model = console_model(view->console);
-    int left = end - row, tasks = MIN((int)model_objects(model, OBJECT_TASK)->len, TASKS);
-    tasks = tasks ? MIN(tasks + 1, MAX(left / 4, 3)) : 0;
-    int nodes =
-        MIN((int)model_objects(model, OBJECT_NODE)->len + 1, MAX((left - tasks) / 2, 2));
-    nodes = MIN(nodes, left);
-    table_draw(view->nodes, screen, (Box){row, box.column, nodes, MIN(box.columns, 110)});
-    row = draw_busiest(view, screen, row + nodes + 1, box, end - tasks);
-    draw_tasks(view, screen, row, box, end);
-}
-
-/* Nodes and tasks at the left, the busiest guests at the right. */
-static void draw_side_by_side(Dashboard *view, Screen *screen, int row, Box box, int end)
-{
-    int half = box.columns / 2, left = end - row;
-    Box right = {row, box.column + half, left, box.columns - half};
-    int nodes = MIN((int)model_objects(console_model(view->console), OBJECT_NODE)->len + 1,
-                    MAX(left * 2 / 3, 2));
-    table_draw(view->nodes, screen, (Box){row, box.column, nodes, half - 2});
-    (void)draw_busiest(view, screen, row, right, end);
-    draw_tasks(view, screen, row + nodes + 1,
-               (Box){row + nodes + 1, box.column, left - nodes - 1, half - 2}, end);
+    bool wanted = get_started_is_wanted(&view->started);
+    HomeNeeds needs = {.trouble_lines = trouble_lines,
+                       .nodes = (int)model_objects(model, OBJECT_NODE)->len,
+                       .guests = (int)model_objects(model, OBJECT_GUEST)->len,
+                       .storages = (int)model_objects(model, OBJECT_STORAGE)->len,
+                       .jobs = (int)json_array_size(view->facts.jobs),
+                       .started_rows = wanted ? get_started_rows() : 0};
+    if (!view->chosen)
+        view->focus = wanted && !needs.guests ? HOME_STARTED : HOME_NODES;
+    needs.started_first = view->focus == HOME_STARTED;
+    home_lay_out(box, &needs, view->boxes);
+    if (!view->boxes[view->focus].rows)
+        view->focus = HOME_NODES;
 }
 
 static void dashboard_draw(gpointer data, Screen *screen, Box box)
 {
     Dashboard *view = data;
-    int end = box.row + box.rows;
+    const Box *boxes = view->boxes;
+    g_autoptr(GPtrArray) troubles = troubles_of(console_model(view->console));
     keep_histories(view);
-    int row = draw_figures(view, screen, box);
-    row = draw_troubles(view, screen, row, box, end);
-    if (box.columns >= SIDE_BY_SIDE)
-        draw_side_by_side(view, screen, row, box, end);
-    else
-        draw_stacked(view, screen, row, box, end);
+    home_facts_refresh(&view->facts);
+    lay_out(view, box, draw_troubles(troubles, screen, (Box){.columns = box.columns}));
+    (void)draw_troubles(troubles, screen, boxes[HOME_TROUBLES]);
+    draw_charts(view, boxes[HOME_CHARTS]);
+    if (boxes[HOME_STARTED].rows)
+        get_started_draw(&view->started, screen, boxes[HOME_STARTED],
+                         view->focus == HOME_STARTED);
+    if (boxes[HOME_BACKUPS].rows)
+        draw_backups(view, screen, boxes[HOME_BACKUPS]);
+    for (HomePanel panel = HOME_NODES; panel < HOME_CURSORS; panel++)
+        if (boxes[panel].rows)
+            draw_table(view, screen, panel);
+}
+
+static bool can_focus(const Dashboard *view, HomePanel panel)
+{
+    return panel == HOME_STARTED ? get_started_is_wanted(&view->started)
+                                 : view->boxes[panel].rows > 0;
+}
+
+static bool dashboard_key(gpointer data, Key key)
+{
+    Dashboard *view = data;
+    if (key != K_TAB && key != K_BACK_TAB) {
+        bool taken = view->focus == HOME_STARTED && get_started_key(&view->started, key);
+        view->chosen |= taken;
+        return taken;
+    }
+    for (int i = 0; i < HOME_CURSORS; i++) {
+        view->focus = (view->focus + (key == K_TAB ? 1 : HOME_CURSORS - 1)) % HOME_CURSORS;
+        if (can_focus(view, view->focus))
+            break;
+    }
+    view->chosen = true;
+    return true;
+}
+
+static bool dashboard_click(gpointer data, int row, int column)
+{
+    Dashboard *view = data;
+    for (HomePanel panel = 0; panel < HOME_PANELS; panel++) {
+        if (!box_contains(view->boxes[panel], row, column) || panel == HOME_CHARTS)
+            continue;
+        if (panel >= HOME_CURSORS) {
+            console_open(view->console, panel == HOME_TROUBLES ? &view_alarms : &view_backups,
+                         NULL);
+            return false;
+        }
+        view->focus = panel;
+        view->chosen = true;
+        return panel == HOME_STARTED ? get_started_click(&view->started, row)
+                                     : table_click(view->tables[panel], row, column);
+    }
+    return false;
+}
+
+static const char *const *dashboard_keys(gpointer data)
+{
+    static const char *const steps[] = {"Enter", "do it", "x", "hide this list", NULL};
+    const Dashboard *view = data;
+    return view->focus == HOME_STARTED ? steps : NULL;
 }
 
 static Table *dashboard_table(gpointer data)
 {
     const Dashboard *view = data;
-    return view->nodes;
+    return view->tables[view->focus];
 }
 
-static void dashboard_describe(gpointer data, GString *out)
+/* The first steps are about the node, so its actions are at hand there, too. */
+static ModelObject *dashboard_object(gpointer data)
 {
-    g_string_truncate(out, 0);
-    g_string_append_printf(out, "   charts: last %s",
-                           chart_history_span_name(((const Dashboard *)data)->console->span));
+    const Dashboard *view = data;
+    return table_current(view->tables[HOME_NODES]);
 }
 
 const ViewClass view_dashboard = {.name = "dashboard",
-                                  .title = "Dashboard",
+                                  .title = "Home",
                                   .top = true,
+                                  .own_panels = true,
                                   .where = IN_DASHBOARD | IN_CHARTS,
                                   .open = dashboard_open,
                                   .close = dashboard_close,
                                   .draw = dashboard_draw,
+                                  .key = dashboard_key,
+                                  .keys_now = dashboard_keys,
+                                  .click = dashboard_click,
                                   .table = dashboard_table,
-                                  .describe = dashboard_describe};
+                                  .object = dashboard_object};

@@ -1,18 +1,157 @@
-/* What the keys do where one comes from, from the table of actions. */
+/* What the keys do where one comes from, from the table of actions: on one screen, with the
+ * filter's language and every action a tab away. */
 #include "tui/app/console_private.h"
 
+#include "tui/view/sections.h"
+
+#include <string.h>
+
+enum { TAB_KEYS, TAB_FILTER, TAB_ACTIONS, TABS };
+static const char *const tabs[] = {"Keys", "Filter", "All actions", NULL};
+
+enum {
+    HELP_COLUMN = 39, /* of "  key       action                     what it does" */
+    KEY_COLUMNS = 7,
+    LABEL_COLUMNS = 24,
+    COLUMNS_BRIEF = 25,
+    COLUMNS_EXPLAINED = 76,
+};
+
+/* Without a key it is a heading. */
 typedef struct {
-    Pager *pager;
+    char key[16], label[40];
+    const char *help; /* may be NULL */
+} KeyLine;
+
+typedef struct {
+    GArray *lines; /* KeyLine */
+    guint hidden;  /* of them, when they were last drawn */
+    Pager *pagers[TABS];
+    guint tab;
 } HelpView;
 
-/* "  key       action                     what it does": the last in a column of its own. */
-enum { HELP_COLUMN = 39 };
+/* ---- keys ---- */
 
-static void add_heading(Pager *pager, const char *heading)
+static void add_line(GArray *lines, const char *key, const char *label, const char *help)
+{
+    KeyLine line = {.help = help};
+    g_strlcpy(line.key, key, sizeof line.key);
+    g_strlcpy(line.label, label, sizeof line.label);
+    g_array_append_val(lines, line);
+}
+
+static bool has_key(const GArray *lines, const char *key)
+{
+    for (guint i = 0; i < lines->len; i++)
+        if (strcmp(g_array_index(lines, KeyLine, i).key, key) == 0)
+            return true;
+    return false;
+}
+
+typedef enum { PART_HERE, PART_LISTS, PART_PLACES, PART_EVERYWHERE } Part;
+
+static Part part_of(const Action *action)
+{
+    if (action->command == DO_VIEW)
+        return PART_PLACES;
+    return action->where & IN_ANY     ? PART_EVERYWHERE
+           : action->where & IN_TABLE ? PART_LISTS
+                                      : PART_HERE;
+}
+
+/* The section bar shows these keys already. */
+static bool is_in_bar(const Action *action)
+{
+    for (Section section = 0; action->command == DO_VIEW && section < SECTION_COUNT; section++)
+        if (strcmp(section_first_view(section)->name, action->params) == 0)
+            return true;
+    return false;
+}
+
+static void add_part(Console *console, GArray *lines, Part part)
+{
+    unsigned where = console_where(console);
+    for (const Action *action = actions(); action->name; action++) {
+        char key[16];
+        action_key_text(console->keys, action, key, sizeof key);
+        if (*key && action->where & where && part_of(action) == part && !has_key(lines, key) &&
+            !is_in_bar(action) && action->command != DO_HELP)
+            add_line(lines, key, action->label, action->help);
+    }
+}
+
+/* A heading that got no lines goes again. */
+static void add_heading(GArray *lines, const char *title)
+{
+    if (lines->len && !*g_array_index(lines, KeyLine, lines->len - 1).key)
+        g_array_set_size(lines, lines->len - 1);
+    add_line(lines, "", title, NULL);
+}
+
+static GArray *key_lines(Console *console)
+{
+    GArray *lines = g_array_new(FALSE, FALSE, sizeof(KeyLine));
+    add_heading(lines, "Here");
+    for (const char *const *own = console_view_keys(console); own && *own; own += 2)
+        add_line(lines, own[0], own[1], NULL);
+    add_part(console, lines, PART_HERE);
+    add_heading(lines, "In lists");
+    add_part(console, lines, PART_LISTS);
+    add_heading(lines, "Everywhere");
+    add_line(lines, "Tab", "next tab or panel", "Shift-Tab goes to the one before");
+    add_part(console, lines, PART_EVERYWHERE);
+    add_heading(lines, "Go to");
+    add_part(console, lines, PART_PLACES);
+    return lines;
+}
+
+static void draw_line(Screen *screen, Box place, const KeyLine *line)
+{
+    int column = place.column + KEY_COLUMNS, room = place.columns - KEY_COLUMNS - 1;
+    if (!*line->key) {
+        draw_text(screen, place.row, place.column, place.columns, ROLE_TITLE, line->label);
+        return;
+    }
+    draw_text(screen, place.row, place.column, KEY_COLUMNS, ROLE_ACCENT, line->key);
+    draw_text(screen, place.row, column, room, ROLE_TEXT, line->label);
+    if (line->help && place.columns >= COLUMNS_EXPLAINED)
+        draw_text(screen, place.row, column + LABEL_COLUMNS, room - LABEL_COLUMNS, ROLE_DIM,
+                  line->help);
+}
+
+/* The lines flow through as few columns as hold them, which leaves the most room to explain. */
+static void draw_keys(HelpView *view, Screen *screen, Box box)
+{
+    enum { BLANKS = 4 };
+    int wanted = (int)view->lines->len + BLANKS, most = MAX(box.columns / COLUMNS_BRIEF, 1);
+    int across = CLAMP((wanted + box.rows - 1) / MAX(box.rows, 1), 1, most);
+    across = MAX(across, box.columns / COLUMNS_EXPLAINED);
+    int rows = MIN((wanted + across - 1) / across + 1, box.rows), row = 0, column = 0;
+    guint i = 0;
+    for (; i < view->lines->len; i++, row++) {
+        const KeyLine *line = &g_array_index(view->lines, KeyLine, i);
+        row += !*line->key && row > 0;
+        if (row + !*line->key >= (column + 1 < across ? rows : box.rows)) {
+            row = 0;
+            column++;
+        }
+        if (column == across)
+            break;
+        draw_line(screen,
+                  (Box){box.row + row, box.column + column * (box.columns / across), 1,
+                        box.columns / across},
+                  line);
+    }
+    view->hidden = view->lines->len - i;
+}
+
+/* ---- texts ---- */
+
+static void add_title(Pager *pager, const char *title)
 {
     if (!pager_is_empty(pager))
         pager_add_line(pager, "", &(PagerLook){.role = ROLE_TEXT});
-    pager_add_line(pager, heading, &(PagerLook){.role = ROLE_TITLE});
+    pager_add_line(pager, title, &(PagerLook){.role = ROLE_TITLE});
 }
 
 static void list(const Console *console, Pager *pager, const char *heading, unsigned where,
@@ -30,7 +169,7 @@ static void list(const Console *console, Pager *pager, const char *heading, unsi
         else if (!*key)
             g_snprintf(key, sizeof key, "a %s", action->menu ? action->menu : "");
         if (!begun)
-            add_heading(pager, heading);
+            add_title(pager, heading);
         begun = true;
         g_autofree char *line =
             g_strdup_printf("  %-9s %-26s %s", key, action->label, action->help);
@@ -40,7 +179,7 @@ static void list(const Console *console, Pager *pager, const char *heading, unsi
 
 static void list_words(Pager *pager, const char *heading, const char *const *lines)
 {
-    add_heading(pager, heading);
+    add_title(pager, heading);
     for (; *lines; lines++)
         pager_add_line(pager, *lines, &(PagerLook){.role = ROLE_TEXT});
 }
@@ -62,47 +201,73 @@ static gpointer help_open(Console *console, const Subject *subject)
         "  j k PgUp PgDn g G h l   move    / n N  search    F  follow the end",
         "  w  wrap long lines, or cut them", NULL};
     HelpView *view = g_new0(HelpView, 1);
-    Pager *pager = view->pager = pager_new(false);
     unsigned where = console_where(console);
     unsigned kinds = where & ((1u << OBJECT_KIND_COUNT) - 1);
-    list(console, pager, "Here", kinds | (where & (IN_CHARTS | IN_CLUSTER)), IN_ANY | IN_TABLE);
+    Pager *all = view->pagers[TAB_ACTIONS] = pager_new(false);
+    view->lines = key_lines(console);
+    view->pagers[TAB_FILTER] = pager_new(false);
+    list_words(view->pagers[TAB_FILTER], "After / in a list of guests, nodes or tasks", filter);
+    list_words(view->pagers[TAB_FILTER], "In texts and logs", texts);
+    list(console, all, "Here", kinds | (where & (IN_CHARTS | IN_CLUSTER)), IN_ANY | IN_TABLE);
     if (where & IN_TABLE)
-        list(console, pager, "In tables", IN_TABLE, 0);
-    list(console, pager, "Everywhere", IN_ANY, 0);
-    list_words(pager, "Filter", filter);
-    list_words(pager, "In texts and logs", texts);
+        list(console, all, "In lists", IN_TABLE, 0);
+    list(console, all, "Everywhere", IN_ANY, 0);
     return view;
 }
 
 static void help_close(gpointer data)
 {
     HelpView *view = data;
-    pager_free(view->pager);
+    for (guint i = 0; i < TABS; i++)
+        pager_free(view->pagers[i]);
+    g_array_unref(view->lines);
     g_free(view);
 }
 
 static void help_draw(gpointer data, Screen *screen, Box box)
 {
-    const HelpView *view = data;
-    pager_draw(view->pager, screen, (Box){box.row, 1, box.rows, box.columns - 2});
+    HelpView *view = data;
+    Box inside = {box.row, box.column + 2, box.rows, box.columns - 2};
+    if (view->tab == TAB_KEYS)
+        draw_keys(view, screen, inside);
+    else
+        pager_draw(view->pagers[view->tab], screen, inside);
 }
 
 static bool help_key(gpointer data, Key key)
 {
     const HelpView *view = data;
-    return pager_key(view->pager, key);
+    return view->tab != TAB_KEYS && pager_key(view->pagers[view->tab], key);
+}
+
+static void help_heading(gpointer data, ViewHeading *out)
+{
+    const HelpView *view = data;
+    out->tabs = tabs;
+    out->tab = view->tab;
+    if (view->tab == TAB_KEYS && view->hidden)
+        g_snprintf(out->foot, sizeof out->foot, "%u more under All actions", view->hidden);
+}
+
+static void help_open_tab(gpointer data, guint tab)
+{
+    HelpView *view = data;
+    view->tab = tab;
 }
 
 static void help_describe(gpointer data, GString *out)
 {
     const HelpView *view = data;
-    pager_describe(view->pager, out);
+    if (view->tab != TAB_KEYS)
+        pager_describe(view->pagers[view->tab], out);
 }
 
 const ViewClass view_help = {.name = "help",
-                             .title = "Keys",
+                             .title = "Help",
                              .open = help_open,
                              .close = help_close,
                              .draw = help_draw,
                              .key = help_key,
+                             .heading = help_heading,
+                             .open_tab = help_open_tab,
                              .describe = help_describe};

@@ -27,11 +27,6 @@ static const struct {
     gint64 seconds;
 } spans[CONSOLE_SPANS] = {{"hour", 3600}, {"day", 86400}, {"month", (gint64)31 * 86400}};
 
-const char *chart_history_span_name(guint span)
-{
-    return spans[span].name;
-}
-
 /* The mean of what is known of the points of one step of ours. */
 static float mean(const json_t *values, size_t from, size_t to)
 {
@@ -70,7 +65,7 @@ static void on_history(const json_t *result, const GError *error, gpointer user)
     size_t each = points_each(history, step);
     const json_t *all = json_object_get(result, "series");
     size_t points = json_array_size(json_object_get(all, names[CHART_CPU]));
-    if (history->span != 0) {
+    if (history->span != 0 && points >= each) {
         history->count = 0;
         history->step = step * (gint64)each;
         history->newest = g_get_real_time() / G_USEC_PER_SEC / history->step;
@@ -98,17 +93,11 @@ static void ask(ChartHistory *history)
         json_object_set_new(params, "guest", json_string(history->subject.id));
     ask_drop(&history->ask);
     history->asked = g_get_monotonic_time();
-    history->ask = cluster_ask(console_cluster(history->console), history->subject.node,
-                               "node.history", params, DEADLINE, on_history, history);
-}
-
-static void begin(ChartHistory *history)
-{
-    history->span = history->console->span;
-    history->count = 0;
-    history->step = STEP;
-    history->newest = g_get_real_time() / G_USEC_PER_SEC / STEP;
-    ask(history);
+    const ModelObject *object =
+        subject_find(&history->subject, console_model(history->console));
+    history->ask = cluster_ask(console_cluster(history->console),
+                               object ? object->node : history->subject.node, "node.history",
+                               params, DEADLINE, on_history, history);
 }
 
 static void figures_of(const ChartHistory *history, float *out)
@@ -141,7 +130,17 @@ static void add_point(ChartHistory *history)
         ring[history->count] = figures[series];
     }
     history->count++;
-    history->newest++;
+    history->newest = g_get_real_time() / G_USEC_PER_SEC / STEP;
+}
+
+/* The present figures are the first point, so that a chart is never empty. */
+static void begin(ChartHistory *history)
+{
+    history->span = history->console->span;
+    history->count = 0;
+    history->step = STEP;
+    add_point(history);
+    ask(history);
 }
 
 static gboolean on_second(gpointer user)
@@ -150,7 +149,7 @@ static gboolean on_second(gpointer user)
     bool again = g_get_monotonic_time() - history->asked >= (gint64)AGAIN * G_USEC_PER_SEC;
     if (history->span != history->console->span)
         begin(history);
-    else if (history->span == 0 && g_get_real_time() / G_USEC_PER_SEC % STEP == 0)
+    else if (history->span == 0 && history->newest != g_get_real_time() / G_USEC_PER_SEC / STEP)
         add_point(history);
     else if (history->span != 0 && again)
         ask(history);
@@ -174,11 +173,6 @@ void chart_history_free(ChartHistory *history)
     ask_drop(&history->ask);
     (void)g_source_remove(history->timer);
     g_free(history);
-}
-
-Console *chart_history_console(const ChartHistory *history)
-{
-    return history->console;
 }
 
 guint chart_history_means(const float *points, guint count, gint64 newest, guint slots,
@@ -205,11 +199,34 @@ guint chart_history_means(const float *points, guint count, gint64 newest, guint
     return groups;
 }
 
-guint chart_history_sample(ChartHistory *history, ChartSeries series, guint wanted, float *out)
+void chart_history_add(ChartHistory *history, ChartSeries series, float weight,
+                       ChartCurve *curve)
 {
     if (history->span != history->console->span)
         begin(history);
-    guint slots = (guint)MIN(spans[history->span].seconds / history->step, CHART_POINTS);
-    return chart_history_means(history->points[series], history->count, history->newest, slots,
-                               MAX(wanted, 1), out);
+    for (; curve->count < history->count; curve->count++)
+        curve->points[CHART_POINTS - 1 - curve->count] = NAN;
+    float *sums = curve->points + CHART_POINTS - history->count;
+    for (guint i = 0; i < history->count; i++) {
+        float value = history->points[series][i] * weight;
+        if (!isnan(value))
+            sums[i] = isnan(sums[i]) ? value : sums[i] + value;
+    }
+    curve->newest = MAX(curve->newest, history->newest);
+    curve->step = MAX(curve->step, history->step);
+}
+
+gint64 chart_curve_fit(const ChartCurve *curve, guint wanted, float *out)
+{
+    float means[CHART_POINTS];
+    guint known = curve->count;
+    while (known > 0 && isnan(curve->points[CHART_POINTS - known]))
+        known--;
+    guint count = known && wanted ? chart_history_means(curve->points + CHART_POINTS - known,
+                                                        known, curve->newest, known,
+                                                        MIN(wanted, CHART_POINTS), means)
+                                  : 0;
+    for (guint i = 0; i < wanted; i++)
+        out[i] = count ? means[i * count / wanted] : NAN;
+    return known * curve->step;
 }

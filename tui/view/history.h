@@ -31,17 +31,24 @@ typedef struct ChartHistory ChartHistory;
 /* Of a guest or a node. */
 ChartHistory *chart_history_new(Console *console, const Subject *subject);
 void chart_history_free(ChartHistory *history);
-Console *chart_history_console(const ChartHistory *history);
 
-/* Fills out with means, oldest first, so that the whole span has wanted of them (1 to
- * CHART_POINTS); returns how many there are. Each mean is of a stretch of time that
- * stays as it is, so that only the newest one changes. */
-guint chart_history_sample(ChartHistory *history, ChartSeries series, guint wanted, float *out);
+/* Points of one step of time each, the newest at the end. All zero: none yet. */
+typedef struct {
+    float points[CHART_POINTS];
+    guint count;
+    gint64 newest; /* the number of the last, counted from 1970 */
+    gint64 step;   /* seconds */
+} ChartCurve;
 
-/* The same of points alone: the last has the number newest, counted from any fixed
- * time, and slots points fill the span. Pure. */
+/* Adds a series to the curve, times the weight. */
+void chart_history_add(ChartHistory *history, ChartSeries series, float weight,
+                       ChartCurve *curve);
+/* Spreads all that is known over exactly so many values, the oldest first, and returns the
+ * seconds that they span. 0, and all NAN, when nothing is known. Pure. */
+gint64 chart_curve_fit(const ChartCurve *curve, guint wanted, float *out);
+
+/* Fills out with at most wanted means, oldest first, and returns how many. The last point has
+ * the number newest, and slots points fill the span. Each mean is of a stretch of time that
+ * stays as it is, so that only the newest one changes. Pure. */
 guint chart_history_means(const float *points, guint count, gint64 newest, guint slots,
                           guint wanted, float *out);
-
-/* "hour", "day", "month" */
-const char *chart_history_span_name(guint span);

@@ -5,6 +5,7 @@
 #include "tui/model/units.h"
 #include "tui/screen/text.h"
 #include "tui/view/list.h"
+#include "tui/widget/panel.h"
 
 typedef struct {
     Console *console;
@@ -30,15 +31,19 @@ static void messages_draw(gpointer data, Screen *screen, Box box)
     int end = box.row + box.rows, row = box.row;
     list_settle(&view->list, view->console->messages->len, box.rows);
     if (!message_at(view, 0))
-        draw_text(screen, row + 1, 3, box.columns - 4, ROLE_DIM, "nothing was said yet");
+        panel_say_empty(screen, box,
+                        "No messages yet. What the last line tells you is kept here.");
     for (guint i = view->list.top; row < end && message_at(view, i); i++) {
         const Message *message = message_at(view, i);
         char when[32];
         g_auto(GStrv) lines = text_wrap(message->text, box.columns - 14);
         units_clock((double)message->when, TRUE, when, sizeof when);
-        draw_text(screen, row, 3, 8, list_draw_cursor(&view->list, screen, row, i), when);
+        draw_text(screen, row, 3, 8, ROLE_DIM, when);
+        Box first = {row, box.column, 1, box.columns};
         for (char **line = lines; *line && row < end; line++)
             draw_text(screen, row++, 13, box.columns - 14, message->role, *line);
+        if (i == view->list.at)
+            panel_select(screen, first);
     }
 }
 

@@ -3,12 +3,14 @@
 static gpointer open_nodes(Console *console, const Subject *subject)
 {
     return table_view_open(
-        console, &(TableSetup){
-                     .kind = OBJECT_NODE,
-                     .columns = "name state cpu cpu_hour mem disk load guests running boot net "
-                                "psi_io updates kernel drivers trouble",
-                     .sort = "name"});
+        console,
+        &(TableSetup){
+            .kind = OBJECT_NODE,
+            .columns = "name state cpu mem guests load boot disk net updates running cpu_hour "
+                       "psi_io kernel drivers trouble",
+            .gauges = "cpu mem",
+            .sort = "name"});
 }
 
 const ViewClass view_nodes = {
-    .name = "nodes", .title = "Nodes", .open = open_nodes, TABLE_VIEW};
+    .name = "nodes", .title = "Nodes", .where = IN_CHARTS, .open = open_nodes, TABLE_VIEW};

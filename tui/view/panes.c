@@ -2,10 +2,12 @@
  * console. Each cluster has its own; they live on while other views are shown. */
 #include "tui/app/console_private.h"
 
+#include "tui/model/verbs.h"
 #include "tui/pane/consoles.h"
 #include "tui/pane/consoles_open.h"
 #include "tui/pane/terminal.h"
 #include "tui/view/list.h"
+#include "tui/widget/panel.h"
 
 #include <string.h>
 
@@ -54,8 +56,8 @@ static void on_tasks(char *buffer, size_t size, gpointer user)
         char one[128];
         if (g_strcmp0(task->state, "running") != 0)
             continue;
-        g_snprintf(one, sizeof one, "%s%s %s %.0f%%", *buffer ? "   " : "",
-                   task->method ? task->method : "", task->object ? task->object : "",
+        g_autofree char *title = task_title(task);
+        g_snprintf(one, sizeof one, "%s%s %.0f%%", *buffer ? "   " : "", title,
                    task->progress >= 0 ? task->progress : 0);
         g_strlcat(buffer, one, size);
     }
@@ -207,6 +209,7 @@ const ViewClass view_pane = {.name = "pane",
 typedef struct {
     Console *console;
     List list;
+    Box rows; /* as last drawn */
 } PanesList;
 
 static gpointer list_open(Console *console, const Subject *subject)
@@ -222,21 +225,22 @@ static void list_draw(gpointer data, Screen *screen, Box box)
     PanesList *view = data;
     const Consoles *consoles = panes_of(view->console)->consoles;
     guint count = consoles_count(consoles);
+    view->rows = box;
     list_settle(&view->list, count, box.rows);
     if (!count)
-        draw_text(screen, box.row + 1, 3, box.columns - 4, ROLE_DIM,
-                  "None is open: " PANES_HOW);
+        panel_say_empty(screen, box, "None is open: " PANES_HOW);
     for (guint i = view->list.top; i < count && (int)(i - view->list.top) < box.rows; i++) {
         ConsolesTab tab = consoles_tab(consoles, i);
         int row = box.row + (int)(i - view->list.top);
-        draw_field(screen, row, 3, 20, list_draw_cursor(&view->list, screen, row, i),
-                   ALIGN_LEFT, tab.title);
+        draw_field(screen, row, 3, 20, ROLE_TEXT, ALIGN_LEFT, tab.title);
         draw_field(screen, row, 24, 20, ROLE_TEXT, ALIGN_LEFT, tab.name ? tab.name : "");
         draw_field(screen, row, 45, 12, ROLE_TEXT, ALIGN_LEFT, tab.node ? tab.node : "");
         draw_text(screen, row, 58, box.columns - 59, *tab.state ? ROLE_WARNING : ROLE_TEXT,
                   *tab.state  ? tab.state
                   : tab.fresh ? "new output"
                               : "");
+        if (i == view->list.at)
+            panel_select(screen, (Box){row, box.column, 1, box.columns});
     }
 }
 
@@ -251,6 +255,13 @@ static bool panes_list_key(gpointer data, Key key)
         console_open(view->console, &view_pane, NULL);
     }
     return true;
+}
+
+static bool panes_list_click(gpointer data, int row, int column)
+{
+    PanesList *view = data;
+    guint count = consoles_count(panes_of(view->console)->consoles);
+    return list_click(&view->list, count, view->rows, row);
 }
 
 static void list_describe(gpointer data, GString *out)
@@ -268,5 +279,6 @@ const ViewClass view_consoles = {.name = "consoles",
                                  .close = g_free,
                                  .draw = list_draw,
                                  .key = panes_list_key,
+                                 .click = panes_list_click,
                                  .keys = list_keys,
                                  .describe = list_describe};

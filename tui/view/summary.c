@@ -25,6 +25,8 @@ void totals_of(const Model *model, Totals *out)
         out->cpu_busy += known(node->cpu) / 100 * MAX(node->cpus, 0);
         out->memory += known(node->mem_total);
         out->memory_used += known(node->mem_used);
+        out->disk_read += known(node->disk_read);
+        out->disk_write += known(node->disk_write);
         out->net_in += known(node->net_in);
         out->net_out += known(node->net_out);
     }

@@ -7,7 +7,7 @@
 typedef struct {
     double cpus, cpu_busy; /* processors, and how many of them are at work */
     double memory, memory_used;
-    double net_in, net_out; /* bytes a second */
+    double net_in, net_out, disk_read, disk_write; /* bytes a second */
 } Totals;
 
 /* Of the nodes that answer. */

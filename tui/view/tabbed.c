@@ -189,6 +189,12 @@ ModelObject *tabbed_object(gpointer data)
     return subject_of(data);
 }
 
+bool tabbed_act(gpointer data, const Action *action)
+{
+    const View *view = shown(data);
+    return view->class->act && view->class->act(view->self, action);
+}
+
 void tabbed_tick(gpointer data)
 {
     const View *view = shown(data);

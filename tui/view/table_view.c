@@ -1,8 +1,6 @@
 #include "tui/view/table_view.h"
 
 #include "tui/app/shared_settings.h"
-#include "tui/view/describe_guest.h"
-#include "tui/view/describe_node.h"
 #include "tui/view/page.h"
 #include "tui/widget/panel.h"
 
@@ -15,6 +13,7 @@ gpointer table_view_open(Console *console, const TableSetup *setup)
     view->console = console;
     view->table = table_new(console_model(console), setup);
     view->preview = pager_new(false);
+    view->summary = object_summary_new(console);
     if (!columns)
         columns = shared_columns(console, setup->kind);
     if (columns)
@@ -28,6 +27,7 @@ void table_view_close(gpointer data)
     TableView *view = data;
     table_free(view->table);
     pager_free(view->preview);
+    object_summary_free(view->summary);
     g_free(view);
 }
 
@@ -47,20 +47,20 @@ void table_view_detail(gpointer data, Screen *screen, Box box)
     TableView *view = data;
     const Model *model = console_model(view->console);
     const ModelObject *object = table_current(view->table);
-    g_autoptr(Page) page = page_new(screen_glyphs(screen));
-    box = panel_draw(screen, box,
-                     &(Panel){.title = object ? model_object_name(model, object) : NULL});
-    if (!object)
+    if (object && (object->kind == OBJECT_GUEST || object->kind == OBJECT_NODE)) {
+        object_summary_draw_detail(view->summary, object, box);
         return;
-    if (object->kind == OBJECT_GUEST)
-        describe_guest_facts(page, (const ModelGuest *)object, NULL);
-    else if (object->kind == OBJECT_NODE)
-        describe_node_facts(page, (const ModelNode *)object);
-    else
-        describe_fields(page, model, object);
+    }
+    box = panel_draw(screen, box, &(Panel){.title = "Details"});
+    if (!object) {
+        panel_say_empty(screen, box, "The selected row is shown here.");
+        return;
+    }
+    g_autoptr(Page) page = page_new(screen_glyphs(screen));
+    describe_fields(page, model, object);
     page_show(page, view->preview);
-    pager_draw(view->preview, screen,
-               (Box){box.row, box.column + 1, box.rows, box.columns - 2});
+    box.columns--;
+    pager_draw(view->preview, screen, box);
 }
 
 void table_view_draw(gpointer data, Screen *screen, Box box)

@@ -2,11 +2,14 @@
 #pragma once
 
 #include "tui/app/console_private.h"
+#include "tui/view/object_summary.h"
 
 typedef struct {
     Console *console;
     Table *table;
-    Pager *preview; /* what is known of the object at the cursor, where there is room */
+    /* Beside it, where there is room: of a guest or a node, and of anything else. */
+    ObjectSummary *summary;
+    Pager *preview;
 } TableView;
 
 /* Columns and sort as the person left them, else these. */

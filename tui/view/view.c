@@ -16,6 +16,15 @@ ModelObject *subject_find(const Subject *subject, const Model *model)
     return model_find(model, subject->node, subject->kind, subject->id);
 }
 
+bool subject_has_task(const ModelObject *task, gpointer user)
+{
+    const Subject *subject = user;
+    if (task->node != subject->node)
+        return false;
+    return subject->kind == OBJECT_NODE ||
+           g_strcmp0(((const ModelTask *)task)->object, subject->id) == 0;
+}
+
 GArray *subjects_from(const GPtrArray *objects)
 {
     GArray *subjects = g_array_new(FALSE, TRUE, sizeof(Subject));

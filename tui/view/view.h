@@ -88,6 +88,8 @@ const ViewClass *view_class_find(const char *name);
 void subject_set(Subject *subject, const ModelObject *object);
 /* The object, if it is still there. */
 ModelObject *subject_find(const Subject *subject, const Model *model);
-/* The same of several: Subject each, to be unreffed; those that are still there. */
+/* A TableScope whose user is a Subject: the tasks about a guest, or on a node. */
+bool subject_has_task(const ModelObject *task, gpointer subject);
+/* Subjects of several objects, to be unreffed; those that are still there. */
 GArray *subjects_from(const GPtrArray *objects);
 GPtrArray *subjects_find(const GArray *subjects, const Model *model);

@@ -121,22 +121,19 @@ static Role fullness(double percent)
 
 static void guest_state(Cell *cell, const Model *model, const ModelGuest *guest)
 {
-    cell->has_glyph = true;
     cell->glyph = cell_guest_glyph(guest, &cell->glyph_role);
+    /* It is never started, so it needs no sign that it is off. */
+    cell->has_glyph = guest->state != GUEST_STATE_TEMPLATE || guest->task;
     const ModelObject *found =
         guest->task ? model_find(model, guest->base.node, OBJECT_TASK, guest->task) : NULL;
     if (found) {
         const ModelTask *task = (const ModelTask *)found;
-        const char *verb = task->method ? strchr(task->method, '.') : NULL;
         cell->glyph = GLYPH_TASK;
         cell->glyph_role = ROLE_ACCENT;
         if (task->progress >= 0)
             g_snprintf(cell->text, sizeof cell->text, "%.0f%%", task->progress);
         else
-            g_strlcpy(cell->text, verb ? verb + 1 : "busy", sizeof cell->text);
-    } else if (guest->state == GUEST_STATE_RUNNING && guest->started > 0) {
-        units_duration((double)g_get_real_time() / G_USEC_PER_SEC - (double)guest->started,
-                       cell->text, sizeof cell->text);
+            task_say_verb(task, cell->text, sizeof cell->text);
     } else {
         g_strlcpy(cell->text, guest_state_name((GuestState)guest->state), sizeof cell->text);
     }
@@ -190,6 +187,10 @@ void cell_fill(Cell *cell, const Model *model, const ModelField *field,
         cell->role = ROLE_DIM;
     else if (strcmp(field->name, "error") == 0 || strcmp(field->name, "trouble") == 0)
         cell->role = ROLE_ERROR;
+    else if (strcmp(field->name, "ha") == 0)
+        cell->role = strcmp(cell->text, "protected") == 0 ? ROLE_TEXT
+                     : strcmp(cell->text, "failed") == 0  ? ROLE_ERROR
+                                                          : ROLE_WARNING;
     else if (field->meaning == MEANS_PERCENT &&
              (object->kind == OBJECT_NODE || strcmp(field->name, "full") == 0))
         cell->role = fullness(model_field_number(model, field, object));

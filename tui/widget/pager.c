@@ -279,6 +279,17 @@ void pager_draw(Pager *pager, Screen *screen, Box box)
     }
 }
 
+guint pager_lines_below(const Pager *pager)
+{
+    guint line = pager->top.line;
+    for (int row = -(int)pager->top.row; pager->rows > 0 && line < pager->lines->len; line++) {
+        row += (int)rows_of(pager, line);
+        if (row > pager->rows)
+            break;
+    }
+    return pager->lines->len - MIN(line, pager->lines->len);
+}
+
 static bool has_wanted(const Pager *pager, guint line)
 {
     g_autofree char *text = line_text(pager, line);

@@ -31,9 +31,11 @@ void pager_add_line(Pager *pager, const char *text, const PagerLook *look);
 bool pager_is_empty(const Pager *pager);
 
 void pager_draw(Pager *pager, Screen *screen, Box box);
+/* Lines that were not shown whole when it was last drawn, below those that were. */
+guint pager_lines_below(const Pager *pager);
 /* Movement, / and n N, F (follow), w (wrap). FALSE: not for it. */
 bool pager_key(Pager *pager, Key key);
 /* A search is being typed: all keys are for it. */
 bool pager_is_asking(const Pager *pager);
-/* "line 12 of 300, following", for the second line. */
+/* "line 12 of 300, following", for its panel's border. */
 void pager_describe(const Pager *pager, GString *out);

@@ -2,10 +2,11 @@
 
 #include "tui/screen/text.h"
 #include "tui/widget/input.h"
+#include "tui/widget/panel.h"
 
 #include <string.h>
 
-enum { COLUMNS = 76, ROWS = 22, FOOT = 2, AROUND = 8 };
+enum { COLUMNS = 76, ROWS = 22, FOOT = 3, AROUND = 8 };
 
 typedef struct {
     Overlay overlay;
@@ -14,8 +15,10 @@ typedef struct {
     Input input;
     GPtrArray *items;
     guint at, top;
-    int keys; /* columns that the items' own keys take */
-    int wide; /* columns of the widest item */
+    int keys;             /* columns that the items' own keys take */
+    int wide;             /* columns of the widest item */
+    Box rows;             /* where items were last drawn */
+    const Screen *screen; /* NULL until then */
 } Picker;
 
 static void item_free(gpointer data)
@@ -64,10 +67,9 @@ static void reload(Picker *picker)
 static void draw_item(const Picker *picker, Screen *screen, int row, Box inside,
                       const PickerItem *item, bool current)
 {
-    Role role = current ? ROLE_SELECTED : item->refusal ? ROLE_DIM : ROLE_TEXT;
+    Role role = item->refusal ? ROLE_DIM : ROLE_TEXT;
     const char *note = item->refusal ? item->refusal : item->note;
     int column = inside.column + 1, columns = inside.columns - 2;
-    draw_fill(screen, (Box){row, inside.column, 1, inside.columns}, role);
     if (picker->setup.toggles) {
         draw_text(screen, row, column, 4, role, item->checked ? "[x]" : "[ ]");
         column += 4;
@@ -76,7 +78,7 @@ static void draw_item(const Picker *picker, Screen *screen, int row, Box inside,
         char key[16] = "";
         if (item->key)
             (void)key_describe(item->key, key, sizeof key);
-        draw_text(screen, row, column, picker->keys, current ? role : ROLE_ACCENT, key);
+        draw_text(screen, row, column, picker->keys, ROLE_ACCENT, key);
         column += picker->keys;
         columns -= picker->keys;
     }
@@ -86,31 +88,23 @@ static void draw_item(const Picker *picker, Screen *screen, int row, Box inside,
     noted = MIN(noted, columns - labelled - 2);
     draw_text(screen, row, column, labelled, role, item->label);
     if (noted > 0)
-        draw_text(screen, row, column + columns - noted, noted, current ? role : ROLE_DIM,
-                  note);
+        draw_text(screen, row, column + columns - noted, noted, ROLE_DIM, note);
+    if (current)
+        panel_select(screen, (Box){row, inside.column, 1, inside.columns});
 }
 
-/* All of what the row may have cut short, then the keys where there is room. */
-static void draw_foot(const Picker *picker, Screen *screen, Box inside)
+void picker_draw_note(Screen *screen, Box box, const PickerItem *item)
 {
-    const PickerItem *at =
-        picker->at < picker->items->len ? picker->items->pdata[picker->at] : NULL;
-    const char *refusal = at ? at->refusal : NULL;
-    const char *note = refusal ? refusal : at ? at->note : NULL;
-    g_autofree char *text = g_strconcat(refusal ? "not now: " : "", note ? note : "", NULL);
-    g_auto(GStrv) lines = text_wrap(text, inside.columns - 2);
-    int row = inside.row + inside.rows - FOOT, used = 0;
-    for (; *text && used < FOOT && lines[used]; used++)
-        draw_text(screen, row + used, inside.column + 1, inside.columns - 2,
-                  refusal ? ROLE_WARNING : ROLE_TEXT, lines[used]);
-    if (used < FOOT)
-        draw_text(screen, row + FOOT - 1, inside.column + 1, inside.columns - 2, ROLE_DIM,
-                  picker->setup.toggles ? "Space show or hide  < > move  Enter keep  Esc leave"
-                                        : "Enter choose  Esc leave");
+    const char *note = item->refusal ? item->refusal : item->note;
+    g_autofree char *text = g_strconcat(item->refusal ? "not now: " : "", note, NULL);
+    g_auto(GStrv) lines = text_wrap(text, box.columns);
+    for (int i = 0; i < box.rows && lines[i]; i++)
+        draw_text(screen, box.row + i, box.column, box.columns,
+                  item->refusal ? ROLE_WARNING : ROLE_TEXT, lines[i]);
 }
 
 /* What is above and below the rows in sight. */
-static void draw_more(const Picker *picker, Screen *screen, Box inside, guint lines)
+static void draw_more(const Picker *picker, Screen *screen, Box box, guint lines)
 {
     char more[48] = "";
     guint below = picker->items->len - MIN(picker->top + lines, picker->items->len);
@@ -120,9 +114,7 @@ static void draw_more(const Picker *picker, Screen *screen, Box inside, guint li
     if (below)
         g_snprintf(more + strlen(more), sizeof more - strlen(more), "%s%s %u more",
                    picker->top ? "  " : "", glyph_text(GLYPH_DOWN, glyphs), below);
-    int columns = text_columns(more, screen_utf8(screen));
-    draw_text(screen, inside.row + inside.rows - 1,
-              inside.column + inside.columns - 1 - columns, columns, ROLE_ACCENT, more);
+    panel_draw(screen, box, &(Panel){.title = picker->title, .foot = more, .focused = true});
 }
 
 static void picker_draw(Overlay *overlay, Screen *screen)
@@ -133,8 +125,11 @@ static void picker_draw(Overlay *overlay, Screen *screen)
     Box box =
         draw_centre(screen, MIN(MAX(wanted, 6), screen_rows(screen) - 2),
                     MIN(MAX(COLUMNS, picker->wide + picker->keys), screen_columns(screen) - 2));
-    Box inside = draw_frame(screen, box, ROLE_BORDER, picker->title);
+    Box inside = panel_inside(box);
+    draw_fill(screen, box, ROLE_TEXT);
     guint lines = (guint)MAX(inside.rows - head - FOOT, 1);
+    picker->screen = screen;
+    picker->rows = (Box){inside.row + head, inside.column, (int)lines, inside.columns};
     if (picker->at < picker->top)
         picker->top = picker->at;
     if (picker->at >= picker->top + lines)
@@ -147,8 +142,12 @@ static void picker_draw(Overlay *overlay, Screen *screen)
     if (picker->items->len == 0)
         draw_text(screen, inside.row + head, inside.column + 1, inside.columns - 2, ROLE_DIM,
                   "nothing fits");
-    draw_foot(picker, screen, inside);
-    draw_more(picker, screen, inside, lines);
+    else
+        picker_draw_note(screen,
+                         (Box){inside.row + inside.rows - FOOT + 1, inside.column + 1, FOOT - 1,
+                               inside.columns - 2},
+                         picker->items->pdata[picker->at]);
+    draw_more(picker, screen, box, lines);
     if (picker->setup.search) {
         draw_text(screen, inside.row, inside.column + 1, 2, ROLE_ACCENT, ":");
         input_draw(&picker->input, screen, inside.row, inside.column + 3, inside.columns - 5);
@@ -222,9 +221,26 @@ static bool hot_key(Picker *picker, Key key)
     return false;
 }
 
+/* Moves the cursor, and returns the key that the rest of it stands for. */
+static Key take_mouse(Picker *picker)
+{
+    ScreenMouse mouse;
+    if (!picker->screen || !screen_mouse(picker->screen, &mouse))
+        return K_MOUSE;
+    if (mouse.what == MOUSE_WHEEL_UP || mouse.what == MOUSE_WHEEL_DOWN)
+        return mouse.what == MOUSE_WHEEL_UP ? K_UP : K_DOWN;
+    guint at = picker->top + (guint)MAX(mouse.row - picker->rows.row, 0);
+    if (!box_contains(picker->rows, mouse.row, mouse.column) || at >= picker->items->len)
+        return K_MOUSE;
+    picker->at = at;
+    return picker->setup.toggles ? K_SPACE : K_ENTER;
+}
+
 static bool picker_key(Overlay *overlay, Key key)
 {
     Picker *picker = (Picker *)overlay;
+    if (key == K_MOUSE)
+        key = take_mouse(picker);
     if (key == K_ESC || key == K_CTRL('c')) {
         (void)tell(picker, PICKER_LEFT);
         return false;
@@ -252,10 +268,20 @@ static void picker_free(Overlay *overlay)
     g_free(picker);
 }
 
+static const char *const *picker_keys(Overlay *overlay)
+{
+    static const char *const choice[] = {"Enter", "choose", "Esc", "leave", NULL};
+    static const char *const toggles[] = {"Space", "show or hide", "< >",   "move", "Enter",
+                                          "keep",  "Esc",          "leave", NULL};
+    return ((const Picker *)overlay)->setup.toggles ? toggles : choice;
+}
+
 Overlay *picker_new(const PickerSetup *setup)
 {
-    static const OverlayClass class = {picker_draw, picker_key, picker_free, true};
-    static const OverlayClass plain = {picker_draw, picker_key, picker_free, false};
+    static const OverlayClass class = {picker_draw, picker_key, picker_free, true,
+                                       .keys = picker_keys};
+    static const OverlayClass plain = {picker_draw, picker_key, picker_free, false,
+                                       .keys = picker_keys};
     Picker *picker = g_new0(Picker, 1);
     picker->overlay.class = setup->search ? &class : &plain;
     picker->setup = *setup;

@@ -10,9 +10,10 @@
 
 typedef struct {
     char *label;
-    char *note;    /* may be NULL */
-    char *refusal; /* greyed, and why; or NULL */
-    Key key;       /* chooses it at once (without search); 0: none */
+    char *note;        /* may be NULL */
+    char *refusal;     /* greyed, and why; or NULL */
+    const char *group; /* its heading in a menu (menu.h); static, or NULL */
+    Key key;           /* chooses it at once (without search); 0: none */
     bool checked;
     int id;        /* the owner's */
     gpointer data; /* the owner's */
@@ -44,3 +45,6 @@ typedef struct {
 } PickerSetup;
 
 Overlay *picker_new(const PickerSetup *setup);
+
+/* Draws the item's whole note into the box, or why it can't be chosen. */
+void picker_draw_note(Screen *screen, Box box, const PickerItem *item);

@@ -1,48 +1,15 @@
-#include "tui/widget/table.h"
+#include "tui/widget/table_private.h"
 
 #include "tui/model/order.h"
-#include "tui/screen/text.h"
-#include "tui/widget/cell.h"
-#include "tui/widget/panel.h"
 
 #include <string.h>
 
-#define TABLE_COLUMNS_MAX MODEL_FIELDS_MAX
-
-struct Table {
-    Model *model;
-    ObjectKind kind;
-    TableScope scope;
-    gpointer user;
-    const char *empty;
-
-    int columns[TABLE_COLUMNS_MAX];
-    int column_count;
-    char *usual; /* the columns that it began with */
-    int left;    /* columns scrolled away, after the fixed ones */
-    int hidden;  /* columns that had no room when it was last drawn */
-    /* The widest text seen in a column, by field: it grows, so that nothing jumps. */
-    guint8 widest[TABLE_COLUMNS_MAX];
-
-    int sort; /* -1: by id */
-    bool descending;
-    gint64 sorted; /* monotonic */
-    char *filter_text;
-    Filter *filter;
-
-    GPtrArray *all;   /* in the scope, as they stand in the model */
-    GArray *order;    /* guint: their places in all, in order */
-    GPtrArray *shown; /* in order, what the filter lets through */
-    GHashTable *marks;
-    ModelObject *cursor;
-    guint at, top;
-    ModelObject *anchor; /* of a range, or NULL */
-    bool ranging;
-    GHashTable *before; /* marks when the range began */
-
-    bool members_changed, order_changed, filter_changed;
-    Box rows; /* where rows were last drawn */
-};
+/* Nobody tells when a field changes that the console works out itself. */
+static bool may_have_changed(const Table *table, int index, guint64 fields)
+{
+    const ModelField *field = index >= 0 ? &model_fields(table->kind)[index] : NULL;
+    return field && (field->number || field->text || fields & G_GUINT64_CONSTANT(1) << index);
+}
 
 static void on_change(ModelChange change, ModelObject *object, guint64 fields, gpointer user)
 {
@@ -58,16 +25,16 @@ static void on_change(ModelChange change, ModelObject *object, guint64 fields, g
         g_hash_table_remove(table->marks, object);
         if (table->before)
             g_hash_table_remove(table->before, object);
-        if (table->anchor == object) {
+        if (table->anchor.object == object) {
             table->ranging = false;
-            table->anchor = NULL;
+            table->anchor = (TableLine){0};
         }
-        if (table->cursor == object)
-            table->cursor = NULL;
+        if (table->cursor.object == object)
+            table->cursor = (TableLine){0};
         return;
     }
-    const ModelField *sort = table->sort >= 0 ? &model_fields(table->kind)[table->sort] : NULL;
-    if (sort && (sort->number || sort->text || fields & G_GUINT64_CONSTANT(1) << table->sort))
+    if (may_have_changed(table, table->sort, fields) ||
+        may_have_changed(table, table->group, fields))
         table->order_changed = true;
     if (fields & filter_fields(table->filter))
         table->filter_changed = true;
@@ -83,7 +50,10 @@ Table *table_new(Model *model, const TableSetup *setup)
     table->scope = setup->scope;
     table->user = setup->user;
     table->empty = setup->empty ? setup->empty : "There are none.";
-    table->sort = -1;
+    table->gauges = setup->gauges;
+    table->sort = table->group = -1;
+    table->groups = table_groups_new();
+    table->lines = g_array_new(FALSE, FALSE, sizeof(TableLine));
     table->filter_text = g_strdup("");
     table->filter = filter_parse(setup->kind, "", NULL);
     table->all = g_ptr_array_new();
@@ -108,6 +78,8 @@ void table_free(Table *table)
     g_ptr_array_unref(table->all);
     g_array_unref(table->order);
     g_ptr_array_unref(table->shown);
+    g_array_unref(table->lines);
+    g_hash_table_unref(table->groups);
     filter_free(table->filter);
     g_free(table->filter_text);
     g_free(table->usual);
@@ -153,23 +125,47 @@ static void sift(Table *table)
     }
 }
 
-/* The cursor stays with its object; without one it stays in its place. */
+/* That very line, or else another of its object. */
+static bool find_line(const Table *table, TableLine wanted, guint *found)
+{
+    bool any = false;
+    for (guint i = 0; i < table->lines->len; i++) {
+        TableLine line = table_line(table, i);
+        if (line.object != wanted.object)
+            continue;
+        if (line.group == wanted.group || (line.object && !any)) {
+            *found = i;
+            any = true;
+        }
+        if (line.group == wanted.group)
+            break;
+    }
+    return any;
+}
+
+static void put_cursor(Table *table, guint at)
+{
+    table->at = table->lines->len ? MIN(at, table->lines->len - 1) : 0;
+    table->cursor = table->lines->len ? table_line(table, table->at) : (TableLine){0};
+}
+
+/* The cursor stays with its object; without one it stays in its place, but not on a heading. */
 static void place_cursor(Table *table)
 {
-    guint found;
-    if (table->cursor && g_ptr_array_find(table->shown, table->cursor, &found)) {
+    guint found = 0;
+    if (find_line(table, table->cursor, &found)) {
         /* Its line on the screen stays, too, as far as possible. */
         guint line = table->at - MIN(table->top, table->at);
-        table->at = found;
+        put_cursor(table, found);
         table->top = found > line ? found - line : 0;
         return;
     }
-    table->at = table->shown->len ? MIN(table->at, table->shown->len - 1) : 0;
-    table->cursor = table->shown->len ? table->shown->pdata[table->at] : NULL;
+    put_cursor(table, table->at);
+    if (!table->cursor.object)
+        put_cursor(table, table->at + 1);
 }
 
-/* Brings all, shown and the cursor up to date. */
-static void table_settle(Table *table)
+void table_settle(Table *table)
 {
     gint64 now = g_get_monotonic_time();
     bool sort_due =
@@ -185,19 +181,20 @@ static void table_settle(Table *table)
     }
     table->members_changed = table->filter_changed = false;
     sift(table);
+    table_make_lines(table);
     place_cursor(table);
 }
 
 ModelObject *table_current(Table *table)
 {
     table_settle(table);
-    return table->cursor;
+    return table->cursor.object;
 }
 
 static void extend_range(Table *table)
 {
-    guint from;
-    if (!table->ranging || !g_ptr_array_find(table->shown, table->anchor, &from))
+    guint from = 0;
+    if (!table->ranging || !find_line(table, table->anchor, &from))
         return;
     g_hash_table_remove_all(table->marks);
     GHashTableIter iter;
@@ -206,13 +203,14 @@ static void extend_range(Table *table)
     while (g_hash_table_iter_next(&iter, &object, NULL))
         g_hash_table_add(table->marks, object);
     for (guint i = MIN(from, table->at); i <= MAX(from, table->at); i++)
-        g_hash_table_add(table->marks, table->shown->pdata[i]);
+        if (table_line(table, i).object)
+            g_hash_table_add(table->marks, table_line(table, i).object);
 }
 
 void table_move(Table *table, TableMove move)
 {
     table_settle(table);
-    guint count = table->shown->len, page = (guint)MAX(table->rows.rows - 1, 1);
+    guint count = table->lines->len, page = (guint)MAX(table->rows.rows - 1, 1);
     guint at = table->at;
     switch (move) {
     case TABLE_UP:
@@ -242,10 +240,7 @@ void table_move(Table *table, TableMove move)
         table->left += table->left + 3 < table->column_count;
         break;
     }
-    if (count == 0)
-        return;
-    table->at = MIN(at, count - 1);
-    table->cursor = table->shown->pdata[table->at];
+    put_cursor(table, at);
     extend_range(table);
 }
 
@@ -254,23 +249,40 @@ bool table_click(Table *table, int row, int column)
     table_settle(table);
     Box box = table->rows;
     guint at = table->top + (guint)MAX(row - box.row, 0);
-    if (row < box.row || row >= box.row + box.rows || column < box.column ||
-        column >= box.column + box.columns || at >= table->shown->len)
+    if (!box_contains(box, row, column) || at >= table->lines->len)
         return false;
-    table->at = at;
-    table->cursor = table->shown->pdata[at];
+    put_cursor(table, at);
     extend_range(table);
     return true;
 }
 
 bool table_select(Table *table, const ModelObject *object)
 {
-    guint found;
+    guint found = 0;
     table_settle(table);
-    if (!g_ptr_array_find(table->shown, object, &found))
+    if (!object || !find_line(table, (TableLine){(ModelObject *)(gintptr)object, NULL}, &found))
         return false;
-    table->at = found;
-    table->cursor = table->shown->pdata[found];
+    put_cursor(table, found);
+    return true;
+}
+
+void table_set_group(Table *table, const char *field)
+{
+    table->group = model_field_find(table->kind, field);
+    table->ranging = false;
+    table->cursor.group = table->anchor.group = NULL;
+    g_array_set_size(table->lines, 0);
+    g_hash_table_remove_all(table->groups);
+    table->filter_changed = true;
+}
+
+bool table_toggle_fold(Table *table)
+{
+    table_settle(table);
+    if (table->cursor.object || !table->cursor.group)
+        return false;
+    table->cursor.group->folded = !table->cursor.group->folded;
+    table->filter_changed = true;
     return true;
 }
 
@@ -365,15 +377,6 @@ void table_describe(Table *table, GString *out)
         g_string_append(out, "   range: move, then v or Space ends it");
 }
 
-void table_describe_hidden(const Table *table, GString *out)
-{
-    if (table->shown->len > (guint)table->rows.rows)
-        g_string_append_printf(out, "%u more", table->shown->len - (guint)table->rows.rows);
-    if (table->hidden > 0)
-        g_string_append_printf(out, "%sl: %d more column%s", out->len ? "   " : "",
-                               table->hidden, table->hidden == 1 ? "" : "s");
-}
-
 char *table_columns_text(const Table *table)
 {
     GString *names = g_string_new(NULL);
@@ -395,24 +398,37 @@ guint table_total(Table *table)
     return table->all->len;
 }
 
+/* All of them, or none if all are marked. */
+static void toggle_marks(Table *table, const GPtrArray *objects)
+{
+    bool added = false;
+    for (guint i = 0; i < objects->len; i++)
+        added |= g_hash_table_add(table->marks, objects->pdata[i]);
+    for (guint i = 0; !added && i < objects->len; i++)
+        g_hash_table_remove(table->marks, objects->pdata[i]);
+}
+
 void table_toggle_mark(Table *table)
 {
     table_settle(table);
-    if (!table->cursor)
-        return;
     if (table->ranging) {
         table_toggle_range(table);
         return;
     }
-    if (!g_hash_table_remove(table->marks, table->cursor))
-        g_hash_table_add(table->marks, table->cursor);
+    if (!table->cursor.object) {
+        if (table->cursor.group)
+            toggle_marks(table, table->cursor.group->members);
+        return;
+    }
+    if (!g_hash_table_remove(table->marks, table->cursor.object))
+        g_hash_table_add(table->marks, table->cursor.object);
     table_move(table, TABLE_DOWN);
 }
 
 void table_toggle_range(Table *table)
 {
     table_settle(table);
-    if (table->ranging || !table->cursor) {
+    if (table->ranging || !table->lines->len) {
         table->ranging = false;
         return;
     }
@@ -470,172 +486,12 @@ GPtrArray *table_targets(Table *table)
 {
     GPtrArray *targets = g_ptr_array_new();
     table_settle(table);
-    for (guint i = 0; i < table->all->len; i++) {
+    for (guint i = 0; g_hash_table_size(table->marks) && i < table->all->len; i++) {
         ModelObject *object = table->all->pdata[g_array_index(table->order, guint, i)];
         if (g_hash_table_contains(table->marks, object))
             g_ptr_array_add(targets, object);
     }
-    if (targets->len == 0 && table->cursor)
-        g_ptr_array_add(targets, table->cursor);
+    if (targets->len == 0 && table->cursor.object)
+        g_ptr_array_add(targets, table->cursor.object);
     return targets;
-}
-
-enum { GUTTER = 3, GAP = 1, FIXED = 2, TEXT_MAX = 40 };
-
-typedef struct {
-    const ModelField *field;
-    int column, columns;
-} Place;
-
-/* How much room the texts of the rows in sight want. */
-static void measure(Table *table, const Screen *screen, guint lines)
-{
-    const ModelField *fields = model_fields(table->kind);
-    for (int i = 0; i < table->column_count; i++) {
-        int column = table->columns[i];
-        for (guint row = table->top; row < MIN(table->top + lines, table->shown->len); row++) {
-            Cell cell;
-            if (!model_field_is_text(&fields[column]))
-                break;
-            cell_fill(&cell, table->model, &fields[column], table->shown->pdata[row]);
-            int wanted =
-                text_columns(cell.text, screen_utf8(screen)) + (cell.has_glyph ? 2 : 0);
-            table->widest[column] = (guint8)CLAMP(wanted, table->widest[column], TEXT_MAX);
-        }
-    }
-}
-
-/* Which columns fit, and where. The first ones stay when the rest scrolls. What space is left
- * goes to texts as they like it, and all of it to a text at the end. */
-static int lay_out(const Table *table, Box box, Place *places)
-{
-    const ModelField *fields = model_fields(table->kind);
-    int count = 0, room = box.columns - GUTTER;
-    for (int i = 0; i < table->column_count; i++) {
-        if (i >= FIXED && i < FIXED + table->left)
-            continue;
-        const ModelField *field = &fields[table->columns[i]];
-        int liked =
-            model_field_is_text(field) ? table->widest[table->columns[i]] : field->width;
-        int width = MAX(liked, (int)strlen(field->title) + (table->sort == table->columns[i]));
-        bool is_text = model_field_is_text(field);
-        if (width > room) {
-            /* A text may be cut to what there is. */
-            if (!is_text || room < 6)
-                break;
-            width = room;
-        }
-        places[count++] = (Place){field, 0, width};
-        room -= width + GAP;
-        if (room <= 0)
-            break;
-    }
-    for (int i = 0; i < count && room > 0; i++) {
-        if (!model_field_is_text(places[i].field))
-            continue;
-        int more =
-            i + 1 == count ? room : CLAMP(places[i].field->width - places[i].columns, 0, room);
-        places[i].columns += more;
-        room -= more;
-    }
-    int column = box.column + GUTTER;
-    for (int i = 0; i < count; i++) {
-        places[i].column = column;
-        column += places[i].columns + GAP;
-    }
-    return count;
-}
-
-static void draw_headings(const Table *table, Screen *screen, Box box, const Place *places,
-                          int count)
-{
-    for (int i = 0; i < count; i++) {
-        bool sorted =
-            table->sort >= 0 && &model_fields(table->kind)[table->sort] == places[i].field;
-        g_autofree char *title =
-            g_strconcat(places[i].field->title,
-                        sorted ? glyph_text(table->descending ? GLYPH_DOWN : GLYPH_UP,
-                                            screen_glyphs(screen))
-                               : "",
-                        NULL);
-        draw_field(screen, box.row, places[i].column, places[i].columns,
-                   sorted ? ROLE_ACCENT : ROLE_HEADING,
-                   model_field_is_number(places[i].field) ? ALIGN_RIGHT : ALIGN_LEFT, title);
-    }
-}
-
-static void draw_row(const Table *table, Screen *screen, int row, const Place *places,
-                     int count, const ModelObject *object, int left)
-{
-    bool marked = g_hash_table_contains(table->marks, object);
-    bool stale = model_is_stale(table->model, object, NULL);
-    if (marked)
-        draw_glyph(screen, row, left + 1, ROLE_MARK, GLYPH_MARK);
-    for (int i = 0; i < count; i++) {
-        Cell cell;
-        cell_fill(&cell, table->model, places[i].field, object);
-        int column = places[i].column, columns = places[i].columns;
-        if (cell.has_glyph && columns > 2) {
-            draw_glyph(screen, row, column, stale ? ROLE_DIM : cell.glyph_role,
-                       stale && object->kind != OBJECT_NODE ? GLYPH_UNKNOWN : cell.glyph);
-            column += 2;
-            columns -= 2;
-        }
-        Role role = cell.role;
-        if (stale && object->kind != OBJECT_NODE)
-            role = ROLE_DIM;
-        if (i == 0 && marked)
-            role = ROLE_MARK;
-        draw_field(screen, row, column, columns, role,
-                   model_field_is_number(places[i].field) ? ALIGN_RIGHT : ALIGN_LEFT,
-                   cell.text);
-    }
-}
-
-static void draw_nothing(const Table *table, Screen *screen, Box box)
-{
-    ModelCounts counts;
-    model_counts(table->model, &counts);
-    if (table->all->len > 0)
-        draw_printf(screen, box.row + 1, box.column + GUTTER, box.columns - GUTTER, ROLE_DIM,
-                    "no match; Esc clears the filter, which hides %u", table->all->len);
-    else if (counts.nodes_ready < counts.nodes)
-        draw_printf(screen, box.row + 1, box.column + GUTTER, box.columns - GUTTER, ROLE_DIM,
-                    "nothing yet: %u of %u nodes answered", counts.nodes_ready, counts.nodes);
-    else
-        panel_say_empty(screen, table->rows, table->empty);
-}
-
-/* In sight, and no empty lines at the end that need not be. */
-static void scroll_to_cursor(Table *table)
-{
-    guint lines = (guint)MAX(table->rows.rows, 1);
-    if (table->at < table->top)
-        table->top = table->at;
-    if (table->at >= table->top + lines)
-        table->top = table->at - lines + 1;
-    table->top = MIN(table->top, table->shown->len > lines ? table->shown->len - lines : 0);
-}
-
-void table_draw(Table *table, Screen *screen, Box box)
-{
-    Place places[TABLE_COLUMNS_MAX];
-    table_settle(table);
-    table->rows = (Box){box.row + 1, box.column, MAX(box.rows - 1, 0), box.columns};
-    scroll_to_cursor(table);
-    measure(table, screen, (guint)table->rows.rows);
-    int count = lay_out(table, box, places);
-    table->hidden = table->column_count - table->left - count;
-    draw_headings(table, screen, box, places, count);
-    if (table->shown->len == 0) {
-        draw_nothing(table, screen, box);
-        return;
-    }
-    guint lines = (guint)table->rows.rows;
-    for (guint i = 0; i < lines && table->top + i < table->shown->len; i++)
-        draw_row(table, screen, table->rows.row + (int)i, places, count,
-                 table->shown->pdata[table->top + i], box.column);
-    if (lines)
-        panel_select(screen, (Box){table->rows.row + (int)(table->at - table->top), box.column,
-                                   1, box.columns});
 }

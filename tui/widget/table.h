@@ -30,7 +30,8 @@ typedef struct {
     const char *sort;    /* name of a field, with "-" before it for descending */
     TableScope scope;    /* may be NULL */
     gpointer user;
-    const char *empty; /* static: what fills it, with the key; may be NULL */
+    const char *empty;  /* static: what fills it, with the key; may be NULL */
+    const char *gauges; /* static: the columns of percent that get a bar; may be NULL */
 } TableSetup;
 
 Table *table_new(Model *model, const TableSetup *setup);
@@ -40,6 +41,17 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(Table, table_free)
 ObjectKind table_kind(const Table *table);
 
 void table_draw(Table *table, Screen *screen, Box box);
+/* For one of several tables on a screen. */
+enum {
+    TABLE_NO_CURSOR = 1 << 0, /* the keys go elsewhere */
+    TABLE_BRIEF = 1 << 1,     /* no headings, and no word of columns that have no room */
+};
+void table_draw_as(Table *table, Screen *screen, Box box, unsigned look);
+
+/* Makes it a tree by the values of that field; flat again by a name that is no field's. */
+void table_set_group(Table *table, const char *field);
+/* Folds or unfolds the group whose heading the cursor is on; false when it is on none. */
+bool table_toggle_fold(Table *table);
 
 typedef enum {
     TABLE_UP,
@@ -55,7 +67,7 @@ void table_move(Table *table, TableMove move);
 /* A click in the last drawn box; false when it hit no row. */
 bool table_click(Table *table, int row, int column);
 
-/* The object at the cursor, or NULL. */
+/* The object at the cursor; NULL when there is none, as on a group's heading. */
 ModelObject *table_current(Table *table);
 /* Puts the cursor on it; false when it is not shown. */
 bool table_select(Table *table, const ModelObject *object);

@@ -1,0 +1,216 @@
+#include "tui/widget/menu.h"
+
+#include "tui/screen/text.h"
+#include "tui/widget/panel.h"
+
+#include <string.h>
+
+enum { KEY = 3, AROUND = 3 /* the cursor's sign and a gap */, FOOT = 3, COLUMNS_MIN = 56 };
+
+typedef struct {
+    Overlay overlay;
+    PickerSetup setup;
+    char *title;
+    GPtrArray *items;
+    Box *places; /* of each item as last drawn; without rows when it is not shown */
+    guint at;
+    const Screen *screen; /* NULL until it is drawn */
+} Menu;
+
+static const PickerItem *item_at(const Menu *menu, guint index)
+{
+    return menu->items->pdata[index];
+}
+
+static bool begins_group(const Menu *menu, guint index)
+{
+    const char *group = item_at(menu, index)->group;
+    return group && (index == 0 || g_strcmp0(group, item_at(menu, index - 1)->group) != 0);
+}
+
+static int group_rows(const Menu *menu, guint first)
+{
+    guint end = first + 1;
+    while (end < menu->items->len && item_at(menu, end)->group && !begins_group(menu, end))
+        end++;
+    return (int)(end - first) + 1;
+}
+
+static void say_key(const PickerItem *item, char *buffer, size_t size)
+{
+    *buffer = '\0';
+    if (item->key)
+        (void)key_describe(item->key, buffer, size);
+}
+
+static int key_columns(const PickerItem *item)
+{
+    char key[16];
+    say_key(item, key, sizeof key);
+    return MAX((int)strlen(key) + 1, KEY);
+}
+
+/* Puts the groups into columns of at most so many rows, from 0,0 on. Returns what they take. */
+static Box place_items(Menu *menu, int most_rows)
+{
+    Box all = {0};
+    int row = 0, width = 0;
+    guint first = 0;
+    for (guint i = 0; i < menu->items->len; i++) {
+        const PickerItem *item = item_at(menu, i);
+        if (!item->group)
+            continue;
+        if (begins_group(menu, i) && row && row + 1 + group_rows(menu, i) > most_rows) {
+            all.columns += width;
+            row = width = 0;
+            first = i;
+        }
+        if (begins_group(menu, i))
+            row += row ? 2 : 1;
+        width = MAX(width, key_columns(item) + text_columns(item->label, true) + AROUND);
+        menu->places[i] = (Box){row++, all.columns, 1, 0};
+        for (guint k = first; k <= i; k++)
+            menu->places[k].columns = width;
+        all.rows = MAX(all.rows, row);
+    }
+    all.columns += width;
+    return all;
+}
+
+static void draw_item(const Menu *menu, Screen *screen, guint index)
+{
+    const PickerItem *item = item_at(menu, index);
+    Box place = menu->places[index];
+    char key[16];
+    int keys = key_columns(item);
+    say_key(item, key, sizeof key);
+    if (begins_group(menu, index))
+        draw_text(screen, place.row - 1, place.column + 1, place.columns - 1, ROLE_TITLE,
+                  item->group);
+    draw_text(screen, place.row, place.column + 1, MIN(keys, place.columns - 1),
+              item->refusal ? ROLE_DIM : ROLE_ACCENT, key);
+    draw_text(screen, place.row, place.column + 1 + keys, place.columns - 1 - keys,
+              item->refusal ? ROLE_DIM : ROLE_TEXT, item->label);
+    if (index == menu->at)
+        panel_select(screen, (Box){place.row, place.column, 1, place.columns - 1});
+}
+
+static void menu_draw(Overlay *overlay, Screen *screen)
+{
+    Menu *menu = (Menu *)overlay;
+    int most_rows = screen_rows(screen) - FOOT - 3, rows = 1;
+    Box all = place_items(menu, rows);
+    while (rows < most_rows && all.columns + 2 > screen_columns(screen))
+        all = place_items(menu, ++rows);
+    all = place_items(menu, MAX(rows, all.rows));
+    Box box = draw_centre(screen, all.rows + FOOT + 2, MAX(all.columns + 2, COLUMNS_MIN));
+    Box inside = draw_frame(screen, box, ROLE_ACCENT, menu->title);
+    menu->screen = screen;
+    for (guint i = 0; i < menu->items->len; i++) {
+        Box *place = &menu->places[i];
+        if (!item_at(menu, i)->group)
+            continue;
+        place->columns = MIN(place->columns, inside.columns - place->column);
+        place->row += inside.row;
+        place->column += inside.column;
+        draw_item(menu, screen, i);
+    }
+    picker_draw_note(screen,
+                     (Box){inside.row + inside.rows - FOOT + 1, inside.column + 1, FOOT - 1,
+                           inside.columns - 2},
+                     item_at(menu, menu->at));
+}
+
+static void step(Menu *menu, int by)
+{
+    for (int i = (int)menu->at + by; i >= 0 && i < (int)menu->items->len; i += by)
+        if (item_at(menu, (guint)i)->group) {
+            menu->at = (guint)i;
+            return;
+        }
+}
+
+/* To the nearest item of the next column on that side. */
+static void step_aside(Menu *menu, int by)
+{
+    Box from = menu->places[menu->at];
+    int least = G_MAXINT;
+    for (guint i = 0; i < menu->items->len; i++) {
+        int aside = (menu->places[i].column - from.column) * by;
+        int distance = aside * 100 + ABS(menu->places[i].row - from.row);
+        if (item_at(menu, i)->group && aside > 0 && distance < least) {
+            least = distance;
+            menu->at = i;
+        }
+    }
+}
+
+/* The item that has that key, or was clicked on. */
+static bool find_item(const Menu *menu, Key key, guint *found)
+{
+    ScreenMouse mouse = {0};
+    bool click = key == K_MOUSE && menu->screen && screen_mouse(menu->screen, &mouse) &&
+                 (mouse.what == MOUSE_PRESS || mouse.what == MOUSE_DOUBLE);
+    for (*found = 0; *found < menu->items->len; (*found)++)
+        if (click ? box_contains(menu->places[*found], mouse.row, mouse.column)
+                  : item_at(menu, *found)->key == key)
+            return true;
+    return false;
+}
+
+static bool menu_key(Overlay *overlay, Key key)
+{
+    Menu *menu = (Menu *)overlay;
+    guint chosen = menu->at;
+    if (key == K_ESC || key == K_CTRL('c')) {
+        (void)menu->setup.picked(PICKER_LEFT, NULL, menu->setup.user);
+        return false;
+    }
+    if (key == K_ENTER || find_item(menu, key, &chosen)) {
+        if (item_at(menu, chosen)->group)
+            menu->at = chosen;
+        return !menu->setup.picked(PICKER_CHOSEN, item_at(menu, chosen), menu->setup.user);
+    }
+    if (key == K_UP || key == 'k' || key == K_CTRL('p'))
+        step(menu, -1);
+    else if (key == K_DOWN || key == 'j' || key == K_CTRL('n'))
+        step(menu, 1);
+    else if (key == K_LEFT || key == 'h' || key == K_BACK_TAB)
+        step_aside(menu, -1);
+    else if (key == K_RIGHT || key == 'l' || key == K_TAB)
+        step_aside(menu, 1);
+    return true;
+}
+
+static void menu_free(Overlay *overlay)
+{
+    Menu *menu = (Menu *)overlay;
+    g_ptr_array_unref(menu->items);
+    if (menu->setup.free_user)
+        menu->setup.free_user(menu->setup.user);
+    g_free(menu->places);
+    g_free(menu->title);
+    g_free(menu);
+}
+
+static const char *const *menu_keys(Overlay *overlay)
+{
+    static const char *const keys[] = {"Enter", "choose", "/", "search all actions",
+                                       "Esc",   "leave",  NULL};
+    return keys;
+}
+
+Overlay *menu_new(const PickerSetup *setup)
+{
+    static const OverlayClass class = {
+        .draw = menu_draw, .key = menu_key, .free = menu_free, .keys = menu_keys};
+    Menu *menu = g_new0(Menu, 1);
+    menu->overlay.class = &class;
+    menu->setup = *setup;
+    menu->title = g_strdup(setup->title);
+    menu->items = setup->items("", setup->user);
+    menu->places = g_new0(Box, menu->items->len);
+    if (!item_at(menu, 0)->group)
+        step(menu, 1);
+    return &menu->overlay;
+}

@@ -1,0 +1,257 @@
+/* The look of a table. Only the lines in sight are formatted. */
+#include "tui/widget/table_private.h"
+
+#include "tui/screen/text.h"
+#include "tui/widget/cell.h"
+#include "tui/widget/chart.h"
+#include "tui/widget/panel.h"
+
+#include <string.h>
+
+enum { GUTTER = 3, GAP = 1, FIXED = 2, TEXT_MAX = 40, INDENT = 2, GAUGE = 10 };
+
+typedef struct {
+    const ModelField *field;
+    int column, columns;
+    int gauge; /* of the columns, those before the figure */
+} Place;
+
+/* How much room the texts of the rows in sight want. */
+static void measure(Table *table, const Screen *screen, guint lines)
+{
+    const ModelField *fields = model_fields(table->kind);
+    for (int i = 0; i < table->column_count; i++) {
+        int column = table->columns[i];
+        for (guint row = table->top; row < MIN(table->top + lines, table->lines->len); row++) {
+            Cell cell;
+            const ModelObject *object = table_line(table, row).object;
+            if (!model_field_is_text(&fields[column]))
+                break;
+            if (!object)
+                continue;
+            cell_fill(&cell, table->model, &fields[column], object);
+            int wanted =
+                text_columns(cell.text, screen_utf8(screen)) + (cell.has_glyph ? 2 : 0);
+            table->widest[column] = (guint8)CLAMP(wanted, table->widest[column], TEXT_MAX);
+        }
+    }
+}
+
+static int gauge_of(const Table *table, const ModelField *field)
+{
+    g_auto(GStrv) names = table->gauges ? g_strsplit(table->gauges, " ", -1) : NULL;
+    return names && g_strv_contains((const char *const *)names, field->name) ? GAUGE + 1 : 0;
+}
+
+/* A figure stands at the right of its column, and must not run into a text. */
+static int gap_before(const Place *places, int at, const ModelField *field)
+{
+    if (at == 0)
+        return 0;
+    bool after_figure = model_field_is_number(places[at - 1].field);
+    return GAP + (after_figure && (!model_field_is_number(field) || places[at].gauge));
+}
+
+/* What space is left goes to texts as they like it, and all of it to a text at the end. */
+static void share_room(Place *places, int count, int room)
+{
+    for (int i = 0; i < count && room > 0; i++) {
+        if (!model_field_is_text(places[i].field))
+            continue;
+        int more =
+            i + 1 == count ? room : CLAMP(places[i].field->width - places[i].columns, 0, room);
+        places[i].columns += more;
+        room -= more;
+    }
+}
+
+/* Which columns fit, and where. The first ones stay when the rest scrolls. A tree does not
+ * repeat in each row what its heading says. */
+static int lay_out(Table *table, Box box, int gutter, Place *places)
+{
+    const ModelField *fields = model_fields(table->kind);
+    int count = 0, room = box.columns - gutter - 1, i = 0;
+    for (; i < table->column_count; i++) {
+        int index = table->columns[i];
+        const ModelField *field = &fields[index];
+        if ((i >= FIXED && i < FIXED + table->left) ||
+            (index == table->group && field->storage != STORE_WORDS))
+            continue;
+        bool is_text = model_field_is_text(field);
+        int liked = is_text ? table->widest[index] : field->width;
+        int width = MAX(liked, (int)strlen(field->title) + (table->sort == index));
+        int gauge = gauge_of(table, field);
+        places[count] = (Place){field, 0, width + gauge, gauge};
+        int left = room - gap_before(places, count, field);
+        /* A text may be cut to what there is. */
+        if (places[count].columns > left && (!is_text || left < 6))
+            break;
+        places[count].columns = MIN(places[count].columns, left);
+        room = left - places[count++].columns;
+    }
+    table->hidden = table->column_count - i;
+    share_room(places, count, room);
+    int column = box.column + gutter;
+    for (i = 0; i < count; i++) {
+        places[i].column = column + gap_before(places, i, places[i].field);
+        column = places[i].column + places[i].columns;
+    }
+    return count;
+}
+
+static void draw_headings(const Table *table, Screen *screen, Box box, const Place *places,
+                          int count)
+{
+    for (int i = 0; i < count; i++) {
+        bool sorted =
+            table->sort >= 0 && &model_fields(table->kind)[table->sort] == places[i].field;
+        g_autofree char *title =
+            g_strconcat(places[i].field->title,
+                        sorted ? glyph_text(table->descending ? GLYPH_DOWN : GLYPH_UP,
+                                            screen_glyphs(screen))
+                               : "",
+                        NULL);
+        draw_field(screen, box.row, places[i].column, places[i].columns,
+                   sorted ? ROLE_ACCENT : ROLE_HEADING,
+                   model_field_is_number(places[i].field) && !places[i].gauge ? ALIGN_RIGHT
+                                                                              : ALIGN_LEFT,
+                   title);
+    }
+}
+
+static void draw_row(const Table *table, Screen *screen, int row, const Place *places,
+                     int count, const ModelObject *object, int left)
+{
+    bool marked = g_hash_table_contains(table->marks, object);
+    bool stale = model_is_stale(table->model, object, NULL);
+    if (marked)
+        draw_glyph(screen, row, left + 1, ROLE_MARK, GLYPH_MARK);
+    for (int i = 0; i < count; i++) {
+        Cell cell;
+        cell_fill(&cell, table->model, places[i].field, object);
+        int column = places[i].column, columns = places[i].columns;
+        if (places[i].gauge) {
+            gauge_draw(screen, row, column, GAUGE,
+                       model_field_number(table->model, places[i].field, object));
+            if (stale)
+                draw_restyle(screen, (Box){row, column, 1, GAUGE}, ROLE_DIM);
+            column += places[i].gauge;
+            columns -= places[i].gauge;
+        }
+        if (cell.has_glyph && columns > 2) {
+            draw_glyph(screen, row, column, stale ? ROLE_DIM : cell.glyph_role,
+                       stale && object->kind != OBJECT_NODE ? GLYPH_UNKNOWN : cell.glyph);
+            column += 2;
+            columns -= 2;
+        }
+        Role role = cell.role;
+        if (stale && object->kind != OBJECT_NODE)
+            role = ROLE_DIM;
+        if (i == 0 && marked)
+            role = ROLE_MARK;
+        draw_field(screen, row, column, columns, role,
+                   model_field_is_number(places[i].field) ? ALIGN_RIGHT : ALIGN_LEFT,
+                   cell.text);
+    }
+}
+
+/* "▾ node1   5 guests, 4 running", and the state of a node that is not up. */
+static void draw_group(const Table *table, Screen *screen, Box line, const TableGroup *group)
+{
+    const char *field = model_fields(table->kind)[table->group].name;
+    const ModelNode *node =
+        strcmp(field, "node") == 0 ? model_node_by_name(table->model, group->name) : NULL;
+    int column = line.column + GUTTER, end = line.column + line.columns - 1;
+    guint running = 0, count = group->members->len;
+    for (guint i = 0; table->kind == OBJECT_GUEST && i < count; i++)
+        running += ((const ModelGuest *)group->members->pdata[i])->state == GUEST_STATE_RUNNING;
+    draw_glyph(screen, line.row, column - 1, ROLE_DIM,
+               group->folded ? GLYPH_FOLDED : GLYPH_UNFOLDED);
+    column++;
+    column += draw_printf(screen, line.row, column, end - column, ROLE_TITLE, "%s%s  ",
+                          *group->name ? "" : "no ", *group->name ? group->name : field);
+    if (node) {
+        char state[64];
+        Role role;
+        Glyph glyph = cell_node_glyph(node, &role);
+        cell_node_state(node, state, sizeof state);
+        column += draw_printf(screen, line.row, column, end - column, role, "%s %s  ",
+                              glyph_text(glyph, screen_glyphs(screen)), state);
+    }
+    draw_printf(screen, line.row, column, end - column, ROLE_DIM, "%u of %u running", running,
+                count);
+}
+
+static void draw_nothing(const Table *table, Screen *screen)
+{
+    char text[96];
+    ModelCounts counts;
+    model_counts(table->model, &counts);
+    if (table->all->len > 0)
+        g_snprintf(text, sizeof text, "no match; Esc clears the filter, which hides %u",
+                   table->all->len);
+    else
+        g_snprintf(text, sizeof text, "nothing yet: %u of %u nodes answered",
+                   counts.nodes_ready, counts.nodes);
+    bool is_empty = table->all->len == 0 && counts.nodes_ready == counts.nodes;
+    panel_say_empty(screen, table->rows, is_empty ? table->empty : text);
+}
+
+/* In sight, and no empty lines at the end that need not be. */
+static void scroll_to_cursor(Table *table)
+{
+    guint lines = (guint)MAX(table->rows.rows, 1);
+    if (table->at < table->top)
+        table->top = table->at;
+    if (table->at >= table->top + lines)
+        table->top = table->at - lines + 1;
+    table->top = MIN(table->top, table->lines->len > lines ? table->lines->len - lines : 0);
+}
+
+void table_draw_as(Table *table, Screen *screen, Box box, unsigned look)
+{
+    Place places[TABLE_COLUMNS_MAX];
+    int heading = !(look & TABLE_BRIEF);
+    table_settle(table);
+    table->rows = (Box){box.row + heading, box.column, MAX(box.rows - heading, 0), box.columns};
+    guint lines = (guint)table->rows.rows;
+    /* Without a cursor to follow, it shows what the order puts first. */
+    if (look & TABLE_NO_CURSOR && look & TABLE_BRIEF)
+        table_move(table, TABLE_FIRST);
+    scroll_to_cursor(table);
+    measure(table, screen, lines);
+    int count = lay_out(table, box,
+                        heading ? GUTTER + INDENT * (table->group >= 0) : GUTTER - 1, places);
+    if (!heading || table->lines->len == 0)
+        table->hidden = 0;
+    if (table->lines->len == 0) {
+        draw_nothing(table, screen);
+        return;
+    }
+    if (heading)
+        draw_headings(table, screen, box, places, count);
+    for (guint i = 0; i < lines && table->top + i < table->lines->len; i++) {
+        TableLine line = table_line(table, table->top + i);
+        Box row = {table->rows.row + (int)i, box.column, 1, box.columns};
+        if (line.object)
+            draw_row(table, screen, row.row, places, count, line.object, box.column);
+        else
+            draw_group(table, screen, row, line.group);
+        if (table->top + i == table->at && !(look & TABLE_NO_CURSOR))
+            panel_select(screen, row);
+    }
+}
+
+void table_draw(Table *table, Screen *screen, Box box)
+{
+    table_draw_as(table, screen, box, 0);
+}
+
+void table_describe_hidden(const Table *table, GString *out)
+{
+    if (table->lines->len > (guint)table->rows.rows)
+        g_string_append_printf(out, "%u more", table->lines->len - (guint)table->rows.rows);
+    if (table->hidden > 0)
+        g_string_append_printf(out, "%sl: %d more column%s", out->len ? "   " : "",
+                               table->hidden, table->hidden == 1 ? "" : "s");
+}
