@@ -128,7 +128,7 @@ static void test_small_font(void)
     chart_draw(screen, (Box){4, 0, 1, 4}, ROLE_TEXT, CHART_BRAILLE, values, 8, 8);
     screen_end(screen);
     test_terminal_read(terminal);
-    check_row(terminal, 2, "•·=→X?!@•>+…↑↓>─│┌┐└┘█░");
+    check_row(terminal, 2, "•·=→X?!@•>+…↑↓>─│┌┐└┘█░▼►┤→");
     check_row(terminal, 3, "grüße,…");
     check_row(terminal, 4, "####");
     screen_close(screen);

@@ -1,5 +1,6 @@
 view_sources += files(
   'action.c',
+  'action_menu.c',
   'acts.c',
   'appearance.c',
   'console.c',

@@ -17,6 +17,14 @@ static void step(List *list, guint count, int by)
     list->at = by < 0 ? list->at - MIN(list->at, (guint)-by) : MIN(list->at + (guint)by, last);
 }
 
+bool list_click(List *list, guint count, Box rows, int row)
+{
+    if (!box_contains(rows, row, rows.column) || list->top + (guint)(row - rows.row) >= count)
+        return false;
+    list->at = list->top + (guint)(row - rows.row);
+    return true;
+}
+
 bool list_key(List *list, guint count, Key key)
 {
     static const struct {

@@ -14,6 +14,8 @@ typedef struct {
 
 /* Brings both in line with so many entries and rows to draw them in. */
 void list_settle(List *list, guint count, int rows);
+/* A click on that row of the screen, where each entry takes one row of the box. */
+bool list_click(List *list, guint count, Box rows, int row);
 /* Arrows, j k, PgUp PgDn, g G, Home End; true when it was one of them. */
 bool list_key(List *list, guint count, Key key);
 /* The mark before the row, and the role that its first column has. */

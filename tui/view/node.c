@@ -4,8 +4,8 @@
 
 #include "backend/wire/message.h"
 #include "tui/model/units.h"
-#include "tui/view/charts.h"
 #include "tui/view/describe_node.h"
+#include "tui/view/object_summary.h"
 #include "tui/view/tabs.h"
 #include "tui/widget/cell.h"
 
@@ -34,7 +34,7 @@ typedef struct {
     Console *console;
     Subject subject;
     guint tab;
-    ChartHistory *history;
+    gpointer summary;
     Table *tables[TABS];
     Pager *pagers[TABS]; /* of the tabs that are not tables */
     Ask *asks[TABS];     /* of the machine and the log */
@@ -114,8 +114,7 @@ static gpointer node_open(Console *console, const Subject *subject)
     NodeView *view = g_new0(NodeView, 1);
     view->console = console;
     view->subject = *subject;
-    view->history = chart_history_new(console, subject);
-    view->pagers[TAB_SUMMARY] = pager_new(false);
+    view->summary = view_object_summary.open(console, subject);
     view->pagers[TAB_MACHINE] = pager_new(false);
     view->pagers[TAB_LOG] = pager_new(true);
     for (size_t i = 0; i < G_N_ELEMENTS(tables); i++)
@@ -131,54 +130,13 @@ static gpointer node_open(Console *console, const Subject *subject)
 static void node_close(gpointer data)
 {
     NodeView *view = data;
-    chart_history_free(view->history);
+    view_object_summary.close(view->summary);
     for (guint i = 0; i < TABS; i++) {
         ask_drop(&view->asks[i]);
         pager_free(view->pagers[i]);
         table_free(view->tables[i]);
     }
     g_free(view);
-}
-
-static void say_percent(Chart *chart, double percent)
-{
-    char text[16];
-    units_percent(percent, text, sizeof text);
-    g_snprintf(chart->value, sizeof chart->value, "%s%%", text);
-}
-
-static void draw_summary(const NodeView *view, const ModelNode *node, Screen *screen, Box box)
-{
-    char cpu[16], load[16];
-    /* The first five are shown where there is little room. */
-    Chart charts[] = {
-        {"cpu", CHART_CPU, CHART_CPU, 100, ""},
-        {"mem", CHART_MEMORY, CHART_MEMORY, node->mem_total > 0 ? node->mem_total : 0, ""},
-        {"disk", CHART_DISK_READ, CHART_DISK_WRITE, 0, ""},
-        {"net", CHART_NET_IN, CHART_NET_OUT, 0, ""},
-        {"load", CHART_LOAD, CHART_LOAD, 0, ""},
-        {"p cpu", CHART_PRESSURE_CPU, CHART_PRESSURE_CPU, 100, ""},
-        {"p mem", CHART_PRESSURE_MEMORY, CHART_PRESSURE_MEMORY, 100, ""},
-        {"p io", CHART_PRESSURE_DISK, CHART_PRESSURE_DISK, 100, ""},
-        {"swap", CHART_SWAP, CHART_SWAP, node->swap_total > 0 ? node->swap_total : 0, ""}};
-    guint count = G_N_ELEMENTS(charts) - !(node->swap_total > 0);
-    units_percent(node->cpu, cpu, sizeof cpu);
-    if (node->cpus > 0)
-        g_snprintf(charts[0].value, sizeof charts[0].value, "%s%% of %d threads", cpu,
-                   node->cpus);
-    chart_say_bytes(&charts[1], node->mem_used, node->mem_total);
-    chart_say_rates(&charts[2], "r", node->disk_read, "w", node->disk_write);
-    chart_say_rates(&charts[3], "in", node->net_in, "out", node->net_out);
-    units_number(node->load, load, sizeof load);
-    g_strlcpy(charts[4].value, load, sizeof charts[4].value);
-    say_percent(&charts[5], node->psi_cpu);
-    say_percent(&charts[6], node->psi_mem);
-    say_percent(&charts[7], node->psi_io);
-    chart_say_bytes(&charts[8], node->swap_used, node->swap_total);
-    g_autoptr(Page) facts = page_new(screen_glyphs(screen));
-    describe_node_facts(facts, node);
-    page_show(facts, view->pagers[TAB_SUMMARY]);
-    charts_draw_summary(view->history, screen, box, charts, count, view->pagers[TAB_SUMMARY]);
 }
 
 static void draw_title(const NodeView *view, const ModelNode *node, Screen *screen, Box box)
@@ -210,7 +168,7 @@ static void node_draw(gpointer data, Screen *screen, Box box)
     if (view->tables[view->tab])
         table_draw(view->tables[view->tab], screen, body);
     else if (view->tab == TAB_SUMMARY)
-        draw_summary(view, node, screen, body);
+        view_object_summary.draw(view->summary, screen, body);
     else if (pager_is_empty(view->pagers[view->tab]))
         draw_text(screen, body.row, 3, body.columns - 4, ROLE_DIM, "loading");
     else
@@ -254,10 +212,7 @@ static ModelObject *node_object(gpointer data)
 static void node_describe(gpointer data, GString *out)
 {
     const NodeView *view = data;
-    if (view->tab == TAB_SUMMARY)
-        g_string_append_printf(out, "   charts: last %s",
-                               chart_history_span_name(view->console->span));
-    else if (view->pagers[view->tab])
+    if (view->pagers[view->tab])
         pager_describe(view->pagers[view->tab], out);
 }
 
