@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""Acts on the cluster from inside the console: each runs gantry's own command in a pane, with
-its plan and its questions, and the page of the cluster shows what came of it."""
+"""Actions on the cluster from inside the console: each has its form, its plan and its questions as dialogs, and the
+page of the cluster shows what came of it."""
 import subprocess
 
 import lib
-from lib import Failed, proves, until
+from lib import Failed, proves
 from terminal import Terminal
 
 CLUSTER = 240.0  # until corosync has agreed, or has lost a node
@@ -35,11 +35,12 @@ def act(console, key, *patterns):
     return console.go(key, *patterns)
 
 
-def read(console, what):
-    """The command has ended well, and a key leads back to the page."""
-    screen = console.shows(rf"^ {what}: done   any key leaves", patience=CLUSTER)
-    console.go("Space", "^ Cluster")
-    return screen
+def agreed(console, outcome, *patterns):
+    """A plan is shown as a dialog, and agreed to."""
+    console.shows(*patterns, r"Go on\?", "^ y yes", patience=CLUSTER)
+    console.type("y")
+    console.shows(outcome, patience=CLUSTER)
+    console.lacks("Esc hide", patience=CLUSTER)
 
 
 def choose(console, text, *patterns):
@@ -60,70 +61,53 @@ def creating(console):
         console.go("n", "join nodes: there is no cluster yet")
         console.escape()
     with proves("a cluster is made from inside the console"):
-        act(console, "c", "┌ Make a cluster", "The cluster's name")
-        console.type("Enter", "Enter", "Enter")
-        console.shows("The cluster's name is missing", "┌ Make a cluster")
-        console.type("lab", "Enter", "Enter", "Enter")
-        console.shows(r"\$ gantry -F \S+ -H node1 cluster create lab")
-        read(console, "make a cluster")
-        console.shows(r"Votes +1 of 1", patience=CLUSTER)
+        act(console, "c", "Make a cluster: node1", "The cluster's name")
+        console.go("F10", "Name is required")
+        console.type("lab", "F10")
+        console.shows(r"Votes +1 of 1", "(?i)cluster lab created", patience=CLUSTER)
 
 
 def joining(console):
-    with proves("a node joins after its plan was shown and agreed to"):
-        act(console, "n", "┌ Join nodes")
-        console.type("node2", "Enter", "Enter", "Enter")
-        console.shows(r"cluster join node2", r"node2 +link 0 +\d", r"Go on\? \[y/N\]", patience=CLUSTER)
-        console.type("y", "Enter")
-        console.shows("node2 is a member of lab", patience=CLUSTER)
-        read(console, "join nodes")
-        console.shows(r"Votes +2 of 2", r"node2 +2 +member", "2/2 nodes", patience=CLUSTER)
-    with proves("who says no at the plan has changed nothing, and may ask again"):
-        act(console, "n", "┌ Join nodes")
-        console.type("node3", "Enter", "Enter", "Enter")
-        console.shows("(?i)passphrase", patience=CLUSTER)
+    with proves("a node joins after its plan was shown and agreed to, and Enter does not agree"):
+        act(console, "n", "Join nodes", r"Nodes +\[")
+        console.type("node2", "F10")
+        console.shows(r"node2 +link 0 +\d", r"Go on\?", patience=CLUSTER)
+        console.type("Enter")
+        agreed(console, "node2 is a member of lab")
+        console.shows(r"Votes +2 of 2", r"node2 +2 +member", "quorate 2/2", patience=CLUSTER)
+    with proves("a passphrase is asked in a dialog, and who says no at the plan has changed nothing"):
+        act(console, "n", "Join nodes", r"Nodes +\[")
+        console.type("node3", "F10")
+        console.shows("(?i)passphrase", "Enter answer", patience=CLUSTER)
+        console.go(SECRET, r"\[ \*{11} ")
+        console.type("Enter")
+        console.shows(r"Go on\?", patience=CLUSTER)
+        console.go("n", "Join nodes: nothing was changed", "Votes +2 of 2")
+    with proves("the form has kept what was typed"):
+        act(console, "n", r"Nodes +\[ node3 ")
+        console.type("F10")
+        console.shows("(?i)passphrase", "Enter answer", patience=CLUSTER)
         console.type(SECRET, "Enter")
         console.shows(r"Go on\?", patience=CLUSTER)
-        if SECRET in console.screen():
-            raise Failed(console.screen())
-        console.type("n", "Enter")
-        console.shows("nothing was changed", r"join nodes: failed with status \d   r again")
-    with proves("a passphrase is asked in the pane"):
-        console.type("r")
-        console.shows(r"(?is)failed.*passphrase|nothing was changed.*(?i:passphrase)", patience=CLUSTER)
-        console.shows(r"assphrase\S*: *│")
+        console.type("y")
+    with proves("the console asks for its own connection when that dialog is gone"):
+        console.shows("node3: passphrase", "Enter answer", patience=CLUSTER)
         console.type(SECRET, "Enter")
-        until(lambda: console.screen().count("Go on?") == 2 or console.screen().rstrip().endswith("┘"),
-              console.screen, CLUSTER)
-        console.shows(r"Go on\? \[y/N\] *│", patience=CLUSTER)
-        console.type("y", "Enter")
-        console.shows("node3 is a member of lab", patience=CLUSTER)
-    with proves("the console asks for itself, when the pane no longer has the keys"):
-        console.shows("waits for an answer: node3: passphrase", patience=CLUSTER)
-        read(console, "join nodes")
-        console.shows("┌ node3: passphrase", "Enter answer")
-        console.type(SECRET, "Enter")
-        console.shows("3/3 nodes", r"Votes +3 of 3", patience=CLUSTER)
+        console.shows("quorate 3/3", r"Votes +3 of 3", patience=CLUSTER)
 
 
 def leaving(console):
     with proves("the palette offers it anywhere, and the node is chosen"):
         console.go("2", "^ Guests", "web1")
         console.go(":", "Command")
-        console.type("leave the cl")
-        console.shows("│ leave the cluster")
-        console.go("Enter", "┌ Leave the cluster: which node", "node1", "node2", "node3")
-        choose(console, "node2", "-H node2 cluster leave", "Type this node's name, to be sure:")
+        console.go("leave the cl", "leave the cluster")
+        console.go("Enter", "Leave the cluster: which node", "node1", "node2", "node3")
+        choose(console, "node2", r"Leave the cluster\?", "Type node2 to leave")
     with proves("another word does nothing"):
-        console.type("node1", "Enter")
-        console.shows("leave the cluster: failed with status", patience=CLUSTER)
-        console.type("r")
-        console.shows(r"to be sure: *│", patience=CLUSTER)
+        console.go(["node1", "Enter", "x"], r"\[ node1x ")
     with proves("with its name the node leaves, and is gone from the console"):
-        console.type("node2", "Enter")
-        console.shows("leave the cluster: done   any key leaves", patience=CLUSTER)
-        console.go("Space", "^ Guests")
-        console.shows("quorate 2/2", "2/2 nodes", patience=CLUSTER)
+        console.type("C-u", "node2", "Enter")
+        console.shows("quorate 2/2", patience=CLUSTER)
 
 
 def dying(lab, console):
@@ -134,21 +118,18 @@ def dying(lab, console):
         console.go("a", "n +join nodes +the cluster is not quorate", "e +expect fewer votes +let the cluster")
         console.escape()
     with proves("the cluster goes on with fewer votes, once the names of those that are off are typed"):
-        act(console, "e", "┌ Expect fewer votes")
-        console.type("1", "Enter")
-        console.shows("cluster expected 1", "names of all nodes")
-        console.type("node3", "Enter")
-        read(console, "expect fewer votes")
-        console.shows(r"Votes +1 of 1", "quorate 1/2", patience=CLUSTER)
+        act(console, "e", "Expect fewer votes", r"Votes +\[")
+        console.go(["1", "F10"], "Nodes that are off is required")
+        console.type("node3", "F10")
+        console.shows(r"Votes +1 of 1", "quorate 1/2", "Expected votes lowered to 1", patience=CLUSTER)
     with proves("a dead node is removed"):
-        console.go("a", "┌ Cluster")
-        choose(console, "remove a dead node", "┌ Remove a dead node: which node", "node1 +it is there")
-        choose(console, "node3", "cluster remove node3", "to be sure:")
+        console.go("a", "remove a dead node")
+        choose(console, "remove a dead node", "Remove a dead node: which node", "node1 +it is there")
+        choose(console, "node3", r"Remove node3 from the cluster\?", "Type node3 to remove")
         console.type("node3", "Enter")
-        console.shows(r"Make a new key\? \[y/N\]", patience=CLUSTER)
-        console.type("y", "Enter")
-        read(console, "remove a dead node")
-        console.shows("quorate 1/1", "1/1 node", patience=CLUSTER)
+        console.shows(r"Make a new key\?", patience=CLUSTER)
+        console.type("y")
+        console.shows("the cluster has a new key", "quorate 1/1", patience=CLUSTER)
 
 
 def entering(path):
@@ -156,20 +137,10 @@ def entering(path):
         console.shows("1/1 node")
         console.go("C", "These nodes are in no cluster")
         with proves("a node joins another cluster from its own console"):
-            act(console, "o", "┌ Join another cluster", "node2: ")
-            console.type("node1", "Enter")
-            console.shows(r"-H node1 cluster join node2", r"Go on\?", patience=CLUSTER)
-            console.type("y", "Enter")
-            console.shows("node2 is a member of lab", patience=CLUSTER)
-            read(console, "join another cluster")
-            console.shows(r"Votes +2 of 2", "2/2 nodes", patience=CLUSTER)
-
-
-def agreed(console, what, *patterns):
-    """A plan is shown, and agreed to."""
-    console.shows(*patterns, r"Go on\? \[y/N\] *│", patience=CLUSTER)
-    console.type("y", "Enter")
-    return read(console, what)
+            act(console, "o", "Join another cluster: node2")
+            console.type("node1", "F10")
+            agreed(console, "node2 is a member of lab")
+            console.shows(r"Votes +2 of 2", "quorate 2/2", patience=CLUSTER)
 
 
 def changing(lab, path):
@@ -179,28 +150,28 @@ def changing(lab, path):
         console.shows("quorate 2/2", "2/2 nodes", patience=CLUSTER)
         console.go("C", rf"node2 +1 +connected .*{second['node2']}")
         with proves("a link is removed"):
-            act(console, "L", "┌ Remove a link", "Number of the link")
-            console.type("1", "Enter")
-            agreed(console, "remove a link", "Removing link 1")
+            act(console, "L", "Remove a link", "The number of the link")
+            console.type("1", "F10")
+            agreed(console, "the link is gone", "Removing link 1")
             console.lacks(second["node2"], patience=CLUSTER)
         with proves("and added again; the nodes are written there already"):
-            act(console, "l", "┌ Add a link", "node1= node2=")
+            act(console, "l", "Add a link", "node1= node2=")
             console.type("C-u")
             console.lacks("node1= node2=")
-            console.type(" ".join(f"{node}={address}" for node, address in second.items()), "Enter")
-            agreed(console, "add a link", "A new link:")
+            console.type(" ".join(f"{node}={address}" for node, address in second.items()), "F10")
+            agreed(console, "the link is up", "A new link:")
             console.shows(rf"node2 +1 +connected .*{second['node2']}", patience=CLUSTER)
         with proves("a node gets another address on a link"):
             lab.run("ip", "address", "add", f"{leg[0]}.{leg[1]}.{leg[2] + 1}.77/24", "dev", "eth1", node="node2")
-            act(console, "a", "┌ Change an address: which node")
-            choose(console, "node2", "┌ Change an address", "node2: ")
-            console.type("1", "Enter", f"{leg[0]}.{leg[1]}.{leg[2] + 1}.77", "Enter")
-            agreed(console, "change an address", "node2, link 1: .*77 instead of")
+            act(console, "a", "Change an address: which node")
+            choose(console, "node2", "Change an address: node2")
+            console.type("1", "Enter", f"{leg[0]}.{leg[1]}.{leg[2] + 1}.77", "F10")
+            agreed(console, r"node2 has \S+77 on link 1", "node2, link 1: .*77 instead of")
             console.shows(r"node2 +1 +connected .*\.77", patience=CLUSTER)
         with proves("the cluster gets another name"):
-            act(console, "r", "┌ Rename the cluster")
-            console.type("other", "Enter")
-            agreed(console, "rename the cluster", "lab is to be called other")
+            act(console, "r", "Rename the cluster", r"Name +\[")
+            console.type("other", "F10")
+            agreed(console, "the cluster is called other", "lab is to be called other")
             console.shows("^ other", patience=CLUSTER)
 
 

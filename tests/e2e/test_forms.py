@@ -8,47 +8,56 @@ from making import media
 from terminal import Terminal
 
 PAGE = "PageDown"
+LISTED = "printf 'images:\\n  - name: listed\\n    url: https://images.invalid/listed.iso\\n    checksum: %064d\\n' 1 >/etc/gantry/images.yaml"
 
 
 def to_summary(console, *patterns):
     return console.go([PAGE] * 7, "Enter does the same", *patterns)
 
 
+def field(label, value):
+    return rf"{label} +\[ {value}[ ▾]"
+
+
 def mistakes(console):
+    with proves("an empty field is visible, rare ones are under More, and the last line has the form's keys"):
+        console.go("+", "Create a guest on node1", "1 of 7", r"Name +\[ +\]", field("Number", r"\(the lowest free one\)"),
+                   r"\[ Create \] +\[ Cancel \]", "^ .*F10/Ctrl-S create +Esc cancel")
+        console.go(["Tab", "web", PAGE, PAGE], "More ▸ +Sockets, CPU limit")
+        console.go(["Tab", "Tab", "Tab", "Enter"], r"CPU limit +\[ 0 +\] +CPUs")
     with proves("a mistake stands below its field as soon as the cursor leaves it"):
-        console.go("+", "Create a guest", r"Number +\(default: the lowest free one\)")
-        console.go(["Tab", "web", PAGE, PAGE, "Tab", "Tab", "Tab"], "CPU limit +0 +CPUs")
-        console.go(["Tab", "Tab", "4K", "Tab"], r"Memory +4K .*\n.*Memory must be a size from 16")
+        console.go(["Up", "4K", "Tab"], field("Memory", "4K") + r".*\n.*Memory must be a size from 16")
     with proves("the summary lists it, and Enter goes back to the field"):
         to_summary(console, "CPU and memory, Memory: Memory must be")
-        console.go("Enter", "the guest's memory size")
-        console.go(["C-u", "64M"], "Memory +64M")
+        console.go("Enter", "The guest's memory size. A number without a unit is MiB")
+        console.go(["C-u", "64", "Tab"], field("Memory", "64M"))
         console.lacks("must be")
-    with proves("defaults follow the operating system, but what was typed stays"):
-        console.go(["PageUp"] * 2 + ["Tab"] * 5 + ["Right"], "< win11 >", "Choices: l26  win11  win10  other")
-        console.go([PAGE, PAGE], "Cores +2", "Memory +64M")
-        console.go(["PageUp"] * 2 + ["Tab"] * 5 + ["Left", PAGE, PAGE], "Cores +1")
+    with proves("systems have names, and defaults follow them, but what was typed stays"):
+        console.go(["PageUp"] * 2 + ["Tab"] * 5 + ["Right"], field("OS type", "Windows 11,"), "Choices: Linux")
+        console.go([PAGE, PAGE], field("Cores", 2), field("Memory", "64M"))
+        console.go(["PageUp"] * 2 + ["Tab"] * 5 + ["Left", PAGE, PAGE], field("Cores", 1))
     with proves("a name that no object has gets a warning, and a begun name is completed"):
         console.go([PAGE, PAGE, "C-u", "vmbr9", "Tab"], r"vmbr9 .*\n.*There is no bridge 'vmbr9' here")
-        console.go(["Up", "C-u", "vm", "Tab"], "Bridge +vmbr0")
-    with proves("the agent's refusal stands at its field"):
-        console.go(["PageUp"] * 4 + ["Tab", " 1"], "Name +web 1")
-        to_summary(console)
-        console.go("Enter", r"Name +web 1 .*\n.*can't be a guest's name")
-        console.go(["BSpace", "BSpace"], "Name +web ")
-    with proves("a task that fails brings the form back, with all that was typed"):
+        console.go(["Up", "C-u", "vm", "Tab"], field("Bridge", "vmbr0"))
+    with proves("F10 submits from any page, and the agent's refusal stands at its field"):
+        console.go(["PageUp"] * 4 + ["Tab", " 1", PAGE, PAGE], "3 of 7")
+        console.go("F10", field("Name", "web 1") + r".*\n.*can't be a guest's name")
+        console.go(["BSpace", "BSpace"], field("Name", "web"))
+    with proves("so does Ctrl-S; a task that fails brings the form back, with all that was typed"):
         console.go([PAGE, "nothing"], "No choice matches")
-        to_summary(console)
-        console.go("Enter", r"Disk image +nothing .*\n.*no volume 'nothing'")
+        console.go("C-s", field("Disk image", "nothing") + r".*\n.*no volume 'nothing'")
     with proves("typing narrows the choices, and Right takes one"):
         console.go(["C-u", "tin"], r"Choices: local:\S*tiny.qcow2 +│")
-        console.go("Right", r"Disk image +local:\S*tiny.qcow2")
+        console.go("Right", field("Disk image", r"local:\S*tiny.qcow2"))
+    with proves("storages say how much is free, and listed images that they will be downloaded"):
+        console.go("Tab", r"listed +will be downloaded")
+        console.go("Tab", r"local +[\d.]+ [MG]iB free")
 
 
 def secrets_and_files(lab, console):
     home = f"{lib.LAB_DIRECTORY}/ws/home"
     with proves("a password is hidden, and a private key never leaves the workstation"):
-        console.go([PAGE] * 4 + ["Tab", "s3cret", "Tab"], r"Password +\*{6} ", r"Choices: \[ \] ~/.ssh/id_ed25519.pub")
+        console.go([PAGE] * 4 + ["Tab", "s3cret", "Tab"], field("Password", r"\*{6}"), r"Choices: \[ \] ~/.ssh/id_ed25519.pub")
         console.type("~/.ssh/id_ed25519")
         to_summary(console, "--password=-")
         console.go("Enter", "holds a private")
@@ -72,21 +81,21 @@ def lists(console):
         console.go("b", "^ Backup jobs")
         console.go(["n", "night", "Tab", "02:00", "Tab"], r"\[ \] web +\[ \] twin")
         console.go(["Space", "tw"], r"Choices: \[ \] twin +│")
-        console.go("Space", "Only these guests +web,twin", r"\[x\] web +\[x\] twin")
-        console.go(["Left", "Space"], "Only these guests +twin", r"\[ \] web +\[x\] twin")
+        console.go("Space", field("Only these guests", "web,twin"), r"\[x\] web +\[x\] twin")
+        console.go(["Left", "Space"], field("Only these guests", "twin"), r"\[ \] web +\[x\] twin")
     with proves("a blank behind a comma ticks nothing, and neither does a pasted one"):
-        console.go(["Tab", "twin,", "Space", "Tab"], "But not these +twin, +│")
+        console.go(["Tab", "twin,", "Space", "Tab"], field("But not these", "twin,"))
         console.type("Up", "C-u")
         console.paste(" twin")
-        console.shows("But not these  +twin +│")
+        console.shows(field("But not these", " twin"))
         console.type("C-u", "Up")
     with proves("one Esc does not discard what was typed"):
         console.go("Escape", "Esc again discards")
-        console.go("Tab", "Only these guests +twin", "Esc leave")
+        console.go("Tab", field("Only these guests", "twin"), "Esc cancel")
     with proves("a page that is too long scrolls, and says so"):
         console.resize(60, 16)
-        console.shows("↓ │")
-        console.go(["Tab"] * 8, "↑ │", "Node ")
+        console.go(["Tab"] * 3 + ["Enter"], "↓ │", "Only these tags")
+        console.go(["Tab"] * 6, "↑ │", "Node ")
         to_summary(console, "Summary", "--guests=twin")
         console.resize(80, 24)
         console.go("Enter", "night +02:00 +twin")
@@ -97,7 +106,7 @@ def changes(lab, console):
     with proves("a form comes back with the guest as somebody else has changed it, and with what was typed"):
         console.go("2", "^ Guests", "twin")
         console.go("e", "Change its settings: vm/100 web")
-        console.go([PAGE] * 2 + ["Tab"] * 4 + ["C-u", "Tab", "Tab", "Right"], "Disconnect +< no >")
+        console.go([PAGE] * 2 + ["Tab"] * 4 + ["Enter", "Tab", "Tab", "C-u", "Tab", "Tab", "Space"], r"Disconnect +\[ \]")
         lab.run("gantry", "guest", "set", "web", "cpuunits=200")
         to_summary(console, "--disconnect=no --unset=mtu")
         console.go("Enter", "somebody has changed")
@@ -107,7 +116,7 @@ def changes(lab, console):
     same("an emptied setting is removed, and the other's change stays", (None, 200), (fields.get("mtu"), fields["cpuunits"]))
     with proves("a typed value that is another system's default comes back too"):
         console.go("+", "Create a guest")
-        console.go(["Tab", "a b", "Tab", "Tab", "Tab", "Tab", "Right", PAGE, PAGE, "Tab", "1"], "Cores +1")
+        console.go(["Tab", "a b", "Tab", "Tab", "Tab", "Tab", "Right", PAGE, PAGE, "1"], field("Cores", 1))
         to_summary(console, "--cores=1")
         console.go("Enter", "can't be a guest's name")
         to_summary(console, "--cores=1")
@@ -125,12 +134,12 @@ def fields_that_apply(lab, console):
     with proves("a form whose task fails while the person is elsewhere comes back when it is opened again"):
         lab.fault("stop", "launcher")
         console.go(["snap 1", PAGE], "guest snapshot")
-        console.go("Enter", "snapshot snap 1")
+        console.go("Enter", "Taking a snapshot of web")
         console.go("3", "^ Nodes")
         lab.fault("cont", "launcher")
         console.shows("Can't take a snapshot", "kept")
         console.go("2", "^ Guests")
-        console.go(["a", "v"], "Name +snap 1", "begins with")
+        console.go(["a", "v"], field("Name", "snap 1"), "begins with")
 
 
 def typed_ahead(lab, console):
@@ -139,13 +148,13 @@ def typed_ahead(lab, console):
         lab.fault("stop", "gantryd")
         console.go(["+", "Tab", "stop"], "The form waits for node1")
         lab.fault("cont", "gantryd")
-        console.shows("Create a guest", "Name +stop")
+        console.shows("Create a guest", field("Name", "stop"))
     with proves("each pasted line is a key of its own"):
         console.go([PAGE] * 5 + ["Tab", "Tab"], r"Choices: \[ \] ~/.ssh/id_ed25519.pub")
         keys = [f"ssh-rsa AAAA{'x' * 700} Doe, John", f'no-pty,from="10.0.0.1,10.0.0.2" ssh-rsa AAAA{"y" * 700} b']
         console.paste("\n".join(keys) + "\n")
-        console.go(["PageUp"] * 4 + ["Tab", "Tab", "Tab", "8M"], "Disk size +8M")
-        console.go([PAGE] * 7 + ["Enter"], "stop created")
+        console.go(["PageUp"] * 4 + ["Tab", "Tab", "Tab", "8M"], field("Disk size", "8M"))
+        console.go("F10", "stop created")
     same("also with commas in it, and whole", keys, lab.rpc().call("guest.fields", guest="stop")["fields"].get("sshkeys"))
     with proves("Esc gives up on a form whose node is silent"):
         lab.fault("stop", "gantryd")
@@ -171,6 +180,7 @@ def completion(lab):
 
 def test(lab):
     media(lab)
+    lab.sh(LISTED)
     with Terminal("node1") as console:
         console.shows("1/1 node")
         mistakes(console)

@@ -1,5 +1,6 @@
 #include "tui/app/action.h"
 
+#include "tui/app/cluster_forms.h"
 #include "tui/app/network_form.h"
 
 #include "backend/wire/error.h"
@@ -29,21 +30,26 @@
         name, label, NULL, menu, ON_GUEST, DO_NONE, GUEST_ACT_##act, DANGER_##danger,          \
             "guest." act_method_##act, params, NULL, NULL, help, __VA_ARGS__                   \
     }
-#define RUN(name, label, menu, where, needs, method, words, asks, help, ...)                   \
+#define ROW(id, words, key, place, does, call, text, ...)                                      \
     {                                                                                          \
-        name, label, NULL, menu, where, DO_RUN, -1, DANGER_NONE, method, words, NULL, NULL,    \
-            help, needs, asks, __VA_ARGS__                                                     \
+        .name = id, .label = words, .menu = key, .where = place, .command = DO_##does,         \
+        .method = call, .help = text, __VA_ARGS__                                              \
     }
-#define DISK(method, label, menu, help, needs)                                                 \
-    {                                                                                          \
-        method, label, NULL, menu, ON_GUEST, DO_FORM, GUEST_ACT_DISK, DANGER_NONE, method,     \
-            NULL, NULL, NULL, help, needs                                                      \
-    }
-#define NODE_FORM(name, label, method, needs, help)                                            \
-    {                                                                                          \
-        name, label, NULL, NULL, ON_NODE, DO_FORM, -1, DANGER_NONE, method, NULL, NULL, NULL,  \
-            help, RUN_ON_NODE | RUN_AT_NODE | (needs)                                          \
-    }
+#define RUN(id, words, key, place, needed, call, steps, text, ...)                             \
+    ROW(id, words, key, place, RUN, call, text, .act = -1, .needs = needed, .params = steps,   \
+        __VA_ARGS__)
+/* A form about a guest that is in a state for that act. */
+#define FORM(id, words, key, its_act, call, text, ...)                                         \
+    ROW(id, words, key, ON_GUEST, FORM, call, text, .act = GUEST_ACT_##its_act, __VA_ARGS__)
+#define DISK(call, words, key, text, needed, ...)                                              \
+    FORM(call, words, key, DISK, call, text, .needs = needed, __VA_ARGS__)
+/* A form about a guest in any state. */
+#define OF_GUEST(id, words, key, call, text, needed, ...)                                      \
+    ROW(id, words, key, ON_GUEST, FORM, call, text, .act = -1, .needs = AT_GUEST | (needed),   \
+        __VA_ARGS__)
+#define NODE_FORM(id, words, call, needed, text, ...)                                          \
+    ROW(id, words, NULL, ON_NODE, FORM, call, text, .act = -1, .needs = AT_NODE | (needed),    \
+        __VA_ARGS__)
 #define act_method_START     "start"
 #define act_method_SHUTDOWN  "shutdown"
 #define act_method_STOP      "stop"
@@ -59,32 +65,20 @@
 
 #define OBJECTS (ON_NODE | ON_GUEST | ON_STORAGE | ON_LINK | ON_TASK | ON_EVENT | ON_ALARM)
 
-static const ActionAsk ask_create[] = {{"The cluster's name", false},
-                                       {"Address on link 0 (automatic)", true},
-                                       {"Address on link 1 (none)", true},
-                                       {NULL, false}};
-static const ActionAsk ask_join[] = {{"Nodes that join, as for ssh", false},
-                                     {"Address on link 0 (automatic)", true},
-                                     {"Address on link 1 (automatic)", true},
-                                     {NULL, false}};
-static const ActionAsk ask_member[] = {{"A node of that cluster, as for ssh", false},
-                                       {NULL, false}};
-static const ActionAsk ask_votes[] = {{"Votes to expect", false}, {NULL, false}};
-static const ActionAsk ask_device[] = {{"Machine with corosync-qnetd, as for ssh", false},
-                                       {"Address for the nodes (automatic)", true},
-                                       {"Algorithm: ffsplit or lms (ffsplit)", true},
-                                       {NULL, false}};
-static const ActionAsk ask_present[] = {{"The device's machine", false}, {NULL, false}};
-static const ActionAsk ask_addresses[] = {{"Addresses of all nodes", false, true},
-                                          {NULL, false}};
-static const ActionAsk ask_link[] = {{"Number of the link", false}, {NULL, false}};
-static const ActionAsk ask_address[] = {
-    {"Number of the link", false}, {"The new address", false}, {NULL, false}};
-static const ActionAsk ask_off[] = {{"Its node's name, to be sure that it is off", false},
-                                    {NULL, false}};
-static const ActionAsk ask_priority[] = {{"Priority: higher ones start first (0)", true},
-                                         {NULL, false}};
-static const ActionAsk ask_name[] = {{"The cluster's new name", false}, {NULL, false}};
+#define AT_NODE  (RUN_ON_NODE | RUN_AT_NODE)
+#define AT_GUEST (AT_NODE | RUN_ON_GUEST)
+#define AT_LINK  (AT_NODE | RUN_ON_LINK)
+#define QUORATE  (RUN_BY_MEMBER | RUN_QUORATE)
+
+/* The fields that are not under "More". */
+#define USUAL_OF_NICS "bridge vlan address gateway"
+#define USUAL_OF_GUESTS                                                                        \
+    "start onboot number ostype image iso template storage disk discard cores cpu memory "     \
+    "swap "                                                                                    \
+    "bios secureboot tpm nesting user password sshkeys boot revert " USUAL_OF_NICS
+#define USUAL_OF_JOBS                                                                          \
+    "when guests except storage enabled keep_last keep_daily keep_weekly keep_monthly"
+#define RESTORE_FIELDS "name number over to disks unique salvage trust"
 
 static const Action table[] = {
     DO("open", "open", "Enter", OBJECTS, OPEN, "open the selected row"),
@@ -119,29 +113,29 @@ static const Action table[] = {
     DO("retry", "connect now", "Ctrl-R", IN_ANY, RETRY, "try lost nodes again at once"),
     {"guest.create", "create a guest", "+", NULL, IN_ANY, DO_FORM, -1, DANGER_NONE,
      "guest.create", NULL, NULL, NULL,
-     "create a VM or container on the selected node, or the best one",
-     RUN_ON_NODE | RUN_AT_NODE, NULL, .synonyms = "new", .places = true},
+     "create a VM or container on the selected node, or the best one", AT_NODE,
+     .synonyms = "new", .places = true, .usual = USUAL_OF_GUESTS},
 
     {"storage.add", "add a storage", NULL, "A", ON_STORAGE | IN_ANY, DO_FORM, -1, DANGER_NONE,
-     "storage.add", NULL, NULL, NULL, "add a place for disks, images and backups",
-     RUN_ON_NODE | RUN_AT_NODE, NULL},
+     "storage.add", NULL, NULL, NULL, "add a place for disks, images and backups", AT_NODE,
+     .rare = "mountpoint options config user limit nodes unchecked replace"},
 
     {"pool.add", "add a pool", NULL, NULL, IN_ANY, DO_FORM, -1, DANGER_NONE, "pool.add", NULL,
      NULL, NULL, "create a named group of guests", RUN_ON_NODE | RUN_AT_NODE, NULL},
 
     {"backup.job.add", "add a backup job", NULL, NULL, IN_ANY, DO_FORM, -1, DANGER_NONE,
-     "backup.job_add", NULL, NULL, NULL, "back up guests on a schedule",
-     RUN_ON_NODE | RUN_AT_NODE, NULL},
+     "backup.job_add", NULL, NULL, NULL, "back up guests on a schedule", AT_NODE,
+     .usual = USUAL_OF_JOBS},
     {"backup.restore", "restore a lost guest", NULL, NULL, IN_ANY, DO_FORM, -1, DANGER_NONE,
-     "backup.restore", NULL, NULL, NULL, "restore any backup that the node sees",
-     RUN_ON_NODE | RUN_AT_NODE, NULL},
+     "backup.restore", NULL, NULL, NULL, "restore any backup that the node sees", AT_NODE,
+     .only = RESTORE_FIELDS, .usual = "name to", .confirms = "over"},
     {"backup.verify", "verify backups", NULL, NULL, IN_ANY, DO_FORM, -1, DANGER_NONE,
      "backup.verify", NULL, NULL, NULL, "read every backup and list the damaged ones",
      RUN_ON_NODE | RUN_AT_NODE, NULL},
     /* These three are for the list of jobs, which knows the job's name. */
     {"backup.job.set", "change a backup job", NULL, NULL, 0, DO_FORM, -1, DANGER_NONE,
      "backup.job_set", NULL, NULL, NULL, "change the job's schedule, guests and retention",
-     RUN_ON_NODE | RUN_AT_NODE, NULL},
+     AT_NODE, .usual = USUAL_OF_JOBS},
     {"backup.job.run", "run a backup job", NULL, NULL, 0, DO_FORM, -1, DANGER_NONE,
      "schedule.run", NULL, NULL, NULL, "run the job now, on all its nodes",
      RUN_ON_NODE | RUN_AT_NODE, NULL},
@@ -181,96 +175,106 @@ static const Action table[] = {
      "guest.migrate", NULL, NULL, NULL, "migrate to another node; shows a plan first",
      .synonyms = "move"},
     RUN("guest.take", "take it over", NULL, ON_GUEST,
-        RUN_ON_NODE | RUN_ON_GUEST | RUN_BY_MEMBER | RUN_MISSING | RUN_QUORATE, "guest.take",
-        "-H {member} guest take {guest} --confirm={0}", ask_off,
-        "take over a guest whose node is off"),
-    {"guest.turn", "set the start order", NULL, "r", ON_GUEST, DO_FORM, GUEST_ACT_AUTOSTART,
-     DANGER_NONE, "guest.autostart", NULL, NULL, NULL,
-     "set the guest's start order and delay at boot"},
+        RUN_ON_NODE | RUN_ON_GUEST | RUN_MISSING | QUORATE, "guest.take", NULL,
+        "another node takes the guest. Its node must be off: if that still runs the guest, its "
+        "disks are destroyed",
+        .confirms = "node", .button = "Take over"),
+    FORM("guest.turn", "set the start order", "r", AUTOSTART, "guest.autostart",
+         "set the guest's start order and delay at boot"),
     {"guest.rename", "rename", NULL, "n", ON_GUEST, DO_NONE, GUEST_ACT_RENAME, DANGER_NONE,
      "guest.rename", NULL, "name", "New name", "give the guest another name"},
     {"guest.delete", "delete, keep its disks", NULL, NULL, ON_GUEST, DO_NONE, GUEST_ACT_DELETE,
-     DANGER_NAME, "guest.delete", NULL, NULL, NULL, "delete the definition and keep the disks",
-     .removal = "guest.removal", .synonyms = "remove destroy"},
+     DANGER_NAME, "guest.delete", NULL, NULL, NULL,
+     "its disks are kept, as volumes that no guest uses", .removal = "guest.removal",
+     .synonyms = "remove destroy"},
     {"guest.delete.disks", "delete with its disks", NULL, NULL, ON_GUEST, DO_NONE,
      GUEST_ACT_DELETE, DANGER_NAME, "guest.delete", "{\"all_disks\":true}", NULL, NULL,
-     "delete the definition and every disk, for good", .removal = "guest.removal",
-     .synonyms = "remove destroy"},
+     "all data on its disks is lost", .removal = "guest.removal", .synonyms = "remove destroy"},
     {"guest.configure", "change its settings", "e", "e", ON_GUEST, DO_FORM, GUEST_ACT_CONFIGURE,
-     DANGER_NONE, "guest.configure", NULL, NULL, NULL,
-     "edit processors, memory, network and logins"},
-    {"guest.clone", "clone", NULL, "C", ON_GUEST, DO_FORM, GUEST_ACT_CLONE, DANGER_NONE,
-     "guest.clone", NULL, NULL, NULL, "copy the guest, with a new name, addresses and keys"},
-    RUN("guest.edit", "edit its definition", "E", ON_GUEST,
-        RUN_ON_NODE | RUN_ON_GUEST | RUN_AT_NODE, "guest.define", "-H {at} guest edit {guest}",
-        NULL, "edit the XML or LXC configuration in your editor"),
+     DANGER_NONE, "guest.configure", .help = "edit CPU, memory, network and logins",
+     .usual = USUAL_OF_GUESTS},
+    FORM("guest.clone", "clone", "C", CLONE, "guest.clone",
+         "copy the guest, with a new name, addresses and keys",
+         .rare = "format number address address6"),
+    RUN("guest.edit", "edit its definition", "E", ON_GUEST, AT_GUEST, "guest.define",
+        "-H {at} guest edit {guest}", "edit the XML or LXC configuration in your editor"),
     {"guest.template", "make it a template", NULL, NULL, ON_GUEST, DO_NONE, GUEST_ACT_TEMPLATE,
      DANGER_ASK, "guest.template", NULL, NULL, NULL,
      "a template can be cloned, but not started"},
     {"guest.template.off", "make it a guest again", NULL, NULL, ON_GUEST, DO_NONE,
      GUEST_ACT_TEMPLATE, DANGER_ASK, "guest.template", "{\"off\":true}", NULL, NULL,
      "the template must have no linked clones"},
-    DISK("guest.disk_add", "add a disk", "A", "add a new disk, even while the guest runs", 0),
-    DISK("guest.disk_attach", "attach a disk", NULL, "attach an unused volume", 0),
-    DISK("guest.disk_detach", "detach a disk", NULL, "the volume stays where it is", RUN_TAKES),
+    DISK("guest.disk_add", "add a disk", "A", "add a new disk, even while the guest runs", 0,
+         .usual = "storage path"),
+    DISK("guest.disk_attach", "attach a disk", NULL, "attach an unused volume", 0,
+         .usual = "path"),
+    DISK("guest.disk_detach", "detach a disk", NULL, "its data is kept, as an unused disk",
+         RUN_TAKES),
     DISK("guest.disk_resize", "enlarge a disk", "z", "grow a disk, even while the guest runs",
          0),
     DISK("guest.disk_move", "move a disk", "M",
          "move a disk to another storage, even while a VM runs", 0),
     DISK("guest.disk_set", "change a disk", NULL,
-         "set a disk's cache, discard and SSD emulation", RUN_ON_VM),
+         "set a disk's cache, discard and SSD emulation", RUN_ON_VM,
+         .usual = "cache discard ssd"),
     DISK("guest.disk_import", "import a disk", NULL, "add a copy of an image as a new disk",
-         RUN_ON_VM),
-    DISK("guest.nic_add", "add a network card", NULL, "a running VM gets the card at once", 0),
-    DISK("guest.nic_set", "change a network card", NULL,
-         "set a card's bridge, VLAN and address", 0),
-    DISK("guest.nic_remove", "remove a network card", NULL, "the guest loses that network",
-         RUN_TAKES),
+         RUN_ON_VM, .usual = "storage"),
+    DISK("guest.nic_add", "add a network interface", NULL, "a running VM gets it at once", 0,
+         .usual = USUAL_OF_NICS, .synonyms = "nic card"),
+    DISK("guest.nic_set", "change a network interface", NULL,
+         "set its bridge, VLAN and address", 0, .usual = USUAL_OF_NICS, .synonyms = "nic card"),
+    DISK("guest.nic_remove", "remove a network interface", NULL, "the guest loses that network",
+         RUN_TAKES, .synonyms = "nic card"),
     DISK("guest.drive_add", "add a CD drive", NULL, "add a drive, e.g. for Windows drivers",
          RUN_ON_VM),
     DISK("guest.insert", "insert a CD", "i", "put an ISO into the VM's drive", RUN_ON_VM),
     DISK("guest.eject", "eject a CD", "I", "empty the VM's drive", RUN_ON_VM),
-    RUN("guest.view", "screen in a pane", "W", ON_GUEST,
-        RUN_ON_NODE | RUN_ON_GUEST | RUN_AT_NODE | RUN_ON_VM, "guest.display",
-        "-H {at} guest view {guest}", NULL,
+    RUN("guest.view", "screen in a pane", "W", ON_GUEST, AT_GUEST | RUN_ON_VM | RUN_IN_PANE,
+        "guest.display", "-H {at} guest view {guest}",
         "use the VM's screen and keyboard in this terminal"),
-    RUN("guest.display", "show its screen", "V", ON_GUEST,
-        RUN_ON_NODE | RUN_ON_GUEST | RUN_AT_NODE | RUN_ON_VM, "guest.display",
-        "-H {at} guest display {guest}", NULL, "open the VM's screen in your VNC viewer"),
-    {"guest.snapshot", "take a snapshot", NULL, "v", ON_GUEST, DO_FORM, GUEST_ACT_SNAPSHOT,
-     DANGER_NONE, "guest.snapshot", NULL, NULL, NULL,
-     "keep the disks' state, and optionally the memory"},
-    {"guest.rollback", "roll back", NULL, "R", ON_GUEST, DO_FORM, GUEST_ACT_ROLLBACK,
-     DANGER_NONE, "guest.rollback", NULL, NULL, NULL,
-     "return to a snapshot; later writes are lost", RUN_TAKES},
-    {"guest.snapshot.delete", "delete a snapshot", NULL, NULL, ON_GUEST, DO_FORM,
-     GUEST_ACT_SNAPSHOT_DELETE, DANGER_NONE, "guest.snapshot_delete", NULL, NULL, NULL,
-     "the guest and its other snapshots stay as they are", RUN_TAKES},
+    RUN("guest.display", "show its screen", "V", ON_GUEST, AT_GUEST | RUN_ON_VM,
+        "guest.display", "-H {at} guest display {guest}",
+        "open the VM's screen in your VNC viewer",
+        .outcome = "The VNC viewer has closed the screen", .synonyms = "vnc"),
+    FORM("guest.snapshot", "take a snapshot", "v", SNAPSHOT, "guest.snapshot",
+         "keep the disks' state, and optionally the memory"),
+    FORM("guest.rollback", "roll back", "R", ROLLBACK, "guest.rollback",
+         "return to a snapshot; later writes are lost", .only = "start", .button = "Roll back",
+         .plan = "guest.rollback_plan"),
+    FORM("guest.snapshot.delete", "delete a snapshot", NULL, SNAPSHOT_DELETE,
+         "guest.snapshot_delete", "the guest and its other snapshots stay as they are",
+         .confirms = "snapshot"),
     {"guest.pool", "put into a pool", NULL, NULL, ON_GUEST, DO_NONE, -1, DANGER_NONE,
      "guest.set", NULL, "pool", "Pool", "assign the guest to an existing pool"},
     {"guest.tags", "tag", "T", "T", ON_GUEST, DO_NONE, -1, DANGER_NONE, "guest.set", NULL,
      "tags", "Tags, with - before one to remove it", "add tags, or remove them: web -test",
      .synonyms = "tags labels"},
-    RUN("guest.notes", "edit the notes", "N", ON_GUEST,
-        RUN_ON_NODE | RUN_ON_GUEST | RUN_AT_NODE, "guest.set", "-H {at} guest notes {guest}",
-        NULL, "edit the guest's notes in your editor", .synonyms = "description comment"),
-    {"guest.backup", "back up", "B", "B", ON_GUEST, DO_RUN, -1, DANGER_NONE, "backup.run",
-     "-H {at} backup run {guest}", NULL, NULL, "back up the guest, even while it runs",
-     RUN_ON_NODE | RUN_ON_GUEST | RUN_AT_NODE, NULL},
-    {"guest.restore", "restore from a backup", NULL, "F", ON_GUEST, DO_FORM, -1, DANGER_NONE,
-     "backup.restore", NULL, NULL, NULL, "restore as a new guest, or over this one",
-     RUN_ON_NODE | RUN_ON_GUEST | RUN_AT_NODE, NULL},
-    {"guest.backup.set", "protect or note a backup", NULL, NULL, ON_GUEST, DO_FORM, -1,
-     DANGER_NONE, "backup.set", NULL, NULL, NULL, "a protected backup is never deleted",
-     RUN_ON_NODE | RUN_ON_GUEST | RUN_AT_NODE, NULL},
-    {"guest.backup.delete", "delete a backup", NULL, NULL, ON_GUEST, DO_FORM, -1, DANGER_NONE,
-     "backup.delete", NULL, NULL, NULL, "the next clean-up reclaims the backup's space",
-     RUN_TAKES | RUN_ON_NODE | RUN_ON_GUEST | RUN_AT_NODE, NULL},
-    {"ha.add", "make highly available", "H", "H", ON_GUEST, DO_RUN, -1, DANGER_NONE, "ha.add",
-     "-H {at} ha add {guest} --priority={0}", NULL, NULL,
-     "enable failover; needs 3 nodes and shared disks",
-     RUN_ON_NODE | RUN_ON_GUEST | RUN_AT_NODE, ask_priority,
-     .synonyms = "ha high availability"},
+    RUN("guest.notes", "edit the notes", "N", ON_GUEST, AT_GUEST, "guest.set",
+        "-H {at} guest notes {guest}", "edit the guest's notes in your editor",
+        .synonyms = "description comment"),
+    OF_GUEST("guest.backup", "back up", "B", "backup.run",
+             "back up the guest, even while it runs", RUN_SEVERAL, .keys = "B",
+             .usual = "storage notes protected", .button = "Back up"),
+    OF_GUEST("guest.restore", "restore from a backup", "F", "backup.restore",
+             "restore as a new guest, or over this one", 0, .only = RESTORE_FIELDS,
+             .usual = "name over to", .confirms = "over"),
+    OF_GUEST("guest.backup.set", "protect or note a backup", NULL, "backup.set",
+             "a protected backup is never deleted", 0, .only = "protected notes",
+             .button = "Save"),
+    OF_GUEST("guest.backup.delete", "delete a backup", NULL, "backup.delete",
+             "the next clean-up reclaims the backup's space", 0, .only = ""),
+    /* These three are for a guest's tabs, which know the backup or the volume. */
+    ROW("guest.restore.new", "restore as a new guest", NULL, 0, FORM, "backup.restore",
+        "this guest stays as it is", .act = -1,
+        .only = "name number to disks unique salvage trust", .usual = "name to"),
+    ROW("guest.restore.over", "restore over this guest", NULL, 0, FORM, "backup.restore",
+        "the guest must be stopped; it gets the backup's disks", .act = -1,
+        .only = "to disks salvage trust", .usual = "to", .confirms = "over"),
+    ROW("guest.unused.delete", "delete the unused disk", NULL, 0, NONE, "volume.delete",
+        "its data is lost", .act = -1),
+    OF_GUEST("ha.add", "make highly available", "H", "ha.add",
+             "enable failover; needs 3 nodes and shared disks", RUN_SEVERAL, .keys = "H",
+             .usual = "priority", .button = "Enable", .synonyms = "ha high availability"),
     {"ha.remove", "end high availability", NULL, NULL, ON_GUEST, DO_NONE, -1, DANGER_ASK,
      "ha.remove", NULL, NULL, NULL, "the guest keeps running, but no longer fails over",
      .synonyms = "ha"},
@@ -281,68 +285,68 @@ static const Action table[] = {
      NULL, NULL, NULL, "bring drained guests back; shows a plan first",
      RUN_ON_NODE | RUN_AT_NODE | RUN_CLUSTERED, NULL},
     RUN("guest.recover", "recover its guests", "g", ON_NODE | IN_CLUSTER,
-        RUN_ON_NODE | RUN_BY_MEMBER | RUN_MISSING | RUN_QUORATE, "guest.recover",
-        "-H {member} guest recover {name}", NULL, "start a lost node's guests on other nodes",
+        RUN_ON_NODE | RUN_MISSING | QUORATE, "guest.recover", NULL,
+        "start a lost node's guests on other nodes. It must be off: a guest that runs twice "
+        "destroys its disks",
         .synonyms = "take lost dead failover"),
-    RUN("cluster.create", "make a cluster", "c", ON_NODE | IN_CLUSTER,
-        RUN_ON_NODE | RUN_AT_NODE | RUN_ALONE, "cluster.create",
-        "-H {at} cluster create {0} --link0={1} --link1={2}", ask_create,
-        "make a cluster of this node, which others can join"),
-    RUN("cluster.join", "join nodes", "n", IN_CLUSTER, RUN_BY_MEMBER | RUN_QUORATE,
-        "cluster.add", "-H {member} cluster join {0} --link0={1} --link1={2}", ask_join,
-        "let nodes into this cluster; shows a plan, then asks"),
-    RUN("cluster.enter", "join another cluster", "o", ON_NODE | IN_CLUSTER,
-        RUN_ON_NODE | RUN_AT_NODE | RUN_ALONE, "cluster.accept", "-H {0} cluster join {at}",
-        ask_member, "let this node into another cluster; shows a plan, then asks"),
+    RUN("cluster.create", "make a cluster", "c", ON_NODE | IN_CLUSTER, AT_NODE | RUN_ALONE,
+        "cluster.create", NULL, "make a cluster of this node, which others can join",
+        .form = cluster_form_create, .button = "Create"),
+    RUN("cluster.join", "join nodes", "n", IN_CLUSTER, QUORATE, "cluster.add",
+        "-H {member} cluster join {nodes} --link0={link0} --link1={link1}",
+        "let nodes into this cluster; shows a plan, then asks", .form = cluster_form_join,
+        .rare = "link0 link1"),
+    RUN("cluster.enter", "join another cluster", "o", ON_NODE | IN_CLUSTER, AT_NODE | RUN_ALONE,
+        "cluster.accept", "-H {host} cluster join {at}",
+        "let this node into another cluster; shows a plan, then asks",
+        .form = cluster_form_enter),
     RUN("cluster.leave", "leave the cluster", NULL, ON_NODE | IN_CLUSTER,
-        RUN_TAKES | RUN_ON_NODE | RUN_AT_NODE | RUN_CLUSTERED, "cluster.leave",
-        "-H {at} cluster leave", NULL, "the node keeps its guests, and they keep running"),
+        RUN_TAKES | AT_NODE | RUN_CLUSTERED, "cluster.leave", NULL,
+        "the node keeps its guests, and they keep running"),
     RUN("cluster.remove", "remove a dead node", NULL, ON_NODE | IN_CLUSTER,
-        RUN_TAKES | RUN_ON_NODE | RUN_BY_MEMBER | RUN_MISSING | RUN_QUORATE, "cluster.remove",
-        "-H {member} cluster remove {name}", NULL, "remove a node that is off for good"),
+        RUN_TAKES | RUN_ON_NODE | RUN_MISSING | QUORATE, "cluster.remove",
+        "-H {member} cluster remove {node} --confirm={confirm}",
+        "remove a node that is off for good"),
     RUN("cluster.expected", "expect fewer votes", "e", IN_CLUSTER, RUN_TAKES | RUN_BY_MEMBER,
-        "cluster.expected", "-H {member} cluster expected {0}", ask_votes,
-        "let the cluster go on while nodes are off"),
+        "cluster.expected", NULL, "let the cluster go on while nodes are off",
+        .form = cluster_form_expected, .button = "Go on"),
     RUN("cluster.address", "change an address", "a", ON_NODE | IN_CLUSTER,
-        RUN_ON_NODE | RUN_BY_MEMBER | RUN_CLUSTERED | RUN_QUORATE, "cluster.address",
-        "-H {member} cluster address {name} {0} {1}", ask_address,
-        "give a node another address on a link of the cluster"),
-    RUN("cluster.link.add", "add a link", "l", IN_CLUSTER, RUN_BY_MEMBER | RUN_QUORATE,
-        "cluster.link_add", "-H {member} cluster link add {0}", ask_addresses,
-        "add another link between all nodes"),
-    RUN("cluster.link.remove", "remove a link", "L", IN_CLUSTER,
-        RUN_TAKES | RUN_BY_MEMBER | RUN_QUORATE, "cluster.link_remove",
-        "-H {member} cluster link remove {0}", ask_link,
-        "the cluster uses the links that are left"),
-    RUN("cluster.device.add", "add a quorum device", "d", IN_CLUSTER,
-        RUN_BY_MEMBER | RUN_QUORATE, "cluster.device_add",
-        "-H {member} cluster device add {0} --address={1} --algorithm={2}", ask_device,
-        "add an outside vote, for an even number of nodes"),
+        RUN_ON_NODE | RUN_CLUSTERED | QUORATE, "cluster.address",
+        "-H {member} cluster address {node} {link} {address}",
+        "give a node another address on a link of the cluster", .form = cluster_form_address),
+    RUN("cluster.link.add", "add a link", "l", IN_CLUSTER, QUORATE, "cluster.link_add",
+        "-H {member} cluster link add {addresses}", "add another link between all nodes",
+        .form = cluster_form_link_add),
+    RUN("cluster.link.remove", "remove a link", "L", IN_CLUSTER, RUN_TAKES | QUORATE,
+        "cluster.link_remove", "-H {member} cluster link remove {link}",
+        "the cluster uses the links that are left", .form = cluster_form_link_remove),
+    RUN("cluster.device.add", "add a quorum device", "d", IN_CLUSTER, QUORATE,
+        "cluster.device_add",
+        "-H {member} cluster device add {host} --address={address} --algorithm={algorithm}",
+        "add an outside vote, for an even number of nodes", .form = cluster_form_device),
+    /* The command finds the cluster's device, whatever it is told, and names it in its plan. */
     RUN("cluster.device.remove", "remove the quorum device", "D", IN_CLUSTER,
-        RUN_TAKES | RUN_BY_MEMBER | RUN_QUORATE, "cluster.device_remove",
-        "-H {member} cluster device remove {0}", ask_present,
+        RUN_TAKES | QUORATE, "cluster.device_remove",
+        "-H {member} cluster device remove present",
         "the nodes decide without the outside vote again"),
-    RUN("cluster.rename", "rename the cluster", "r", IN_CLUSTER, RUN_BY_MEMBER | RUN_QUORATE,
-        "cluster.rename", "-H {member} cluster rename {0}", ask_name,
-        "corosync restarts on one node after the other"),
-    RUN("cluster.rekey", "make a new key", "k", IN_CLUSTER, RUN_BY_MEMBER | RUN_QUORATE,
-        "cluster.rekey", "-H {member} cluster rekey", NULL,
+    RUN("cluster.rename", "rename the cluster", "r", IN_CLUSTER, QUORATE, "cluster.rename",
+        "-H {member} cluster rename {name}", "corosync restarts on one node after the other",
+        .form = cluster_form_rename),
+    RUN("cluster.rekey", "make a new key", "k", IN_CLUSTER, QUORATE, "cluster.rekey",
+        "-H {member} cluster rekey",
         "replace the cluster's key, which locks out removed nodes"),
-    {"network.set", "change the network", NULL, "e", ON_LINK, DO_FORM, -1, DANGER_NONE,
-     "network.set", "-H {at} network set", NULL, NULL,
-     "the node reverts the change unless you confirm it",
-     RUN_ON_NODE | RUN_AT_NODE | RUN_ON_LINK, NULL, NULL, network_form_set},
-    {"network.add", "add a network", NULL, "n", ON_LINK | IN_ANY, DO_FORM, -1, DANGER_NONE,
-     "network.add", "-H {at} network add", NULL, NULL,
-     "add a bridge, VLAN, bond or VXLAN; you must confirm it", RUN_ON_NODE | RUN_AT_NODE, NULL,
-     NULL, network_form_add},
-    RUN("network.bridge", "make a bridge for guests", "b", ON_LINK,
-        RUN_ON_NODE | RUN_AT_NODE | RUN_ON_LINK, "network.bridge",
-        "-H {at} network bridge {link}", NULL,
+    RUN("network.set", "change the network", "e", ON_LINK, AT_LINK, "network.set",
+        "-H {at} network set", "the node reverts the change unless you confirm it",
+        .form = network_form_set, .rare = "mtu post-up"),
+    RUN("network.add", "add a network", "n", ON_LINK | IN_ANY, AT_NODE, "network.add",
+        "-H {at} network add", "add a bridge, VLAN, bond or VXLAN; you must confirm it",
+        .form = network_form_add, .rare = "mtu post-up"),
+    RUN("network.bridge", "make a bridge for guests", "b", ON_LINK, AT_LINK, "network.bridge",
+        "-H {at} network bridge {network}",
         "a new bridge takes over this NIC's addresses; you must confirm it"),
-    RUN("network.remove", "remove the network", NULL, ON_LINK,
-        RUN_TAKES | RUN_ON_NODE | RUN_AT_NODE | RUN_ON_LINK, "network.remove",
-        "-H {at} network remove {link}", NULL, "remove an unused network; you must confirm it"),
+    RUN("network.remove", "remove the network", NULL, ON_LINK, RUN_TAKES | AT_LINK,
+        "network.remove", "-H {at} network remove {network}",
+        "remove an unused network; you must confirm it"),
     NODE_FORM("node.rename", "change the host name", "node.rename", RUN_ALONE,
               "rename the node"),
     NODE_FORM("node.time", "set the time", "node.time", 0,
@@ -432,7 +436,60 @@ bool action_is_act(const Action *action)
 
 bool action_is_dangerous(const Action *action)
 {
-    return action->danger != DANGER_NONE || action->needs & RUN_TAKES;
+    return action->danger != DANGER_NONE || action->needs & RUN_TAKES ||
+           action_wants_name(action, NULL);
+}
+
+const char *action_loss(const Action *action, const json_t *params)
+{
+    const WireMethod *method = action->method ? wire_method_find(action->method) : NULL;
+    if (!method || json_is_true(json_object_get(params, "preview")))
+        return NULL;
+    for (const WireParameter *row = method->parameters; row && row->name; row++)
+        if (row->loses && json_object_get(params, row->name) &&
+            !json_is_false(json_object_get(params, row->name)))
+            return row->loses;
+    return method->loses;
+}
+
+/* Steps show a plan and ask by themselves. A list of names is a field of the form. */
+bool action_wants_name(const Action *action, const json_t *params)
+{
+    const WireMethod *method = action->method ? wire_method_find(action->method) : NULL;
+    const WireParameter *confirm = method ? wire_parameter_find(method, "confirm") : NULL;
+    if (action_has_steps(action))
+        return strstr(action->params, "{confirm}") != NULL;
+    return action->danger == DANGER_NAME || action_loss(action, params) ||
+           (confirm && confirm->type == WIRE_TYPE_STRING);
+}
+
+bool action_wants_yes(const Action *action, bool after_form)
+{
+    return !action_has_steps(action) &&
+           (action->danger == DANGER_ASK || (action->needs & RUN_TAKES && !after_form));
+}
+
+bool action_has_form(const Action *action)
+{
+    return action->command == DO_FORM || action->form;
+}
+
+bool action_has_steps(const Action *action)
+{
+    return action->command == DO_RUN && action->params;
+}
+
+char *action_title(const Action *action)
+{
+    return g_strdup_printf("%c%s", g_ascii_toupper(*action->label), action->label + 1);
+}
+
+char *action_button(const Action *action)
+{
+    char *word = action->button ? g_strdup(action->button) : action_title(action);
+    if (!action->button)
+        word[strcspn(word, " ,")] = '\0';
+    return word;
 }
 
 bool action_opens_object(const Action *action)
@@ -476,8 +533,7 @@ ActionKeys *action_keys_new(const ActionBinding *bindings, guint count, GError *
         if (!action)
             return wire_fail_null(error, WIRE_ERROR_CONFIG,
                                   "there is no action %s to give a key to", bindings[i].action);
-        if (action->danger != DANGER_NONE && bindings[i].keys && *bindings[i].keys &&
-            action->danger == DANGER_NAME)
+        if (action->danger == DANGER_NAME && bindings[i].keys && *bindings[i].keys)
             return wire_fail_null(error, WIRE_ERROR_CONFIG,
                                   "%s destroys and may not be on one key", action->name);
         if (!parse_keys(bindings[i].keys, keys->keys[action - table], error))
@@ -694,4 +750,16 @@ char *action_refusal_of_all(const Action *action, const Model *model, const GPtr
         if (!add_refusal(&first, action_refusal(action, model, objects->pdata[i], readonly)))
             return NULL;
     return first;
+}
+
+char *action_refusal_of_call(const Action *action, const Model *model, const ModelNode *node,
+                             const ModelGuest *guest, bool readonly)
+{
+    if (readonly)
+        return g_strdup("the console was started with --readonly");
+    if (guest && action->where & ON_GUEST)
+        return action_refusal(action, model, &guest->base, false);
+    if (node && action->needs & RUN_ON_NODE)
+        return refusal_of_run(action, model, node);
+    return refusal_of_asked(action, node);
 }

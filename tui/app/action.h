@@ -76,7 +76,7 @@ typedef enum {
     DO_PANE, /* back to the console that was left */
     DO_DEFINITION,
     DO_SYSLOG,
-    DO_RUN,  /* runs the command line in a pane: its words are in params */
+    DO_RUN,  /* is about a node, which is chosen first, or about the cluster; may have steps */
     DO_MOVE, /* shows a plan, and asks where to before it for guests */
     DO_FORM, /* asks for the method's parameters, and calls the node that is chosen */
 } ActionDo;
@@ -94,15 +94,11 @@ enum {
     RUN_ON_LINK = 1 << 8,   /* is about one link that is chosen, and its node */
     RUN_TAKES = 1 << 9,     /* takes something away: the palette offers it last */
     RUN_ON_VM = 1 << 10,    /* containers never have it, and are not offered it */
-    RUN_TRAITS = RUN_TAKES | RUN_ON_VM, /* these say what an act is; the others what it needs */
+    RUN_SEVERAL = 1 << 11,  /* one form does for all marked guests */
+    RUN_IN_PANE = 1 << 12,  /* its program draws a VM's screen, and needs a terminal */
+    RUN_TRAITS = RUN_TAKES | RUN_ON_VM | RUN_SEVERAL |
+                 RUN_IN_PANE, /* these say what an act is; the others what it needs */
 };
-
-/* What a person is asked for before a command runs. */
-typedef struct {
-    const char *label;
-    bool optional;
-    bool each_node; /* is filled with "NODE=" of every node of the cluster */
-} ActionAsk;
 
 typedef struct {
     const char *name;  /* for rebinding: "guest.start", "sort" */
@@ -114,27 +110,29 @@ typedef struct {
     int act; /* GuestAct for acts on guests, else -1 */
     Danger danger;
     const char *method;
-    const char *params; /* JSON of further parameters; a view's name; or the words of a command
-                         * with {at} and {member}, targets of SSH, {name} of the node, {guest},
-                         * {link}, {0} and so on: the answers to asks, and {0?word}: the
-                         * word after a yes */
+    /* JSON of further parameters, or a view's name. Of DO_RUN the words of the command that has
+     * its steps (background.h), with {at} and {member}, targets of SSH, {node}, {guest},
+     * {network}, {confirm} and the form's fields; NULL: the method is called. */
+    const char *params;
     const char *field;  /* a parameter that is asked for */
     const char *prompt; /* and how */
     const char *help;
-    unsigned needs;        /* of DO_RUN, of DO_FORM, and of DO_MOVE on nodes */
-    const ActionAsk *asks; /* of DO_RUN; ended by one without a label; may be NULL */
-    const char *removal;   /* the method that says which paths would go; may be NULL */
-    const WireParameter
-        *form; /* of DO_FORM: what is asked for, where that is not what the method
-                * takes: then the words of a command are in params, too */
+    unsigned needs;            /* of DO_RUN, of DO_FORM, and of DO_MOVE on nodes */
+    const char *removal;       /* the method that says which paths would go; may be NULL */
+    const WireParameter *form; /* of DO_RUN: what is asked for; may be NULL */
     const char
         *synonyms; /* words that people know from elsewhere, for the palette; may be NULL */
     bool places;   /* of DO_FORM: the cluster chooses the node, unless one is selected */
     bool retired;  /* only settings files name it: the palette and the help leave it out */
     /* Of its form. Names of parameters, with blanks between; each may be NULL. */
+    const char *only;   /* it has no other optional fields */
     const char *usual;  /* all other optional fields are under "More" */
     const char *rare;   /* or else these are */
     const char *button; /* "Create"; default: the first word of the label */
+    const char
+        *confirms;       /* the parameter that names what is lost; default: its object's name */
+    const char *plan;    /* of a rollback: the method that tells what else it does */
+    const char *outcome; /* of steps whose last words are none; may be NULL */
     /* Gets the method's answer, where that holds something for the person. May be NULL. */
     void (*shows)(struct Console *console, const json_t *result);
 } Action;
@@ -149,6 +147,18 @@ const Action *action_find(const char *name);
 bool action_is_act(const Action *action);
 /* It stops, destroys or takes away: never on one key, and last where there is a choice. */
 bool action_is_dangerous(const Action *action);
+/* What a call with these parameters (NULL: none) loses for good, by the method's row; or NULL.
+ */
+const char *action_loss(const Action *action, const json_t *params);
+/* Whether that call needs a name typed. */
+bool action_wants_name(const Action *action, const json_t *params);
+/* Whether it needs a y at least. */
+bool action_wants_yes(const Action *action, bool after_form);
+bool action_has_form(const Action *action);
+bool action_has_steps(const Action *action);
+/* The label with a capital, and the word on its button. The caller frees them. */
+char *action_title(const Action *action);
+char *action_button(const Action *action);
 /* It opens something of one object: its page, its console, its log. */
 bool action_opens_object(const Action *action);
 
@@ -186,3 +196,7 @@ char *action_refusal(const Action *action, const Model *model, const ModelObject
 /* The reason of the first when it can be done to none of them; NULL when it can to one. */
 char *action_refusal_of_all(const Action *action, const Model *model, const GPtrArray *objects,
                             bool readonly);
+/* The same for a call from a page, which has chosen the node (NULL: none is reached) and
+ * perhaps a guest. */
+char *action_refusal_of_call(const Action *action, const Model *model, const ModelNode *node,
+                             const ModelGuest *guest, bool readonly);

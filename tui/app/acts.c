@@ -3,6 +3,7 @@
 #include "tui/app/results.h"
 
 #include "backend/wire/message.h"
+#include "backend/wire/phrase.h"
 
 #include <string.h>
 
@@ -64,24 +65,26 @@ static Order *order_new(Console *console, const Action *action, GArray *subjects
     return order;
 }
 
-static void on_read(const char *const *answers, gpointer user)
-{
-}
-
 void console_show_error(Console *console, const char *title, const char *text)
 {
-    FormSetup form = {.title = title, .text = text, .consent = "read", .answer = on_read};
+    FormSetup form = {.title = title, .text = text};
     console_push(console, form_new(&form));
 }
 
 void console_refuse(Console *console, const Action *action, const char *name, const char *why)
 {
+    g_autoptr(json_t) params = action->command == DO_NONE && action->params
+                                   ? json_loads(action->params, 0, NULL)
+                                   : NULL;
+    g_autofree char *title = name && action->method && action->where & ON_GUEST
+                                 ? phrase_title(&(PhraseFacts){action->method, name, params})
+                                 : NULL;
+    g_autofree char *wanted = title ? phrase_lower(title) : g_strdup(action->label);
     if (action_opens_object(action))
         console_say(console, ROLE_WARNING, "No %s%s%s: %s", action->label, name ? " of " : "",
                     name ? name : "", why);
     else
-        console_say(console, ROLE_WARNING, "Can't %s%s%s: %s", action->label, name ? " " : "",
-                    name ? name : "", why);
+        console_say(console, ROLE_WARNING, "Can't %s: %s", wanted, why);
 }
 
 /* What was typed was wrong: the same question again, with it and what is wrong. */
@@ -99,16 +102,12 @@ static void on_reply(const json_t *result, const GError *error, gpointer user)
     Call *call = user;
     Order *order = call->order;
     Console *console = order->console;
-    const char *task = wire_get_string(result, "task", NULL);
     console->pending -= console->pending > 0;
     /* Nothing is left to tell when the console is going down. */
-    if (console->screen && !error && task) {
-        result_follow(order->result, call->node, task);
-    } else if (console->screen) {
-        result_end(order->result, call->name, error ? error->message : NULL);
-        if (error && order->action->field)
-            ask_again(order, error->message);
-    }
+    if (console->screen)
+        result_answer(order->result, call->node, call->name, result, error);
+    if (console->screen && error && order->action->field)
+        ask_again(order, error->message);
     if (--order->waiting == 0)
         order_free(order);
     g_free(call->name);
@@ -136,7 +135,7 @@ static json_t *make_params(const Order *order, const ModelObject *object)
     if (!params)
         params = json_object();
     /* An agent is asked about its own node, and needs no name for it. */
-    if (object->kind != OBJECT_NODE)
+    if (object && object->kind != OBJECT_NODE)
         json_object_set_new(params, object->kind == OBJECT_TASK ? "task" : "guest",
                             json_string(model_object_id(object)));
     if (takes_several(action))
@@ -145,7 +144,7 @@ static json_t *make_params(const Order *order, const ModelObject *object)
         json_object_set_new(params, action->field, wire_string(order->value));
     if (order->params)
         (void)json_object_update(params, order->params);
-    if (action->danger == DANGER_NAME)
+    if (object && wire_parameter_find(wire_method_find(action->method), "confirm"))
         json_object_set_new(
             params, "confirm",
             wire_string(model_object_name(console_model(order->console), object)));
@@ -162,9 +161,9 @@ static void carry_out(Order *order)
             ? subject_find(&g_array_index(order->subjects, Subject, 0), console_model(console))
             : NULL;
     order->waiting = 1; /* until all are sent */
-    order->result =
-        result_new(console, order->action->method, order->action->label, order->subjects->len,
-                   only ? model_object_name(console_model(console), only) : NULL);
+    g_autoptr(json_t) params = make_params(order, only);
+    order->result = result_begin(console, order->action->method, params, order->subjects->len,
+                                 only ? model_object_name(console_model(console), only) : NULL);
     for (guint i = 0; i < order->subjects->len; i++) {
         const Subject *subject = &g_array_index(order->subjects, Subject, i);
         ModelObject *object = subject_find(subject, console_model(console));
@@ -231,9 +230,15 @@ static void ask_person(Order *order)
     const char *word = order->word, *refusals = order->refusals;
     guint hidden = order->hidden;
     guint count = order->subjects->len;
+    const char *loss = action_loss(action, NULL);
     g_autoptr(GString) text = g_string_new(order->problem ? order->problem : action->help);
-    g_autofree char *title = g_ascii_strup(action->label, 1);
-    g_autofree char *heading = g_strconcat(title, action->label + 1, NULL);
+    g_autofree char *heading = action_title(action);
+    if (!order->problem) {
+        text->str[0] = g_ascii_toupper(text->str[0]);
+        g_string_append_c(text, '.');
+    }
+    if (loss)
+        g_string_append_printf(text, "\n%c%s.", g_ascii_toupper(*loss), loss + 1);
     g_string_append_printf(text, "\n\nApplies to %u:", count);
     list_objects(order, text);
     if (hidden)
@@ -290,8 +295,8 @@ static void on_removal(const json_t *result, const GError *error, gpointer user)
     if (error)
         g_string_append_printf(order->errors, "%s%s: %s", order->errors->len ? "\n" : "",
                                call->name, error->message);
-    list_paths(order->paths, "Goes:", json_object_get(result, "files"));
-    list_paths(order->paths, "Stays:", json_object_get(result, "kept"));
+    list_paths(order->paths, "Deleted:", json_object_get(result, "files"));
+    list_paths(order->paths, "Kept:", json_object_get(result, "kept"));
     g_free(call->name);
     g_free(call);
     if (--order->waiting > 0)
@@ -374,11 +379,9 @@ static guint count_hidden(const Order *order)
 void console_act(Console *console, const Action *action, GPtrArray *targets)
 {
     g_autoptr(GString) refusals = g_string_new(NULL);
-    if (action->command == DO_RUN)
-        console_run_words(console, action, targets);
-    else if (action->command == DO_MOVE)
+    if (action->command == DO_MOVE)
         console_move(console, action, targets);
-    else if (action->command == DO_FORM)
+    else if (action->command == DO_FORM || action->command == DO_RUN)
         console_fill_in(console, action, targets);
     if (action->command != DO_NONE || targets->len == 0)
         return;
@@ -403,16 +406,17 @@ void console_act(Console *console, const Action *action, GPtrArray *targets)
         return;
     }
     /* One harmless thing is done at once; all else is asked. */
-    if (count == 1 && targets->len == 1 && action->danger == DANGER_NONE && !action->field) {
+    if (count == 1 && targets->len == 1 && !action_is_dangerous(action) && !action->field) {
         carry_out(order);
         return;
     }
-    if (action->danger == DANGER_NAME) {
+    if (action_wants_name(action, NULL)) {
         const Subject *first = &g_array_index(order->subjects, Subject, 0);
         const ModelObject *object = subject_find(first, console_model(console));
         order->word = count == 1 && object
                           ? g_strdup(model_object_name(console_model(console), object))
-                          : g_strdup_printf("delete %u", count);
+                          : g_strdup_printf("%.*s %u", (int)strcspn(action->label, " ,"),
+                                            action->label, count);
     }
     order->hidden = count_hidden(order);
     order->refusals = g_strdup(refusals->str);

@@ -158,12 +158,7 @@ json_t *network_form_read(const json_t *listed, const char *network)
     return NULL;
 }
 
-json_t *network_form_plan(const WireParameter *form, const json_t *params)
+bool network_form_is(const WireParameter *form)
 {
-    g_autoptr(GPtrArray) words = parameter_words(form, params, true);
-    json_t *options = json_array();
-    for (guint i = 1; i < words->len; i++)
-        json_array_append_new(options, wire_string(words->pdata[i]));
-    return json_pack("{s:o,s:s,s:o}", "network", wire_string(words->pdata[0]), "act",
-                     form == network_form_add ? "add" : "set", "options", options);
+    return form == network_form_add || form == network_form_set;
 }

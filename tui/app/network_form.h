@@ -19,5 +19,5 @@ void network_form_offer(json_t *offers, const Model *model, guint node);
 /* What the fields are now, from network.list's answer, with its type; a new object. NULL: the
  * files have no such network. */
 json_t *network_form_read(const json_t *listed, const char *network);
-/* The parameters of network.plan for what one of these forms has answered; a new object. */
-json_t *network_form_plan(const WireParameter *form, const json_t *params);
+/* Whether it is one of these two. */
+bool network_form_is(const WireParameter *form);

@@ -69,6 +69,12 @@ char *parameter_command_line(const char *command, const WireParameter *rows,
     return g_string_free(line, FALSE);
 }
 
+bool parameter_is_among(const char *name, const char *list)
+{
+    g_auto(GStrv) names = g_strsplit(list ? list : "", " ", -1);
+    return g_strv_contains((const char *const *)names, name);
+}
+
 void parameter_offer(json_t *offers, const char *parameter, const char *word)
 {
     if (!json_object_get(offers, parameter))

@@ -14,6 +14,9 @@ GPtrArray *parameter_words(const WireParameter *rows, const json_t *params, bool
 char *parameter_command_line(const char *command, const WireParameter *rows,
                              const json_t *params, bool assigns);
 
+/* Whether the name is one of a list with blanks between, which may be NULL. */
+bool parameter_is_among(const char *name, const char *list);
+
 /* Adds a choice for the parameter to an object of choices by parameter. */
 void parameter_offer(json_t *offers, const char *parameter, const char *word);
 

@@ -1,5 +1,6 @@
 #include "tui/widget/choices.h"
 
+#include "backend/wire/message.h"
 #include "tui/screen/text.h"
 
 #include <string.h>
@@ -10,20 +11,56 @@ void choices_clear(Choices *choices)
 {
     g_clear_pointer(&choices->words, g_ptr_array_unref);
     g_clear_pointer(&choices->typed, g_free);
+    g_clear_pointer(&choices->about, json_decref);
 }
 
-void choices_set(Choices *choices, const json_t *words, bool with_default)
+void choices_describe(Choices *choices, const json_t *offers)
 {
+    size_t index;
+    json_t *offer;
+    g_clear_pointer(&choices->about, json_decref);
+    json_array_foreach(offers, index, offer)
+    {
+        const char *word = wire_get_string(offer, "value", NULL);
+        if (!word ||
+            !(wire_get_string(offer, "label", NULL) || wire_get_string(offer, "note", NULL)))
+            continue;
+        if (!choices->about)
+            choices->about = json_object();
+        json_object_set(choices->about, word, offer);
+    }
+}
+
+const char *choices_label(const Choices *choices, const char *word)
+{
+    return wire_get_string(json_object_get(choices->about, word), "label",
+                           *word           ? word
+                           : choices->none ? "none"
+                                           : "default");
+}
+
+const char *choices_note(const Choices *choices, const char *word)
+{
+    return wire_get_string(json_object_get(choices->about, word), "note", NULL);
+}
+
+void choices_set(Choices *choices, const json_t *offers, bool with_default)
+{
+    size_t index;
+    const json_t *offer;
     g_clear_pointer(&choices->words, g_ptr_array_unref);
-    if (json_array_size(words) == 0)
+    choices_describe(choices, offers);
+    if (json_array_size(offers) == 0)
         return;
     choices->words = g_ptr_array_new_with_free_func(g_free);
     if (with_default && !choices->several)
         g_ptr_array_add(choices->words, g_strdup(""));
-    for (size_t i = 0; i < json_array_size(words); i++)
-        if (json_is_string(json_array_get(words, i)))
-            g_ptr_array_add(choices->words,
-                            g_strdup(json_string_value(json_array_get(words, i))));
+    json_array_foreach(offers, index, offer)
+    {
+        const char *word = wire_get_string(offer, "value", json_string_value(offer));
+        if (word)
+            g_ptr_array_add(choices->words, g_strdup(word));
+    }
 }
 
 /* The array borrows the words. */
@@ -105,6 +142,20 @@ static void type(Choices *choices, Input *input, Key key)
         choices->highlight = 0;
 }
 
+/* In a closed field a letter goes to the next choice that begins with it. */
+static void jump(const Choices *choices, Input *input, GPtrArray *matches, Key key)
+{
+    guint at = 0;
+    (void)g_ptr_array_find_with_equal_func(matches, input->text->str, g_str_equal, &at);
+    for (guint i = 1; key > ' ' && key <= '~' && i <= matches->len; i++) {
+        const char *word = matches->pdata[(at + i) % matches->len];
+        if (g_ascii_tolower(*choices_label(choices, word)) == g_ascii_tolower((char)key)) {
+            input_set(input, word);
+            return;
+        }
+    }
+}
+
 void choices_key(Choices *choices, Input *input, Key key, bool pasted)
 {
     g_autoptr(GPtrArray) matches = pasted ? g_ptr_array_new() : find_matches(choices);
@@ -119,6 +170,8 @@ void choices_key(Choices *choices, Input *input, Key key, bool pasted)
         step(choices, input, matches, key != K_LEFT);
     else if (!choices->closed)
         type(choices, input, key);
+    else
+        jump(choices, input, matches, key);
 }
 
 void choices_leave(Choices *choices, Input *input, bool complete)
@@ -145,49 +198,82 @@ static char *word_shown(const Choices *choices, const Input *input, const char *
 {
     if (choices->several)
         return g_strdup_printf("[%c] %s", is_listed(input, word) ? 'x' : ' ', word);
-    return g_strdup(*word ? word : "default");
+    return g_strdup(choices_label(choices, word));
 }
 
 /* Lays the matches out from `first` on, and draws them if there is a screen. Returns the index
- * of the first one that has no room. */
+ * of the first one that has no room; box->rows becomes the rows that were used. */
 static guint lay_out(const Choices *choices, const Input *input, const GPtrArray *matches,
-                     guint first, guint current, Screen *screen, Box box)
+                     guint first, guint current, Screen *screen, Box *box)
 {
-    int row = 0, column = 0;
-    guint i = first;
-    for (; i < matches->len; i++) {
+    int row = 0, column = 0, widest = 0;
+    guint i;
+    for (i = 0; screen && choices->about && i < matches->len; i++) {
         g_autofree char *text = word_shown(choices, input, matches->pdata[i]);
-        int width = MIN(text_columns(text, true), box.columns);
-        if (column + width > box.columns) {
+        if (choices_note(choices, matches->pdata[i]))
+            widest = MAX(widest, text_columns(text, true) + 2);
+    }
+    for (i = first; i < matches->len; i++) {
+        g_autofree char *text = word_shown(choices, input, matches->pdata[i]);
+        const char *note = choices_note(choices, matches->pdata[i]);
+        int width = MIN(text_columns(text, true), box->columns);
+        if (column > 0 && (choices->about || column + width > box->columns)) {
             row++;
             column = 0;
         }
-        if (row == box.rows)
+        if (row == box->rows)
             break;
         if (screen)
-            draw_text(screen, box.row + row, box.column + column, width,
+            draw_text(screen, box->row + row, box->column + column, width,
                       i == current ? ROLE_SELECTED : ROLE_TEXT, text);
+        if (screen && note && widest < box->columns)
+            draw_text(screen, box->row + row, box->column + widest, box->columns - widest,
+                      ROLE_DIM, note);
         column += width + 2;
     }
+    box->rows = MIN(row + 1, box->rows);
     return i;
+}
+
+/* Behind the heading, and before the sign that there are more. */
+static Box room_in(Box box)
+{
+    int heading = (int)strlen(HEADING);
+    return (Box){box.row, box.column + heading, box.rows, MAX(box.columns - heading - 2, 1)};
+}
+
+int choices_rows(const Choices *choices, const Input *input, int columns)
+{
+    enum { ENOUGH = 16 };
+    Box room = room_in((Box){0, 0, ENOUGH, columns});
+    if (!choices->words)
+        return 0;
+    (void)lay_out(choices, input, choices->words, 0, 0, NULL, &room);
+    return room.rows;
 }
 
 void choices_draw(const Choices *choices, const Input *input, Screen *screen, Box box)
 {
     g_autoptr(GPtrArray) matches = find_matches(choices);
-    guint current = choices->highlight, first = 0, next = 0;
+    guint current = choices->highlight, first = 0;
+    Box room = room_in(box);
+    if (box.rows < 1)
+        return;
     if (!choices->several &&
         !g_ptr_array_find_with_equal_func(matches, input->text->str, g_str_equal, &current))
         current = G_MAXUINT;
-    int heading = draw_text(screen, box.row, box.column, box.columns, ROLE_DIM,
-                            matches->len ? HEADING : "No choice matches.");
-    Box room = {box.row, box.column + heading, box.rows, box.columns - heading - 2};
-    if (room.columns < 1)
-        return;
-    while (current < matches->len &&
-           (next = lay_out(choices, input, matches, first, current, NULL, room)) <= current)
+    draw_text(screen, box.row, box.column, box.columns, ROLE_DIM,
+              matches->len ? HEADING : "No choice matches.");
+    while (current < matches->len) {
+        Box trial = room;
+        guint next = lay_out(choices, input, matches, first, current, NULL, &trial);
+        if (next > current)
+            break;
         first = next;
-    if (lay_out(choices, input, matches, first, current, screen, room) < matches->len)
-        draw_glyph(screen, box.row + box.rows - 1, box.column + box.columns - 1, ROLE_DIM,
-                   GLYPH_MORE);
+    }
+    int right = box.column + box.columns - 1;
+    if (first > 0)
+        draw_glyph(screen, box.row, right, ROLE_DIM, GLYPH_UP);
+    if (lay_out(choices, input, matches, first, current, screen, &room) < matches->len)
+        draw_glyph(screen, box.row + box.rows - 1, right, ROLE_DIM, GLYPH_MORE);
 }

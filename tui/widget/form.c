@@ -1,23 +1,31 @@
 #include "tui/widget/form.h"
 
 #include "tui/screen/text.h"
-#include "tui/widget/input.h"
+#include "tui/widget/dialog.h"
 
 #include <string.h>
 
-enum { COLUMNS = 72 };
+enum { COLUMNS = 76, LABEL_MAX = 40 };
 
 typedef struct {
     Overlay overlay;
-    char *title, *text, *consent, *word;
-    bool danger;
+    char *title, *text, *consent, *leave, *word;
+    char *other_text, *other_label;
+    Key other_key;
+    char other_name[32];
+    const char *keys[DIALOG_KEYS_MAX];
+    void (*other)(gpointer user);
+    bool danger, difference;
     guint count, at;
     char *labels[FORM_FIELDS_MAX];
     Input inputs[FORM_FIELDS_MAX];
     FormAnswer answer;
     gpointer user;
     GDestroyNotify free_user;
-    guint scroll;
+    int scroll;
+    bool scrolls;         /* the text did not fit */
+    const Screen *screen; /* that it was drawn on last, or NULL */
+    Box consent_place, leave_place;
     bool uncalled;      /* and still deaf */
     gint64 quiet_since; /* monotonic; 0 before it was drawn */
 } Form;
@@ -27,18 +35,23 @@ static bool word_is_typed(const Form *form)
     return !form->word || strcmp(form->inputs[0].text->str, form->word) == 0;
 }
 
-static void draw_buttons(const Form *form, Screen *screen, Box inside)
+static const char *leave_of(const Form *form)
 {
-    int row = inside.row + inside.rows - 1, column = inside.column + 1;
+    return form->leave ? form->leave : !form->consent ? "close" : form->count ? "cancel" : "no";
+}
+
+static void draw_buttons(Form *form, Screen *screen, Box line)
+{
+    g_autofree char *leave = g_strdup(leave_of(form)), *consent = g_strdup(form->consent);
+    *leave = g_ascii_toupper(*leave);
+    form->leave_place = dialog_button(screen, line, ROLE_TEXT, leave);
+    line.columns -= form->leave_place.columns + 2;
+    if (!consent)
+        return;
+    *consent = g_ascii_toupper(*consent);
     Role role = form->danger ? ROLE_ERROR : ROLE_ACCENT;
-    bool ready = word_is_typed(form);
-    column += draw_text(screen, row, column, 6, ready ? role : ROLE_DIM,
-                        form->count ? "Enter " : "y ");
-    bool last = form->at + 1 >= form->count;
-    column += draw_text(screen, row, column, inside.columns - 16, ready ? ROLE_TEXT : ROLE_DIM,
-                        last ? form->consent : "next field");
-    draw_text(screen, row, column + 3, 12, ROLE_ACCENT, "Esc");
-    draw_text(screen, row, column + 7, 12, ROLE_TEXT, form->count ? "cancel" : "no");
+    form->consent_place =
+        dialog_button(screen, line, word_is_typed(form) ? role : ROLE_DIM, consent);
 }
 
 /* Whether keys may still be meant for what was there before it. */
@@ -51,47 +64,88 @@ static bool is_deaf(Form *form)
     return form->uncalled;
 }
 
+static Role role_of(const Form *form, const char *line)
+{
+    if (g_str_has_prefix(line, "Warning"))
+        return ROLE_WARNING;
+    return !form->difference ? ROLE_TEXT
+           : *line == '+'    ? ROLE_ACCENT
+           : *line == '-'    ? ROLE_WARNING
+                             : ROLE_TEXT;
+}
+
+static void draw_lines(Form *form, char **lines, Screen *screen, Box box)
+{
+    int count = (int)g_strv_length(lines);
+    form->scrolls = count > box.rows;
+    form->scroll = CLAMP(form->scroll, 0, MAX(count - box.rows, 0));
+    for (int i = 0; i < box.rows && form->scroll + i < count; i++)
+        draw_text(screen, box.row + i, box.column, box.columns,
+                  role_of(form, lines[form->scroll + i]), lines[form->scroll + i]);
+    int below = count - box.rows - form->scroll;
+    if (below > 0)
+        draw_printf(screen, box.row + box.rows, box.column, box.columns, ROLE_WARNING,
+                    "%s %d more line%s", glyph_text(GLYPH_DOWN, screen_glyphs(screen)), below,
+                    below == 1 ? "" : "s");
+}
+
+static void draw_fields(const Form *form, Screen *screen, Box box)
+{
+    int label = 0;
+    for (guint i = 0; i < form->count; i++)
+        label = MAX(label, text_columns(form->labels[i], screen_utf8(screen)));
+    label = MIN(label, MIN(LABEL_MAX, box.columns - 16));
+    for (guint i = 0; i < form->count; i++) {
+        int row = box.row + (int)i;
+        draw_text(screen, row, box.column, label, i == form->at ? ROLE_ACCENT : ROLE_TEXT,
+                  form->labels[i]);
+        (void)dialog_field(screen,
+                           (Box){row, box.column + label + 2, 1, box.columns - label - 2},
+                           &form->inputs[i], i == form->at);
+    }
+}
+
 static void form_draw(Overlay *overlay, Screen *screen)
 {
     Form *form = (Form *)overlay;
-    int columns = MIN(COLUMNS, screen_columns(screen) - 2);
-    g_auto(GStrv) lines = text_wrap(form->text, columns - 4);
-    int text_rows = (int)g_strv_length(lines);
-    int extra = (int)form->count + (form->count ? 1 : 0) + 4;
-    int rows = MIN(text_rows + extra, screen_rows(screen) - 2);
+    Box room = {0, 0, 0, MIN(COLUMNS, screen_columns(screen) - 2) - 4};
+    g_auto(GStrv) lines = text_wrap(form->text, room.columns);
+    int other = dialog_lines(NULL, room, 0, ROLE_DIM, form->other_text);
+    /* Each part has a blank row behind it; then come the buttons. */
+    int fields = form->count ? (int)form->count + 1 : 0;
+    int below = 1 + fields + (other ? other + 1 : 0) + 1;
     bool deaf = is_deaf(form);
-    Box inside = draw_frame(screen, draw_centre(screen, rows, columns),
-                            form->danger ? ROLE_ERROR : ROLE_BORDER, deaf ? "" : form->title);
+    Box box =
+        dialog_frame(screen, (int)g_strv_length(lines) + below + 2, room.columns + 4,
+                     form->danger ? ROLE_ERROR : ROLE_ACCENT, deaf ? "" : form->title, NULL);
+    form->screen = screen;
     if (deaf) {
         if (!form->quiet_since)
             form->quiet_since = g_get_monotonic_time();
         return;
     }
-    int room = MAX(rows - extra, 0);
-    form->scroll = MIN(form->scroll, (guint)MAX(text_rows - room, 0));
-    int row = inside.row;
-    for (int i = 0; i < room; i++)
-        draw_text(screen, row++, inside.column + 1, inside.columns - 2, ROLE_TEXT,
-                  lines[form->scroll + (guint)i]);
-    if (text_rows > room)
-        draw_text(screen, row, inside.column + 1, inside.columns - 2, ROLE_DIM,
-                  "(PgUp and PgDn scroll the text)");
-    row++;
-    int label = 0;
-    for (guint i = 0; i < form->count; i++)
-        label = MAX(label, MIN(text_columns(form->labels[i], screen_utf8(screen)), 40));
-    for (int pass = 0; pass < 2; pass++) {
-        /* The field at hand last, so that the cursor is in it. */
-        for (guint i = 0; i < form->count; i++) {
-            if ((i == form->at) != (pass == 1))
-                continue;
-            draw_field(screen, row + (int)i, inside.column + 1, label,
-                       i == form->at ? ROLE_ACCENT : ROLE_TEXT, ALIGN_LEFT, form->labels[i]);
-            input_draw(&form->inputs[i], screen, row + (int)i, inside.column + label + 2,
-                       inside.columns - label - 4);
-        }
-    }
-    draw_buttons(form, screen, inside);
+    int row = MAX(box.rows - below, 0);
+    draw_lines(form, lines, screen, (Box){box.row, box.column, row, box.columns});
+    draw_fields(form, screen, (Box){box.row + row + 1, box.column, fields, box.columns});
+    (void)dialog_lines(screen, box, row + 1 + fields, ROLE_TEXT, form->other_text);
+    draw_buttons(form, screen, (Box){box.row + box.rows - 1, box.column, 1, box.columns});
+}
+
+static const char *const *form_keys(Overlay *overlay)
+{
+    Form *form = (Form *)overlay;
+    const char *key = !form->consent ? "" : form->count ? "Enter" : "y";
+    const char *does = form->at + 1 < form->count ? "next field" : form->consent;
+    const char *const keys[] = {key,
+                                does,
+                                form->other_name,
+                                form->other_label,
+                                form->scrolls ? "PgUp/PgDn" : "",
+                                "scroll",
+                                "Esc",
+                                leave_of(form),
+                                NULL};
+    return is_deaf(form) ? NULL : dialog_keys(form->keys, keys);
 }
 
 static void finish(const Form *form, bool given)
@@ -99,7 +153,31 @@ static void finish(const Form *form, bool given)
     const char *answers[FORM_FIELDS_MAX + 1] = {NULL};
     for (guint i = 0; i < form->count; i++)
         answers[i] = form->inputs[i].text->str;
-    form->answer(given ? answers : NULL, form->user);
+    if (form->answer)
+        form->answer(given ? answers : NULL, form->user);
+}
+
+/* The key that a click on a button stands for. */
+static Key key_of_click(const Form *form)
+{
+    ScreenMouse mouse;
+    if (!form->screen || !screen_mouse(form->screen, &mouse))
+        return KEY_NOTHING;
+    if (mouse.what == MOUSE_WHEEL_UP || mouse.what == MOUSE_WHEEL_DOWN)
+        return mouse.what == MOUSE_WHEEL_UP ? K_PAGE_UP : K_PAGE_DOWN;
+    if (dialog_box_has(form->consent_place, mouse.row, mouse.column))
+        return form->count ? DIALOG_SUBMIT : 'y';
+    return dialog_box_has(form->leave_place, mouse.row, mouse.column) ? K_ESC : KEY_NOTHING;
+}
+
+/* A question takes neither Enter nor the key that has just submitted a form. */
+static bool consents(const Form *form, Key key)
+{
+    if (!form->count)
+        return !form->overlay.pasted &&
+               (key == 'y' || key == 'Y' || (!form->consent && key == K_ENTER));
+    return word_is_typed(form) && (key == DIALOG_SUBMIT || key == DIALOG_SUBMIT_TOO ||
+                                   (key == K_ENTER && form->at + 1 == form->count));
 }
 
 static bool form_key(Overlay *overlay, Key key)
@@ -109,32 +187,29 @@ static bool form_key(Overlay *overlay, Key key)
         form->quiet_since = g_get_monotonic_time();
         return true;
     }
-    if (key == K_ESC || key == K_CTRL('c') ||
+    if (key == K_MOUSE)
+        key = key_of_click(form);
+    if (form->other && key == form->other_key) {
+        form->other(form->user);
+        return false;
+    }
+    if (key == K_ESC || key == K_CTRL('c') || consents(form, key) ||
         (form->count == 0 && (key == 'n' || key == 'q'))) {
-        finish(form, false);
+        finish(form, consents(form, key));
         return false;
     }
-    if (key == K_PAGE_DOWN)
-        form->scroll += 5;
-    else if (key == K_PAGE_UP)
-        form->scroll -= MIN(form->scroll, 5);
-    else if (form->count == 0 && (key == 'y' || key == 'Y')) {
-        finish(form, true);
-        return false;
-    } else if (form->count && (key == K_TAB || key == K_DOWN)) {
+    if (key == K_PAGE_DOWN || key == K_PAGE_UP)
+        form->scroll += key == K_PAGE_DOWN ? 5 : -5;
+    else if (!form->count)
+        form->scroll += (key == K_DOWN) - (key == K_UP);
+    else if (key == K_TAB || key == K_DOWN)
         form->at = (form->at + 1) % form->count;
-    } else if (form->count && (key == K_BACK_TAB || key == K_UP)) {
+    else if (key == K_BACK_TAB || key == K_UP)
         form->at = (form->at + form->count - 1) % form->count;
-    } else if (form->count && key == K_ENTER) {
-        if (form->at + 1 < form->count) {
-            form->at++;
-        } else if (word_is_typed(form)) {
-            finish(form, true);
-            return false;
-        }
-    } else if (form->count) {
+    else if (key == K_ENTER)
+        form->at = MIN(form->at + 1, form->count - 1);
+    else
         (void)input_key(&form->inputs[form->at], key);
-    }
     return true;
 }
 
@@ -150,19 +225,30 @@ static void form_free(Overlay *overlay)
     g_free(form->title);
     g_free(form->text);
     g_free(form->consent);
+    g_free(form->leave);
+    g_free(form->other_text);
+    g_free(form->other_label);
     g_free(form->word);
     g_free(form);
 }
 
 Overlay *form_new(const FormSetup *setup)
 {
-    static const OverlayClass class = {form_draw, form_key, form_free, true};
+    static const OverlayClass class = {form_draw, form_key, form_free, true, .keys = form_keys};
     Form *form = g_new0(Form, 1);
     form->overlay.class = &class;
     form->title = g_strdup(setup->title);
-    form->text = g_strdup(setup->text ? setup->text : "");
+    form_set_text(&form->overlay, setup->text);
     form->consent = g_strdup(setup->consent);
     form->word = g_strdup(setup->word);
+    form->leave = g_strdup(setup->leave);
+    form->other_key = setup->other.key;
+    form->other_text = g_strdup(setup->other.text);
+    form->other_label = g_strdup(setup->other.label);
+    form->other = setup->other.chosen;
+    if (form->other)
+        (void)key_describe(form->other_key, form->other_name, sizeof form->other_name);
+    form->difference = setup->difference;
     form->danger = setup->danger;
     form->uncalled = setup->uncalled;
     form->answer = setup->answer;
@@ -175,4 +261,11 @@ Overlay *form_new(const FormSetup *setup)
         form->inputs[i].hidden = setup->fields[i].hidden;
     }
     return &form->overlay;
+}
+
+void form_set_text(Overlay *overlay, const char *text)
+{
+    Form *form = (Form *)overlay;
+    g_free(form->text);
+    form->text = g_strchomp(g_strdup(text ? text : ""));
 }

@@ -108,17 +108,18 @@ bool input_key(Input *input, Key key)
     return true;
 }
 
+char *input_shown(const Input *input)
+{
+    return input->hidden ? g_strnfill((gsize)g_utf8_strlen(input->text->str, -1), '*')
+                         : g_strdup(input->text->str);
+}
+
 void input_draw(const Input *input, Screen *screen, int row, int column, int columns)
 {
-    g_autofree char *dots = NULL;
-    const char *text = input->text->str;
-    gsize cursor = input->cursor;
-    if (input->hidden) {
-        glong count = g_utf8_strlen(text, -1);
-        dots = g_strnfill((gsize)count, '*');
-        cursor = (gsize)g_utf8_strlen(text, (gssize)cursor);
-        text = dots;
-    }
+    g_autofree char *shown = input_shown(input);
+    const char *text = shown;
+    gsize cursor = input->hidden ? (gsize)g_utf8_strlen(input->text->str, (gssize)input->cursor)
+                                 : input->cursor;
     g_autofree char *before = g_strndup(text, cursor);
     int at = text_columns(before, screen_utf8(screen));
     /* Long text scrolls so that the cursor is in sight. */

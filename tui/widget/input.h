@@ -25,5 +25,7 @@ void input_set(Input *input, const char *text);
 bool input_is_full(const Input *input);
 /* FALSE when the key is none of its own. */
 bool input_key(Input *input, Key key);
+/* The text as it may be seen, to be g_freed. */
+char *input_shown(const Input *input);
 /* Draws and places the terminal's cursor. */
 void input_draw(const Input *input, Screen *screen, int row, int column, int columns);

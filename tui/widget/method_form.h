@@ -1,9 +1,10 @@
 /* widget/method_form - a form made from a method's row (backend/wire/method.h).
  *
  * Each parameter is a field. The row gives the field its label, page, unit, choices, initial
- * value and help. The form hides a field that does not apply to what was chosen so far. The
- * last page is a summary with the command that does the same; only there does Enter submit the
- * form.
+ * value and help. The form hides a field that does not apply to what was chosen so far. Rare
+ * fields are folded away under "More". F10 or Ctrl-S submits the form from anywhere. Behind the
+ * last field come the buttons, with the command that does the same; only there does Enter
+ * submit.
  *
  * The form checks a field when the cursor leaves it, and writes what is wrong below that field.
  * An error keeps the form from being submitted. A warning, as for a name that no object has,
@@ -26,12 +27,20 @@ typedef void (*MethodFormAnswer)(json_t *params, json_t *typed, gpointer user);
 typedef struct {
     const WireParameter *parameters;
     const char *title;
-    const char *command;   /* the words before the parameters: "gantry -H node1 guest create" */
-    const json_t *given;   /* values to begin with; the form hides those without a label */
+    const char *command; /* the words before the parameters: "gantry -H node1 guest create"; may
+                            be NULL */
+    const char *button;  /* "Create" */
+    const char *notice;  /* stands in the place of the help until the first key; may be NULL */
+    /* Names of parameters, with blanks between; each may be NULL. */
+    const char *only;      /* the form has no other optional fields, and one page */
+    const char *usual;     /* all other optional fields are under "More" */
+    const char *rare;      /* or else these are */
+    const json_t *given;   /* fixed values, which the form does not show */
+    const json_t *preset;  /* values to begin with, which count as typed ones do */
     const json_t *facts;   /* what the rows' `when` may ask about the object: {"type": "vm"} */
     const json_t *now;     /* the present values, when the form asks for changes */
     const json_t *running; /* the values that hold until a pending change applies */
-    const json_t *offers;  /* the choices: {"storage": ["local", ..]} */
+    const json_t *offers;  /* the choices (choices.h): {"storage": ["local", ..]} */
     const json_t *known;   /* all valid names, as keys; the form warns of others */
     /* For a form that comes back after a refusal. The problem stands at the field that it
      * names. */
@@ -53,6 +62,8 @@ typedef struct {
     GDestroyNotify free_user;
 } MethodFormSetup;
 
+/* Whether the form would have a field. It takes only parameters, given and only. */
+bool method_form_asks(const MethodFormSetup *setup);
 /* The form copies what it needs of the setup, except the parameters and the chooser. */
 Overlay *method_form_new(const MethodFormSetup *setup);
 /* Gives fields new choices. Does nothing to an overlay of another kind. */

@@ -1,0 +1,83 @@
+#include "tui/widget/dialog.h"
+
+#include "tui/screen/text.h"
+
+/* A dialog leaves the lines at the top free, unless the screen is very low. */
+enum { HEAD_ROWS = 2, LOW_SCREEN = 20 };
+
+static int first_row(const Screen *screen)
+{
+    return screen_rows(screen) < LOW_SCREEN ? 0 : HEAD_ROWS;
+}
+
+int dialog_rows_max(const Screen *screen)
+{
+    return screen_rows(screen) - first_row(screen) - 1;
+}
+
+Box dialog_frame(Screen *screen, int rows, int columns, Role role, const char *title,
+                 const char *note)
+{
+    Box room = {first_row(screen), 0, dialog_rows_max(screen), screen_columns(screen)};
+    Box box = draw_centre(screen, MIN(rows, room.rows), columns);
+    box.row = room.row + (room.rows - box.rows) / 2;
+    Box inside = draw_frame(screen, box, role, title);
+    int width = note ? text_columns(note, true) + 2 : 0;
+    if (note && text_columns(title, true) + width + 6 < box.columns)
+        draw_printf(screen, box.row, box.column + box.columns - 2 - width, width, ROLE_DIM,
+                    " %s ", note);
+    return (Box){inside.row, inside.column + 1, inside.rows, inside.columns - 2};
+}
+
+const char *const *dialog_keys(const char **out, const char *const *keys)
+{
+    guint count = 0;
+    for (; *keys && count + 2 < DIALOG_KEYS_MAX; keys += 2) {
+        if (!**keys)
+            continue;
+        out[count++] = keys[0];
+        out[count++] = keys[1];
+    }
+    out[count] = NULL;
+    return out;
+}
+
+int dialog_lines(Screen *screen, Box box, int from, Role role, const char *text)
+{
+    if (!text || !*text)
+        return 0;
+    g_auto(GStrv) lines = text_wrap(text, MAX(box.columns, 1));
+    int count = (int)g_strv_length(lines);
+    for (int i = MAX(0, -from); screen && i < count && from + i < box.rows; i++)
+        draw_text(screen, box.row + from + i, box.column, box.columns, role, lines[i]);
+    return count;
+}
+
+Box dialog_field(Screen *screen, Box box, const Input *input, bool focused)
+{
+    Role role = focused ? ROLE_ACCENT : ROLE_DIM;
+    Box inside = {box.row, box.column + 2, 1, box.columns - 4};
+    draw_text(screen, box.row, box.column, 1, role, "[");
+    draw_text(screen, box.row, box.column + box.columns - 1, 1, role, "]");
+    if (input && focused) {
+        input_draw(input, screen, inside.row, inside.column, inside.columns);
+    } else if (input) {
+        g_autofree char *shown = input_shown(input);
+        draw_text(screen, inside.row, inside.column, inside.columns, ROLE_TEXT, shown);
+    }
+    return inside;
+}
+
+Box dialog_button(Screen *screen, Box line, Role role, const char *label)
+{
+    int width = MIN(text_columns(label, true) + 4, line.columns);
+    Box box = {line.row, line.column + line.columns - width, 1, width};
+    draw_printf(screen, box.row, box.column, width, role, "[ %s ]", label);
+    return box;
+}
+
+bool dialog_box_has(Box box, int row, int column)
+{
+    return row >= box.row && row < box.row + box.rows && column >= box.column &&
+           column < box.column + box.columns;
+}

@@ -1,0 +1,439 @@
+/* The picture of a method's form: the pages' names, the fields, help and choices, the buttons.
+ * The frame is as high as its longest page needs, so that it stays put from page to page. */
+#include "tui/widget/method_form_private.h"
+
+#include "backend/wire/message.h"
+#include "tui/model/parameter.h"
+#include "tui/screen/text.h"
+#include "tui/widget/dialog.h"
+
+#include <string.h>
+
+enum {
+    COLUMNS = 92,
+    GUTTER = 2,       /* columns before a label */
+    BESIDE = 21,      /* columns that are left for a note beside a field */
+    FIELD_MIN = 20,   /* columns */
+    REMARK_ROWS = 4,  /* at most, below a field */
+    HELP_ROWS = 2,    /* at least */
+    CHOICE_ROWS = 6,  /* at most */
+    SUMMARY_ROWS = 6, /* at least */
+};
+
+#define SAME_COMMAND "Enter does the same as this command:"
+
+static guint count_pages(const MethodForm *form, guint before)
+{
+    guint count = 0;
+    for (guint page = 0; page < before; page++)
+        count += fields_page_is_shown(form, page);
+    return count;
+}
+
+/* A form with a single page stays on it while the buttons have the focus. */
+static bool has_pages(const MethodForm *form)
+{
+    return count_pages(form, form->page_count) > 1;
+}
+
+static guint page_in_sight(const MethodForm *form)
+{
+    guint page = has_pages(form) ? form->page : 0;
+    while (!fields_page_is_shown(form, page))
+        page++;
+    return page;
+}
+
+static int tab_columns(const MethodForm *form, guint page)
+{
+    return fields_page_is_shown(form, page) ? (int)strlen(form->pages[page].name) + 2 : 0;
+}
+
+/* On a narrow screen the names begin so late that the current page is among them. */
+static void draw_pages(MethodForm *form, Screen *screen, Box box)
+{
+    guint first = form->page;
+    for (int width = tab_columns(form, first); first > 0; first--) {
+        width += tab_columns(form, first - 1);
+        if (width > box.columns)
+            break;
+    }
+    int used = 0;
+    for (guint i = first; i <= form->page_count && used < box.columns; i++) {
+        Box place = {box.row, box.column + used, 1,
+                     MIN(tab_columns(form, i), box.columns - used)};
+        if (place.columns)
+            draw_printf(screen, place.row, place.column, place.columns,
+                        i == form->page ? ROLE_SELECTED : ROLE_DIM, " %s ",
+                        form->pages[i].name);
+        form->pages[i].place = place;
+        used += place.columns;
+    }
+}
+
+/* ---- fields ---- */
+
+/* An empty field shows what the help says after "default: ". */
+static void draw_default(const Field *field, Screen *screen, Box box)
+{
+    const char *said = field->row->help ? strstr(field->row->help, "default: ") : NULL;
+    if (*field_text(field) || *field->before)
+        return;
+    if (field->row->names == WIRE_NAMES_MEDIUM && !field->choices.words)
+        draw_text(screen, box.row, box.column, box.columns, ROLE_DIM,
+                  "(none yet: see Storage, Images)");
+    if (!said || field->row->names == WIRE_NAMES_MEDIUM)
+        return;
+    said += strlen("default: ");
+    draw_printf(screen, box.row, box.column, box.columns, ROLE_DIM, "(%.*s)",
+                (int)strcspn(said, ";"), said);
+}
+
+static void draw_switch(const Field *field, bool current, Screen *screen, Box box)
+{
+    draw_text(screen, box.row, box.column, box.columns, current ? ROLE_SELECTED : ROLE_TEXT,
+              strcmp(field_text(field), "yes") == 0 ? "[x]" : "[ ]");
+    if (field->waits)
+        draw_text(screen, box.row, box.column + 5, box.columns - 5, ROLE_WARNING, field->waits);
+}
+
+static void draw_value(const Field *field, bool current, Screen *screen, Box box)
+{
+    const Choices *choices = &field->choices;
+    const char *note = choices_note(choices, field_text(field));
+    const char *beside = field->waits ? field->waits : note ? note : field->row->unit;
+    int width = MIN(MAX(box.columns - BESIDE, FIELD_MIN), box.columns);
+    if (!beside && text_columns(field_text(field), true) + 5 > width)
+        width = box.columns;
+    Box inside = dialog_field(screen, (Box){box.row, box.column, 1, width},
+                              choices->closed ? NULL : &field->input, current);
+    if (choices->closed)
+        draw_field(screen, inside.row, inside.column, inside.columns,
+                   current ? ROLE_SELECTED : ROLE_TEXT, ALIGN_LEFT,
+                   choices_label(choices, field_text(field)));
+    else
+        draw_default(field, screen, inside);
+    if (choices->words)
+        draw_glyph(screen, box.row, inside.column + inside.columns,
+                   current ? ROLE_ACCENT : ROLE_DIM, GLYPH_UNFOLDED);
+    if (beside && width + 2 < box.columns)
+        draw_text(screen, box.row, box.column + width + 2, box.columns - width - 2,
+                  field->waits ? ROLE_WARNING : ROLE_DIM, beside);
+}
+
+/* The labels of what it holds. */
+static void draw_more(const MethodForm *form, const Field *more, Screen *screen, Box box)
+{
+    g_autoptr(GString) text = g_string_new(NULL);
+    for (guint i = 0; i < form->fields->len; i++) {
+        const Field *field = field_at(form, i);
+        if (field->rare && !field->fixed && field->page == more->page &&
+            field_applies(form, field))
+            g_string_append_printf(text, "%s%s", text->len ? ", " : "", field->label);
+    }
+    draw_text(screen, box.row, box.column, box.columns, ROLE_DIM, text->str);
+}
+
+static Box value_box(Box line, int label)
+{
+    int before = GUTTER + label + 2;
+    return (Box){line.row, line.column + before, line.rows, line.columns - before - 1};
+}
+
+static void draw_line(const MethodForm *form, Field *field, Screen *screen, Box line, int label)
+{
+    bool current = field == field_at(form, form->at);
+    Role role = current ? ROLE_ACCENT : ROLE_TEXT;
+    int end = line.column + GUTTER;
+    field->place = line;
+    if (current)
+        draw_glyph(screen, line.row, line.column, role, GLYPH_CURSOR);
+    end += draw_text(screen, line.row, end, label, role, field->label);
+    if (!field->row) {
+        draw_glyph(screen, line.row, end + 1, role, GLYPH_FOLDED);
+        draw_more(form, field, screen, value_box(line, label));
+    } else if (field_is_switch(field)) {
+        draw_switch(field, current, screen, value_box(line, label));
+    } else {
+        draw_value(field, current, screen, value_box(line, label));
+    }
+}
+
+/* Draws a field at a row of the box, as far as it is in the box and there is a screen. Returns
+ * the rows that it needs. */
+static int draw_one(const MethodForm *form, Field *field, Screen *screen, Box box, int row,
+                    int label)
+{
+    Role role = field->warns ? ROLE_WARNING : ROLE_ERROR;
+    Box value = value_box(box, label);
+    if (screen && row >= 0 && row < box.rows)
+        draw_line(form, field, screen, (Box){box.row + row, box.column, 1, box.columns}, label);
+    if (screen && field->remark && row + 1 >= 0 && row + 1 < box.rows)
+        draw_glyph(screen, box.row + row + 1, value.column, role, GLYPH_ATTENTION);
+    Box below = {box.row, value.column + 2, MIN(box.rows, row + 1 + REMARK_ROWS),
+                 value.columns - 2};
+    int rows = dialog_lines(screen, below, row + 1, role, field->remark);
+    return 1 + MIN(rows, REMARK_ROWS);
+}
+
+/* A page that is longer than the box scrolls. Returns the rows that it needs; screen may be
+ * NULL. */
+static int draw_fields(const MethodForm *form, guint page, Screen *screen, Box box)
+{
+    const guint first = fields_next_on_page(form, page, 0), end = form->fields->len;
+    int label = 6, top = 0, rows = 0;
+    for (guint i = first; i < end; i = fields_next_on_page(form, page, i + 1))
+        label = MAX(label, text_columns(field_at(form, i)->label, true));
+    label = MIN(label, box.columns / 2);
+    for (guint i = first; i < end; i = fields_next_on_page(form, page, i + 1)) {
+        int begins = rows;
+        rows += draw_one(form, field_at(form, i), NULL, box, 0, label);
+        if (i <= form->at)
+            top = CLAMP(rows - box.rows, 0, begins);
+    }
+    if (!screen)
+        return rows;
+    int row = -top, right = box.column + box.columns - 1;
+    for (guint i = first; i < end; i = fields_next_on_page(form, page, i + 1))
+        row += draw_one(form, field_at(form, i), screen, box, row, label);
+    if (top > 0)
+        draw_glyph(screen, box.row, right, ROLE_ACCENT, GLYPH_UP);
+    if (row > box.rows)
+        draw_glyph(screen, box.row + box.rows - 1, right, ROLE_ACCENT, GLYPH_DOWN);
+    return rows;
+}
+
+/* ---- the summary ---- */
+
+/* "Memory: 2G → 4G", a line each. */
+static char *list_changes(const MethodForm *form, const char *becomes)
+{
+    GString *text = g_string_new(NULL);
+    for (guint i = 0; i < form->fields->len; i++) {
+        const Field *field = field_at(form, i);
+        if (!field->fixed && !field_names_device(form, field) && field_counts(form, field))
+            g_string_append_printf(text, "%s%s: %s %s %s", text->len ? "\n" : "", field->label,
+                                   *field->before ? field->before : "nothing", becomes,
+                                   field->row->secret   ? "a new one"
+                                   : *field_text(field) ? field_text(field)
+                                                        : "nothing");
+    }
+    return g_string_free(text->len ? text : g_string_append(text, "Nothing is changed yet."),
+                         FALSE);
+}
+
+/* "Cores 1, Memory 2G": what is set on a page, of the rare fields only what is not as usual. */
+static char *list_values(const MethodForm *form, guint page)
+{
+    GString *text = g_string_new(NULL);
+    for (guint i = 0; i < form->fields->len; i++) {
+        const Field *field = field_at(form, i);
+        bool off = field_is_switch(field) && strcmp(field_text(field), "yes") != 0;
+        if (field->page != page || field->fixed || !field_applies(form, field) ||
+            !*field_text(field) || ((field->rare || off) && !field_counts(form, field)))
+            continue;
+        g_string_append_printf(text, "%s%s", text->len ? ", " : "", field->label);
+        if (off || (!field_is_switch(field) && !field->row->secret))
+            g_string_append_printf(text, ": %s",
+                                   choices_label(&field->choices, field_text(field)));
+    }
+    return g_string_free(text, FALSE);
+}
+
+static int draw_values(const MethodForm *form, Screen *screen, Box box, int row)
+{
+    int rows = 0, name = 0;
+    for (guint page = 0; page < form->page_count; page++)
+        name = MAX(name, tab_columns(form, page));
+    for (guint page = 0; has_pages(form) && page < form->page_count; page++) {
+        g_autofree char *values = list_values(form, page);
+        if (*values)
+            (void)dialog_lines(screen, box, row + rows, ROLE_DIM, form->pages[page].name);
+        rows += dialog_lines(screen,
+                             (Box){box.row, box.column + name, box.rows, box.columns - name},
+                             row + rows, ROLE_TEXT, values);
+    }
+    return rows;
+}
+
+/* These two return the rows that they need; screen may be NULL. */
+static int draw_command(const MethodForm *form, Screen *screen, Box box, int row)
+{
+    if (!form->command)
+        return 0;
+    g_autoptr(json_t) params = fields_read(form, false);
+    g_autofree char *line = parameter_command_line(form->command, form->setup.parameters,
+                                                   params, form->setup.assigns);
+    int rows = dialog_lines(screen, box, row, ROLE_DIM, SAME_COMMAND);
+    return rows + dialog_lines(screen, box, row + rows, ROLE_ACCENT, line);
+}
+
+static int draw_summary(const MethodForm *form, Screen *screen, Box box)
+{
+    g_autofree char *changes =
+        form->now ? list_changes(form, glyph_text(GLYPH_BECOMES, screen_glyphs(form->screen)))
+                  : NULL;
+    int row = 0;
+    for (guint i = 0; i < form->fields->len; i++) {
+        const Field *field = field_at(form, i);
+        if (!field->remark || !field_applies(form, field))
+            continue;
+        g_autofree char *text = g_strdup_printf("%s, %s: %s", form->pages[field->page].name,
+                                                field->label, field->remark);
+        row += dialog_lines(screen, box, row, field->warns ? ROLE_WARNING : ROLE_ERROR, text);
+    }
+    row += row > 0;
+    if (changes)
+        row += 1 + dialog_lines(screen, box, row, ROLE_TEXT, changes);
+    row += 1 + draw_command(form, screen, box, row);
+    return changes ? row : row + draw_values(form, screen, box, row);
+}
+
+/* ---- below the fields ---- */
+
+static bool lists_choices(const Field *field)
+{
+    return field && field->choices.words && !field_is_switch(field);
+}
+
+/* A sentence, to be g_freed; NULL where the list of choices says it all. */
+static char *help_of(const Field *field)
+{
+    if (!field->row)
+        return g_strdup("Fields that are seldom needed.");
+    if (!field->row->help || (field->choices.closed && field->choices.about))
+        return NULL;
+    const char *unit = field_usual_unit(field);
+    GString *text = g_string_new(field->row->help);
+    /* "the guest's name", but not "cloud-init: ..." or "vm/100, ...". */
+    if (text->str[strspn(text->str, G_CSET_a_2_z)] == ' ')
+        text->str[0] = g_ascii_toupper(text->str[0]);
+    if (unit)
+        g_string_append_printf(text, ". A number without a unit is %s.", unit);
+    return g_string_free(text, FALSE);
+}
+
+/* Returns the rows that it needs; screen may be NULL. */
+static int draw_help(const MethodForm *form, const Field *field, Screen *screen, Box box)
+{
+    g_autofree char *help = field ? help_of(field) : NULL;
+    int choices =
+        lists_choices(field)
+            ? MIN(choices_rows(&field->choices, &field->input, box.columns), CHOICE_ROWS)
+            : 0;
+    Box above = {box.row, box.column, choices ? MIN(HELP_ROWS, box.rows - 1) : box.rows,
+                 box.columns};
+    int rows = dialog_lines(screen, above, 0, ROLE_DIM, help);
+    int used = MIN(rows, above.rows);
+    if (screen && choices)
+        choices_draw(&field->choices, &field->input, screen,
+                     (Box){box.row + used, box.column, box.rows - used, box.columns});
+    return choices ? MIN(rows, HELP_ROWS) + choices : rows;
+}
+
+static int draw_foot(const MethodForm *form, Screen *screen, Box box)
+{
+    const Field *field = field_at(form, form->at);
+    if (form->leaving)
+        return dialog_lines(screen, box, 0, ROLE_WARNING,
+                            "Esc again discards what you typed; any other key keeps it.");
+    if (form->problem)
+        return dialog_lines(screen, box, 0, ROLE_ERROR, form->problem);
+    if (form->notice)
+        return dialog_lines(screen, box, 0, ROLE_TEXT, form->notice);
+    if (field)
+        return draw_help(form, field, screen, box);
+    return page_in_sight(form) < form->page_count ? draw_command(form, screen, box, 0) : 0;
+}
+
+static void draw_buttons(MethodForm *form, Screen *screen, Box line)
+{
+    bool focused = !field_at(form, form->at);
+    form->cancel_place = dialog_button(
+        screen, line, focused && form->cancels ? ROLE_SELECTED : ROLE_TEXT, "Cancel");
+    line.columns -= form->cancel_place.columns + 2;
+    form->submit_place = dialog_button(
+        screen, line, focused && !form->cancels ? ROLE_SELECTED : ROLE_ACCENT, form->button);
+    Box chosen = form->cancels ? form->cancel_place : form->submit_place;
+    if (focused)
+        draw_glyph(screen, line.row, chosen.column - 1, ROLE_ACCENT, GLYPH_CURSOR);
+    if (form->setup.next_node)
+        draw_text(screen, line.row, line.column, form->submit_place.column - line.column - 2,
+                  ROLE_DIM, "Ctrl-N another node");
+}
+
+const char *const *method_form_keys(Overlay *overlay)
+{
+    MethodForm *form = (MethodForm *)overlay;
+    const Field *field = field_at(form, form->at);
+    const char *const on_buttons[] = {
+        "Enter", form->cancels ? "cancel" : form->verb, "PgUp", "back", "Esc", "cancel", NULL};
+    if (!field)
+        return dialog_keys(form->keys, on_buttons);
+    bool chooses = lists_choices(field), several = chooses && field->choices.several;
+    /* clang-format off */
+    const char *const on_field[] = {
+        field->row ? "" : "Enter", "show more",
+        chooses ? "Left/Right" : "", "choose",
+        several || field_is_switch(field) ? "Space" : "", "tick",
+        several ? "" : "Tab", "next",
+        has_pages(form) ? "PgDn" : "", "page",
+        "F10/Ctrl-S", form->verb,
+        "Esc", "cancel", NULL};
+    /* clang-format on */
+    return dialog_keys(form->keys, on_field);
+}
+
+/* ---- the whole ---- */
+
+/* The rows that the highest page and the longest help need. */
+static void measure(const MethodForm *form, int columns, int *body, int *foot)
+{
+    Box room = {0, 0, G_MAXINT / 2, columns};
+    *body = has_pages(form) ? SUMMARY_ROWS : 0;
+    *foot = MAX(draw_foot(form, NULL, room), HELP_ROWS);
+    for (guint page = 0; page < form->page_count; page++)
+        *body = MAX(*body, draw_fields(form, page, NULL, room));
+    for (guint i = 0; i < form->fields->len; i++) {
+        const Field *field = field_at(form, i);
+        if (field_is_on_page(form, field, field->page))
+            *foot = MAX(*foot, draw_help(form, field, NULL, room));
+    }
+    if (page_in_sight(form) == form->page_count)
+        *body = MAX(*body, draw_summary(form, NULL, room) - *foot);
+}
+
+void method_form_draw(Overlay *overlay, Screen *screen)
+{
+    MethodForm *form = (MethodForm *)overlay;
+    const int columns = MIN(COLUMNS, screen_columns(screen)), head = has_pages(form) ? 2 : 1;
+    int body, foot;
+    form->screen = screen;
+    measure(form, columns - 4, &body, &foot);
+    g_autofree char *note = g_strdup_printf("%u of %u", count_pages(form, form->page) + 1,
+                                            count_pages(form, form->page_count) + 1);
+    /* A blank row below the fields, the buttons, and the frame. */
+    Box box = dialog_frame(screen, head + body + foot + 4, columns, ROLE_ACCENT, form->title,
+                           has_pages(form) ? note : NULL);
+    Box room = {box.row + head, box.column, box.rows - head - 2, box.columns};
+    for (guint i = 0; i < form->fields->len; i++)
+        field_at(form, i)->place = (Box){0};
+    for (guint page = 0; page <= form->page_count; page++)
+        form->pages[page].place = (Box){0};
+    if (has_pages(form))
+        draw_pages(form, screen, box);
+    /* What is too high takes from the choices first, but leaves them a few rows. */
+    guint page = page_in_sight(form);
+    int needed = page < form->page_count ? draw_fields(form, page, NULL, room) : room.rows;
+    int said = draw_foot(form, NULL, room);
+    int least = form->problem ? said : MIN(said, HELP_ROWS + 2);
+    foot = MIN(MIN(foot, MAX(room.rows - needed, least)), room.rows - 2);
+    room.rows -= foot;
+    if (page < form->page_count)
+        (void)draw_fields(form, page, screen, room);
+    else
+        (void)draw_summary(form, screen, room);
+    (void)draw_foot(form, screen,
+                    (Box){room.row + room.rows + 1, box.column, foot, box.columns});
+    draw_buttons(form, screen, (Box){box.row + box.rows - 1, box.column, 1, box.columns});
+}

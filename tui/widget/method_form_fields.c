@@ -1,0 +1,421 @@
+/* The fields of a method's form: which there are, what they hold at first, and what they say.
+ */
+#include "tui/widget/method_form_private.h"
+
+#include "backend/wire/message.h"
+#include "tui/model/parameter.h"
+
+#include <string.h>
+
+#define CHOSEN_DEVICE "(device)"
+
+Field *field_at(const MethodForm *form, guint index)
+{
+    return index < form->fields->len ? &g_array_index(form->fields, Field, index) : NULL;
+}
+
+const char *field_text(const Field *field)
+{
+    return field->input.text->str;
+}
+
+static bool is_switch(const WireParameter *row)
+{
+    return row->type == WIRE_TYPE_BOOLEAN;
+}
+
+bool field_is_switch(const Field *field)
+{
+    return field->row && is_switch(field->row);
+}
+
+bool field_applies(const MethodForm *form, const Field *field)
+{
+    return field->row && !field->absent && wire_parameter_applies(field->row, form->chosen);
+}
+
+/* The initial text may depend on other fields: on the device that the form is about, or on the
+ * operating system of a new guest. */
+static char *initial_of(const MethodForm *form, const WireParameter *row)
+{
+    const json_t *of_device =
+        json_object_get(form->now, wire_get_string(form->chosen, CHOSEN_DEVICE, ""));
+    const char *usual = wire_parameter_initial(row, form->chosen);
+    /* Where the usual bridge does not exist, the node chooses one. */
+    if (usual && row->names == WIRE_NAMES_BRIDGE &&
+        !json_object_get(json_object_get(form->setup.known, row->name), usual))
+        usual = NULL;
+    char *text =
+        form->now
+            ? wire_parameter_to_text(
+                  row, json_object_get(of_device ? of_device : form->now, row->name))
+            : g_strdup(is_switch(row) ? g_strcmp0(usual, "true") == 0 ? "yes" : NULL : usual);
+    return text ? text : g_strdup(is_switch(row) ? "no" : "");
+}
+
+bool field_names_device(const MethodForm *form, const Field *field)
+{
+    return field->row && field->row->required &&
+           json_is_object(json_object_get(form->now, field_text(field)));
+}
+
+static void note_choices(const MethodForm *form)
+{
+    for (guint i = 0; i < form->fields->len; i++) {
+        const Field *field = field_at(form, i);
+        if (field->row && field->row->choices)
+            json_object_set_new(form->chosen, field->row->name, json_string(field_text(field)));
+        if (field_names_device(form, field))
+            json_object_set_new(form->chosen, CHOSEN_DEVICE, json_string(field_text(field)));
+    }
+    for (guint i = 0; i < form->fields->len; i++) {
+        Field *field = field_at(form, i);
+        if (!field->row)
+            continue;
+        g_autofree char *old = g_steal_pointer(&field->before);
+        field->before = initial_of(form, field->row);
+        if (!field->fixed && strcmp(old, field->before) != 0 &&
+            strcmp(old, field_text(field)) == 0)
+            input_set(&field->input, field->before);
+    }
+}
+
+/* ---- what the fields say ---- */
+
+bool field_counts(const MethodForm *form, const Field *field)
+{
+    bool same = strcmp(field_text(field), field->before) == 0;
+    if (!field_applies(form, field) ||
+        (form->setup.assigns && g_strcmp0(field->row->name, form->setup.chooser) == 0))
+        return false;
+    if (field->row->required)
+        return true;
+    if (form->setup.assigns)
+        return !same || (!form->now && field->row->initial);
+    /* A person who empties a present setting wants to remove it. */
+    return !same && (*field_text(field) || form->now);
+}
+
+/* An emptied number that may be 0 is 0. A new reference, or NULL when the text does not fit. */
+static json_t *value_of(const Field *field)
+{
+    bool zero =
+        !*field_text(field) && !field->row->required && field->row->type == WIRE_TYPE_INTEGER;
+    return wire_parameter_from_text(field->row, zero ? "0" : field_text(field), NULL);
+}
+
+/* A method with the parameter `unset` removes an emptied setting by that. */
+static bool is_unset(const MethodForm *form, const Field *field)
+{
+    return !*field_text(field) && !field->row->required &&
+           wire_parameters_find(form->setup.parameters, "unset");
+}
+
+json_t *fields_read(const MethodForm *form, bool with_digest)
+{
+    json_t *params = json_object();
+    g_autoptr(json_t) unset = json_array();
+    for (guint i = 0; i < form->fields->len; i++) {
+        const Field *field = field_at(form, i);
+        if (!field_counts(form, field) ||
+            (field->fixed && field->row->names == WIRE_NAMES_DIGEST && !with_digest))
+            continue;
+        json_t *value = value_of(field);
+        if (value)
+            json_object_set_new(params, field->row->name, value);
+        else if (is_unset(form, field))
+            json_array_append_new(unset, json_string(field->row->name));
+    }
+    (void)json_array_extend(unset, json_object_get(params, "unset"));
+    if (json_array_size(unset) > 0)
+        json_object_set(params, "unset", unset);
+    return params;
+}
+
+/* A new guest with no other login gets the person's own keys, until that field is touched. */
+static void suggest_keys(const MethodForm *form)
+{
+    for (guint i = 0; i < form->fields->len && !form->now; i++) {
+        Field *field = field_at(form, i);
+        if (!field->row || field->edited || strcmp(field->row->name, "sshkeys") != 0)
+            continue;
+        input_set(&field->input, "");
+        g_autoptr(json_t) params = fields_read(form, true);
+        g_autoptr(json_t) files =
+            parameter_lacks_login(form->setup.parameters, params) ? parameter_own_keys() : NULL;
+        g_autofree char *text = wire_parameter_to_text(field->row, files);
+        input_set(&field->input, text ? text : "");
+    }
+}
+
+json_t *fields_read_typed(const MethodForm *form)
+{
+    json_t *typed = json_object();
+    for (guint i = 0; i < form->fields->len; i++) {
+        const Field *field = field_at(form, i);
+        if (field->edited &&
+            (strcmp(field_text(field), field->before) != 0 ||
+             strcmp(field->row->name, "sshkeys") == 0)) /* declined keys stay so */
+            json_object_set_new(typed, field->row->name, wire_string(field_text(field)));
+    }
+    return typed;
+}
+
+void field_set_remark(Field *field, char *text, bool warns)
+{
+    g_free(field->remark);
+    field->remark = text;
+    field->warns = warns;
+}
+
+static char *find_unknown(const MethodForm *form, const Field *field)
+{
+    const json_t *known = json_object_get(form->known, field->row->name);
+    g_auto(GStrv) words = g_strsplit(field_text(field), ",", field->choices.several ? -1 : 1);
+    for (char **word = words; known && *word; word++)
+        if (**word && !json_object_get(known, *word))
+            return g_strdup_printf("There is no %s '%s' here.",
+                                   wire_names_noun(wire_parameter_names(field->row)), *word);
+    return NULL;
+}
+
+bool field_check(const MethodForm *form, Field *field)
+{
+    if (field->fixed || !field_counts(form, field) || is_unset(form, field))
+        return true;
+    if (input_is_full(&field->input)) {
+        field_set_remark(
+            field, g_strdup("This text is too long for a form, and its end is lost."), false);
+        return false;
+    }
+    g_autoptr(json_t) value = value_of(field);
+    g_autofree char *expected = wire_parameter_describe(field->row);
+    if (value && !field->remark)
+        field_set_remark(field, find_unknown(form, field), true);
+    else if (!value)
+        field_set_remark(field,
+                         *field_text(field) || !field->row->required
+                             ? g_strdup_printf("%s must be %s.", field->label, expected)
+                             : g_strdup_printf("%s is required.", field->label),
+                         false);
+    return value != NULL;
+}
+
+void fields_follow(const MethodForm *form)
+{
+    note_choices(form);
+    suggest_keys(form);
+}
+
+/* As in Proxmox VE. */
+const char *field_usual_unit(const Field *field)
+{
+    if (!field->row || field->row->type != WIRE_TYPE_BYTES)
+        return NULL;
+    return parameter_is_among(field->row->name, "memory balloon swap") ? "MiB"
+           : parameter_is_among(field->row->name, "disk size")         ? "GiB"
+                                                                       : NULL;
+}
+
+void field_leave(const MethodForm *form, Field *field)
+{
+    enum { MEANS_BYTES = 1 << 20 };
+    if (!field || !field->row)
+        return;
+    const char *unit = field_usual_unit(field);
+    choices_leave(&field->choices, &field->input,
+                  json_object_get(form->known, field->row->name) != NULL);
+    if (unit &&
+        g_ascii_string_to_unsigned(field_text(field), 10, 1, MEANS_BYTES - 1, NULL, NULL)) {
+        g_autofree char *text = g_strdup_printf("%s%c", field_text(field), *unit);
+        input_set(&field->input, text);
+    }
+    if (field->edited)
+        (void)field_check(form, field);
+}
+
+/* ---- pages ---- */
+
+static bool is_asked(const MethodForm *form, const Field *field, guint page)
+{
+    return !field->fixed && field->page == page && field_applies(form, field);
+}
+
+/* A page that has only rare fields shows them. */
+static bool is_folded(const MethodForm *form, guint page)
+{
+    bool has[2] = {false, false};
+    for (guint i = 0; i < form->fields->len; i++)
+        has[field_at(form, i)->rare] |= is_asked(form, field_at(form, i), page);
+    return has[false] && has[true] && !form->pages[page].unfolded;
+}
+
+bool field_is_on_page(const MethodForm *form, const Field *field, guint page)
+{
+    if (!field->row)
+        return field->page == page && is_folded(form, page);
+    return is_asked(form, field, page) && !(field->rare && is_folded(form, page));
+}
+
+guint fields_next_on_page(const MethodForm *form, guint page, guint from)
+{
+    while (from < form->fields->len && !field_is_on_page(form, field_at(form, from), page))
+        from++;
+    return from;
+}
+
+bool fields_page_is_shown(const MethodForm *form, guint page)
+{
+    return page == form->page_count || fields_next_on_page(form, page, 0) < form->fields->len;
+}
+
+/* ---- making and freeing ---- */
+
+static bool has_default(const WireParameter *row)
+{
+    return !row->required && !row->initial && !is_switch(row);
+}
+
+void field_set_choices(Field *field, const json_t *offers)
+{
+    const WireParameter *row = field->row;
+    const char *fixed = is_switch(row) ? "no|yes" : row->choices;
+    g_auto(GStrv) words = g_strsplit(fixed ? fixed : "", "|", -1);
+    g_autoptr(json_t) own = json_array();
+    for (char **word = words; *word; word++)
+        json_array_append_new(own, json_string(*word));
+    field->choices.several = row->type == WIRE_TYPE_STRINGS;
+    field->choices.closed = fixed && !field->choices.several;
+    field->choices.none = row->names == WIRE_NAMES_MEDIUM;
+    choices_set(&field->choices, fixed ? own : json_object_get(offers, row->name),
+                has_default(row));
+    choices_describe(&field->choices, json_object_get(offers, row->name));
+}
+
+/* "Keep last" of keep_last. */
+static char *label_of(const WireParameter *row)
+{
+    char *label =
+        row->label ? g_strdup(row->label) : g_strdelimit(g_strdup(row->name), "_", ' ');
+    *label = row->label ? *label : g_ascii_toupper(*label);
+    return label;
+}
+
+/* The caller asks for the word that confirms a loss, but not for a list of them. */
+static bool is_absent(const WireParameter *row, const MethodFormSetup *setup)
+{
+    return (row->label && !*row->label) || row->type == WIRE_TYPE_OBJECT ||
+           strcmp(row->name, "revision") == 0 ||
+           (strcmp(row->name, "confirm") == 0 && row->type == WIRE_TYPE_STRING) ||
+           (setup->only && !row->required && !parameter_is_among(row->name, setup->only));
+}
+
+bool method_form_asks(const MethodFormSetup *setup)
+{
+    for (const WireParameter *row = setup->parameters; row && row->name; row++)
+        if (!is_absent(row, setup) && !json_object_get(setup->given, row->name))
+            return true;
+    return false;
+}
+
+static bool is_rare(const WireParameter *row, const MethodFormSetup *setup)
+{
+    return !row->required && (setup->usual ? !parameter_is_among(row->name, setup->usual)
+                                           : parameter_is_among(row->name, setup->rare));
+}
+
+static void add_field(MethodForm *form, const WireParameter *row, guint page,
+                      const MethodFormSetup *setup)
+{
+    g_autofree char *given =
+        wire_parameter_to_text(row, json_object_get(setup->given, row->name));
+    g_autofree char *preset =
+        wire_parameter_to_text(row, json_object_get(setup->preset, row->name));
+    const json_t *running = json_object_get(setup->running, row->name);
+    g_autofree char *old = json_is_null(running) ? NULL : wire_parameter_to_text(row, running);
+    Field field = {.row = row,
+                   .page = page,
+                   .fixed = given != NULL,
+                   .absent = !given && is_absent(row, setup),
+                   .rare = is_rare(row, setup),
+                   .label = label_of(row),
+                   .before = initial_of(form, row),
+                   .waits = running ? g_strdup_printf("pending, now %s", old ? old : "unset")
+                                    : NULL};
+    field_set_choices(&field, setup->offers);
+    input_init(&field.input, given ? given : preset ? preset : field.before);
+    field.input.hidden = row->secret;
+    if (field.choices.words && field.choices.words->len && !field.choices.several &&
+        row->required && !*field_text(&field))
+        input_set(&field.input, field.choices.words->pdata[0]);
+    /* Nothing that will be sent, or that waits, is out of sight. */
+    form->pages[page].unfolded |= field.rare && !given && !field.absent &&
+                                  (field.waits || json_object_get(setup->typed, row->name) ||
+                                   (preset && strcmp(preset, field.before) != 0));
+    g_array_append_val(form->fields, field);
+}
+
+/* The page of a row that names one; a new name adds a page. */
+static guint find_page(MethodForm *form, const char *name)
+{
+    guint page = 0;
+    while (page < form->page_count && strcmp(form->pages[page].name, name) != 0)
+        page++;
+    if (page == form->page_count && page < METHOD_FORM_PAGES_MAX)
+        form->pages[form->page_count++].name = name;
+    return MIN(page, form->page_count - 1);
+}
+
+static void add_page(MethodForm *form, guint wanted, bool rare, const MethodFormSetup *setup)
+{
+    const char *name = "General";
+    for (const WireParameter *row = setup->parameters; row && row->name; row++) {
+        name = row->page && !setup->only ? row->page : name;
+        if (find_page(form, name) == wanted && is_rare(row, setup) == rare)
+            add_field(form, row, wanted, setup);
+    }
+}
+
+static void restore_typed(const MethodForm *form, const json_t *typed)
+{
+    for (guint i = 0; i < form->fields->len; i++) {
+        Field *field = field_at(form, i);
+        const char *text =
+            field->row && !field->fixed ? wire_get_string(typed, field->row->name, NULL) : NULL;
+        field->edited = text != NULL;
+        if (text)
+            input_set(&field->input, text);
+    }
+    fields_follow(form);
+}
+
+void fields_add(MethodForm *form, const MethodFormSetup *setup)
+{
+    form->fields = g_array_new(FALSE, TRUE, sizeof(Field));
+    for (guint page = 0; page < MAX(form->page_count, 1); page++) {
+        Field more = {.page = page, .label = g_strdup("More"), .before = g_strdup("")};
+        input_init(&more.input, "");
+        add_page(form, page, false, setup);
+        g_array_append_val(form->fields, more);
+        add_page(form, page, true, setup);
+    }
+    form->pages[form->page_count].name = "Summary";
+    /* The first time settles the initial values, which may replace a text that equals an old
+     * one. */
+    restore_typed(form, setup->typed);
+    restore_typed(form, setup->typed);
+}
+
+void fields_clear(MethodForm *form)
+{
+    for (guint i = 0; i < form->fields->len; i++) {
+        Field *field = field_at(form, i);
+        input_clear(&field->input);
+        choices_clear(&field->choices);
+        g_free(field->label);
+        g_free(field->before);
+        g_free(field->waits);
+        g_free(field->remark);
+    }
+    g_array_unref(form->fields);
+}
