@@ -52,6 +52,7 @@ if build_console
     ['tui_action', [view, test_terminal]],
     ['tunnel', [connection]],
     ['tui_claims', [model]],
+    ['tui_loss', [view, test_terminal]],
     ['tui_model', [model]],
     ['tui_pages', [view, test_terminal]],
     ['tui_screen', [widget, test_terminal]],

@@ -1,7 +1,7 @@
 /* The command line without a node: words to parameters, help, tables, YAML. */
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
-#include "tui/app/action.h"
+#include "tui/app/background.h"
 #include "tui/command/act.h"
 #include "tui/command/arguments.h"
 #include "tui/command/help.h"
@@ -341,43 +341,43 @@ static void test_key_files(void)
     g_assert_cmpint(g_unlink(path), ==, 0);
 }
 
-/* A word of an action, with an answer where one belongs. */
-static char *filled(const char *word)
+/* A number is a name, a number of votes and of a link as well. */
+static json_t *answers_to(const Action *action)
 {
-    const char *brace = strchr(word, '{');
-    /* A number is a name, a number of votes and of a link as well. */
-    const char *answer = g_str_has_prefix(word, "--algorithm") ? "lms" : "1";
-    return brace ? g_strdup_printf("%.*s%s", (int)(brace - word), word, answer)
-                 : g_strdup(word);
+    json_t *params = json_pack("{s:s,s:s,s:s,s:s}", "node", "1", "guest", "1", "network", "1",
+                               "confirm", "1");
+    for (const WireParameter *row = action->form; row && row->name; row++)
+        json_object_set_new(params, row->name, json_string(row->choices ? row->initial : "1"));
+    return params;
 }
 
-/* What the console runs in a pane are commands with all that they need. */
+/* The steps of the console's actions are commands with all that they need. */
 static void test_actions_are_commands(void)
 {
     guint count = 0;
     for (const Action *action = actions(); action->name; action++) {
-        if (action->command != DO_RUN)
+        if (!action_has_steps(action))
             continue;
         g_autoptr(GPtrArray) targets = g_ptr_array_new_with_free_func(g_free);
         CommandOptions options = {.targets = targets};
         g_auto(Arguments) arguments = {0};
         g_autoptr(GError) error = NULL;
-        g_auto(GStrv) words = g_strsplit(action->params, " ", -1);
-        for (char **word = words; *word; word++) {
-            char *full = filled(*word);
-            g_free(*word);
-            *word = full;
-        }
+        g_autoptr(json_t) params = answers_to(action);
+        g_auto(GStrv) words = background_words(action, params, "node1", "node2", NULL, &error);
         g_test_message("%s: %s", action->name, action->params);
-        g_assert_cmpstr(words[0], ==, "-H");
-        const Command *command = command_find(words[2], words[3]);
+        g_assert_no_error(error);
+        g_assert_cmpstr(words[1], ==, "-H");
+        const Command *command = command_find(words[3], words[4]);
         g_assert_nonnull(command);
-        g_assert_true(arguments_parse(command, words + 4, &options, &arguments, &error));
+        g_assert_true(arguments_parse(command, words + 5, &options, &arguments, &error));
         g_assert_no_error(error);
         g_assert_nonnull(wire_method_find(action->method));
         count++;
     }
     g_assert_cmpuint(count, >, 8);
+    g_autoptr(json_t) option = json_pack("{s:s}", "name", "--yes");
+    g_assert_null(
+        background_words(action_find("cluster.rename"), option, "node1", "node1", NULL, NULL));
 }
 
 /* Every method that people call has a command. */

@@ -327,7 +327,6 @@ static void test_command(Fixture *fixture, gconstpointer data)
     open_shell(fixture, "ct/201", NULL);
     g_assert_true(consoles_open_command(fixture->consoles, "leave the cluster", argv, NULL));
     await_count(fixture, &fixture->opened, 2);
-    await_text(fixture, "$ gantry cluster leave", TRUE);
     await_text(fixture, "lab \342\200\272 leave the cluster", TRUE);
     say(fixture, 1, "Type this node's name: ");
     type(fixture, "node1\r");

@@ -121,10 +121,6 @@ static void test_vm(void)
     g_assert_null(strstr(page_text(page), "web1"));
     g_assert_null(strstr(page_text(page), "100663296"));
 
-    g_autoptr(Page) snapshots = page_new(&glyphs_full);
-    describe_snapshots(snapshots, guest);
-    assert_line(snapshots, "s1        running  what it runs on");
-
     ModelGuest known;
     model_object_init(&known.base, OBJECT_GUEST);
     known.kind = GUEST_KIND_VM;
@@ -150,7 +146,6 @@ static void test_strange(void)
         ModelGuest known;
         model_object_init(&known.base, OBJECT_GUEST);
         describe_hardware(page, guest);
-        describe_snapshots(page, guest);
         describe_guest_facts(page, &known, guest);
         describe_machine(page, guest);
         g_assert_true(g_utf8_validate(page_text(page), -1, NULL));

@@ -1,3 +1,4 @@
+#include "tui/app/background.h"
 #include "tui/app/results.h"
 #include "tui/app/setup.h"
 #include "tui/app/shared_settings.h"
@@ -396,6 +397,7 @@ static void console_clear(Console *console)
         (void)g_source_remove(console->waking);
     Screen *screen = g_steal_pointer(&console->screen);
     screen_close(screen);
+    background_end_all(console);
     for (guint i = 0; console->clusters && i < console->clusters->len; i++)
         if (console->clusters->pdata[i]) {
             model_unlisten(cluster_model(console->clusters->pdata[i]), on_model, console);

@@ -66,8 +66,9 @@ struct Console {
     Role message_role;
     bool filtering, pasting, mouse;
     gpointer handed;        /* to the view that is being opened */
-    struct Asking *draft;   /* forms.c: the last form that has not succeeded, or NULL */
-    struct Asking *opening; /* forms.c: the form that waits for its node's answer, or NULL */
+    struct Asking *draft;   /* call.c: the last form that has not succeeded, or NULL */
+    struct Asking *opening; /* call.c: the form that waits for its node's answer, or NULL */
+    GSList *background;     /* background.c: the steps that are under way */
     guint pending;          /* acts that no agent has answered yet */
 };
 
@@ -120,7 +121,7 @@ GPtrArray *console_targets(Console *console);
 void console_count_digit(Console *console, Key key);
 bool console_count_motion(Console *console, Key key);
 
-/* acts.c: asks if need be, and calls the agents; or goes on in view/run.c or view/move.c. */
+/* acts.c: asks if need be, and calls the agents; or goes on in call.c or view/move.c. */
 void console_act(Console *console, const Action *action, GPtrArray *targets);
 /* Calls the agents for these subjects (Subject), with further parameters, without asking.
  * Steals both. */
@@ -129,29 +130,13 @@ void console_show_error(Console *console, const char *title, const char *text);
 /* Says why something can't be done: "Can't start web1: it is running". name may be NULL. */
 void console_refuse(Console *console, const Action *action, const char *name, const char *why);
 
-/* forms.c: asks for the parameters of the action's method, and calls the node of the first
- * target, or any that does. */
+/* call.c: the action's form and question, and its call, about the targets. */
 void console_fill_in(Console *console, const Action *action, const GPtrArray *targets);
+/* Why that can't be done now; to be g_freed. */
+char *console_run_refusal(Console *console, const Action *action, const GPtrArray *targets);
 void console_drop_draft(Console *console);
-/* The command with these words has ended well, so the form that began it need not come back. */
-void console_note_command_done(Console *console, const char *line);
 /* Keeps a key for a form that is about to open. FALSE when no form is. */
 bool console_hold_key(Console *console, Key key);
-
-/* The same about something that is no object, such as a backup job: its name is given (NULL: a
- * new one is made), and now (stolen; may be NULL) is what it is, where only changes are asked
- * for. */
-void console_fill_in_about(Console *console, const Action *action, const char *name,
-                           json_t *now);
-
-/* view/run.c: acts that are commands of gantry's, run in a pane: which node, what is missing,
- * and off. */
-void console_run_words(Console *console, const Action *action, const GPtrArray *targets);
-/* Its command about that node, with further words behind it. */
-void console_run_with(Console *console, const Action *action, const ModelObject *node,
-                      const GPtrArray *words);
-/* Why it can't run now, about those targets where they are nodes; to be g_freed. */
-char *console_run_refusal(Console *console, const Action *action, const GPtrArray *targets);
 
 /* view/move.c: the choice of a node for guests, and then view/move_plan.c: what will move, and
  * how; that alone for a node that is drained. */

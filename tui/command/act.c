@@ -57,7 +57,7 @@ gboolean act_agrees(const Act *act, const char *question)
 {
     if (confirm_arguments(act->params).yes)
         return TRUE;
-    g_autofree char *answer = ask_line(question);
+    g_autofree char *answer = ask_yes_or_no(question, 0);
     return answer && g_ascii_tolower(*answer) == 'y';
 }
 

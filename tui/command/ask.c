@@ -1,5 +1,8 @@
 #include "tui/command/ask.h"
 
+#include "backend/wire/error.h"
+#include "backend/wire/message.h"
+#include "tui/screen/edit.h"
 #include "tui/screen/stop.h"
 #include "tui/screen/text.h"
 
@@ -66,8 +69,76 @@ static char *make_question(const char *label)
     return g_strconcat(label, g_str_has_suffix(label, ":") ? " " : ": ", NULL);
 }
 
+gboolean ask_is_dialog(void)
+{
+    return g_getenv(ASK_DIALOG_VARIABLE) != NULL;
+}
+
+/* Steals the question. A new array, or NULL for no. */
+static json_t *ask_console(json_t *question)
+{
+    g_autofree char *text = json_dumps(question, JSON_COMPACT);
+    g_autofree char *line = NULL;
+    size_t room = 0;
+    json_decref(question);
+    /* What was said before may have left a line open. */
+    (void)printf("\n%c%s\n", ASK_DIALOG_MARK, text);
+    (void)fflush(stdout);
+    if (getline(&line, &room, stdin) <= 0)
+        return NULL;
+    json_t *answers = json_loads(line, 0, NULL);
+    explicit_bzero(line, room);
+    return answers;
+}
+
+static char **prompt_console(const Prompt *prompt)
+{
+    json_t *fields = json_array();
+    for (guint i = 0; i < prompt->count; i++)
+        json_array_append_new(fields, json_pack("{s:o,s:b}", "label",
+                                                wire_string(prompt->fields[i].label), "echo",
+                                                prompt->fields[i].echo));
+    g_autoptr(json_t) given =
+        ask_console(json_pack("{s:o,s:o,s:o}", "title", wire_string(prompt->title), "text",
+                              wire_string(prompt->instruction), "fields", fields));
+    if (!given || json_array_size(given) != prompt->count)
+        return NULL;
+    char **answers = g_new0(char *, prompt->count + 1);
+    for (guint i = 0; i < prompt->count; i++)
+        answers[i] = g_strdup(json_string_value(json_array_get(given, i)));
+    return answers;
+}
+
+char *ask_yes_or_no(const char *question, int seconds)
+{
+    if (!ask_is_dialog())
+        return ask_line(question);
+    g_autofree char *words = g_strdup(question);
+    char *keys = strstr(words, "[y/N]");
+    if (keys)
+        *keys = '\0';
+    g_autoptr(json_t) agreed = ask_console(
+        json_pack("{s:o,s:i}", "text", wire_string(g_strstrip(words)), "seconds", seconds));
+    return g_strdup(agreed ? "y" : "n");
+}
+
+char *ask_edit(const char *text, const char *name, gsize max, GError **error)
+{
+    if (!ask_is_dialog())
+        return edit_text(text, name, max, error);
+    g_autoptr(json_t) answer = ask_console(json_pack("{s:o,s:s,s:I}", "edit", wire_string(text),
+                                                     "name", name, "max", (json_int_t)max));
+    const char *edited = json_string_value(json_array_get(answer, 0));
+    const char *why = json_string_value(json_array_get(answer, 1));
+    return edited ? g_strdup(edited)
+                  : wire_fail_null(error, WIRE_ERROR_CANCELLED, "%s",
+                                   why ? why : "nothing was changed");
+}
+
 gboolean ask_is_possible(void)
 {
+    if (ask_is_dialog())
+        return TRUE;
     int terminal = open("/dev/tty", O_RDWR | O_NOCTTY | O_CLOEXEC);
     if (terminal >= 0)
         close(terminal);
@@ -76,6 +147,8 @@ gboolean ask_is_possible(void)
 
 char **ask_on_terminal(const Prompt *prompt)
 {
+    if (ask_is_dialog())
+        return prompt_console(prompt);
     int terminal = open("/dev/tty", O_RDWR | O_NOCTTY | O_CLOEXEC);
     if (terminal < 0)
         return NULL;

@@ -4,6 +4,7 @@
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
 #include "tui/command/act.h"
+#include "tui/command/ask.h"
 
 #include "tui/screen/edit.h"
 
@@ -55,7 +56,7 @@ gboolean act_guest_edit(const Act *act, GError **error)
         return FALSE;
     gboolean xml = strcmp(wire_get_string(shown, "format", ""), "libvirt-xml") == 0;
     const char *before = wire_get_string(shown, "text", "");
-    g_autofree char *text = edit_text(before, xml ? "domain.xml" : "lxc.conf", TEXT_MAX, error);
+    g_autofree char *text = ask_edit(before, xml ? "domain.xml" : "lxc.conf", TEXT_MAX, error);
     if (!text)
         return FALSE;
     if (strcmp(text, before) == 0) {

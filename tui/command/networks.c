@@ -6,6 +6,8 @@
 #include "backend/wire/params/network.h"
 #include "tui/command/act.h"
 
+#include "tui/command/ask.h"
+#include "tui/command/own.h"
 #include "tui/command/steps.h"
 
 #include <string.h>
@@ -136,7 +138,10 @@ static gboolean is_kept(const Trial *trial)
         remote ? " answers over the new network"
                : " has the new network; whether others reach it can't be seen from here",
         trial->left);
-    return act_agrees(trial->act, question);
+    g_autofree char *answer = confirm_arguments(trial->act->params).yes
+                                  ? g_strdup("y")
+                                  : ask_yes_or_no(question, trial->left);
+    return answer && g_ascii_tolower(*answer) == 'y';
 }
 
 static gboolean decide(const Trial *trial, GError **error)

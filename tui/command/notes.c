@@ -3,6 +3,7 @@
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
 #include "tui/command/act.h"
+#include "tui/command/ask.h"
 #include "tui/screen/edit.h"
 
 #include <stdio.h>
@@ -33,7 +34,7 @@ gboolean act_guest_notes(const Act *act, GError **error)
     if (!shown)
         return FALSE;
     const char *before = wire_get_string(shown, "notes", "");
-    g_autofree char *text = edit_text(before, "notes.txt", NOTES_MAX, error);
+    g_autofree char *text = ask_edit(before, "notes.txt", NOTES_MAX, error);
     if (!text)
         return FALSE;
     /* Editors end a text with a newline. */

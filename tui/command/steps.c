@@ -49,7 +49,9 @@ void steps_say(const Act *act, const char *text)
     FILE *out = act->options->format == OUTPUT_TABLE ? stdout : stderr;
     struct winsize size = {0};
     int columns = ioctl(fileno(out), TIOCGWINSZ, &size) == 0 ? size.ws_col : 0;
-    g_auto(GStrv) lines = text_wrap(text, columns ? MIN(columns, WIDEST) : USUAL);
+    int width = columns ? MIN(columns, WIDEST) : USUAL;
+    g_auto(GStrv) lines =
+        text_wrap(text, ask_is_dialog() ? G_MAXINT16 : width); /* it wraps itself */
     for (char **line = lines; *line; line++)
         (void)fprintf(out, "%s%s", *line, line[1] ? "\n" : "");
     (void)fflush(out);
@@ -71,7 +73,7 @@ gboolean steps_confirm(const Act *act, const char *done, GError **error)
 {
     if (confirm_arguments(act->params).yes)
         return TRUE;
-    g_autofree char *answer = ask_line("\nGo on? [y/N] ");
+    g_autofree char *answer = ask_yes_or_no("\nGo on? [y/N] ", 0);
     if (answer &&
         (g_ascii_strcasecmp(answer, "y") == 0 || g_ascii_strcasecmp(answer, "yes") == 0))
         return TRUE;

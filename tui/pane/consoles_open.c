@@ -13,7 +13,6 @@ enum { OPEN_DEADLINE = 15000, RESIZE_DEADLINE = 5000, END_DEADLINE = 5000 }; /* 
 
 struct ConsolesConnector {
     ConsolesFindConnection find;
-    void (*succeeded)(const char *line, gpointer user);
     gpointer user;
 };
 
@@ -21,7 +20,6 @@ struct ConsolesConnector {
 struct ConsoleStream {
     ConsolesConnector *opener;
     char *node;
-    char *line;       /* the words of a command; else NULL */
     char *id;         /* of the agent's stream, once there is one */
     RpcClient *asked; /* where `call` waits for its answer; else NULL */
     gint64 call;
@@ -37,13 +35,10 @@ struct ConsoleStream {
     gpointer tab;
 };
 
-ConsolesConnector *consoles_open_new(ConsolesFindConnection find,
-                                     void (*succeeded)(const char *line, gpointer user),
-                                     gpointer user)
+ConsolesConnector *consoles_open_new(ConsolesFindConnection find, gpointer user)
 {
     ConsolesConnector *opener = g_new0(ConsolesConnector, 1);
     opener->find = find;
-    opener->succeeded = succeeded;
     opener->user = user;
     return opener;
 }
@@ -101,8 +96,6 @@ static void on_reaped(GPid pid, int status, gpointer user)
     stream->pid = 0;
     stream->reaping = 0;
     stream->status = status;
-    if (status == 0)
-        stream->opener->succeeded(stream->line, stream->opener->user);
     if (stream->ended)
         tell_end(stream);
 }
@@ -178,7 +171,6 @@ static ConsoleStream *open_stream(const ConsoleTarget *target, guint rows, guint
     stream->tab = tab;
     stream->pty = -1;
     if (target->what == CONSOLE_COMMAND) {
-        stream->line = g_strjoinv(" ", (char **)(gintptr)target->argv);
         run_command(stream, target->argv, rows, columns);
         answer_later(stream);
         return stream;
@@ -273,7 +265,6 @@ static void close_stream(ConsoleStream *stream, gpointer user)
     connection_shell_close(stream->shell);
     g_clear_error(&stream->error);
     g_free(stream->node);
-    g_free(stream->line);
     g_free(stream->id);
     g_free(stream);
 }

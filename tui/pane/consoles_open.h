@@ -15,10 +15,8 @@ typedef struct ConsolesConnector ConsolesConnector;
 /* Finds the connection of a node by the node's name; NULL when there is none. */
 typedef Connection *(*ConsolesFindConnection)(const char *node, gpointer user);
 
-/* Must outlive the Consoles that use it. succeeded() hears of each command that ends well. */
-ConsolesConnector *consoles_open_new(ConsolesFindConnection find,
-                                     void (*succeeded)(const char *line, gpointer user),
-                                     gpointer user);
+/* Must outlive the Consoles that use it. */
+ConsolesConnector *consoles_open_new(ConsolesFindConnection find, gpointer user);
 void consoles_open_free(ConsolesConnector *opener);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(ConsolesConnector, consoles_open_free)
 

@@ -148,23 +148,12 @@ gboolean console_tab_is_read(const ConsoleTab *tab)
     return tab->target.what == CONSOLE_COMMAND && tab->state == TAB_ENDED;
 }
 
-/* The command as it could be typed, before what it says. */
-static void show_command(ConsoleTab *tab)
-{
-    g_autofree char *words = g_strjoinv(" ", (char **)(gintptr)tab->target.argv);
-    g_autofree char *clean = text_clean(words);
-    g_autofree char *line = g_strdup_printf("\033[2m$ %s\033[0m\r\n", clean);
-    terminal_feed(tab->terminal, line, strlen(line), g_get_monotonic_time());
-}
-
 void console_tab_reopen(ConsoleTab *tab, gboolean take)
 {
     if (tab->state == TAB_OPENING || tab->state == TAB_OPEN)
         return;
     disconnect(tab);
     set_state(tab, TAB_OPENING, NULL);
-    if (tab->target.what == CONSOLE_COMMAND)
-        show_command(tab);
     tab->stream = tab->context->opener.open(&tab->target, terminal_rows(tab->terminal),
                                             terminal_columns(tab->terminal), take, on_opened,
                                             tab, tab->context->opener_user);

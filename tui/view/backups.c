@@ -1,5 +1,6 @@
 /* Backup jobs, how they went, and the guests that none of them saves. Asked of action_member().
  */
+#include "tui/app/call.h"
 #include "tui/app/console_private.h"
 
 #include "backend/wire/message.h"
@@ -173,9 +174,13 @@ static bool backups_key(gpointer data, Key key)
         if (acts[i].key != key)
             continue;
         if (i == 0 || job)
-            console_fill_in_about(view->console, action_find(acts[i].action),
-                                  i ? wire_get_string(job, "name", "") : NULL,
-                                  i == 1 ? fields_of(job) : NULL);
+            console_call(view->console, action_find(acts[i].action),
+                         &(ActionCall){.node = CALL_ANY_NODE,
+                                       .name = i ? wire_get_string(job, "name", "") : NULL,
+                                       .given = i ? json_pack("{s:O}", "name",
+                                                              json_object_get(job, "name"))
+                                                  : NULL,
+                                       .now = i == 1 ? fields_of(job) : NULL});
         view->answer.asked = 0;
         return true;
     }

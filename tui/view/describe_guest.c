@@ -265,51 +265,6 @@ void describe_hardware(Page *page, const json_t *guest)
     put_ports(page, detail);
 }
 
-void describe_snapshots(Page *page, const json_t *guest)
-{
-    static const char *const titles[] = {"Snapshot", "Taken", "State", "Parent", "Note", NULL};
-    const json_t *detail = json_object_get(guest, "detail");
-    const json_t *list = json_object_get(detail, "snapshots"), *snapshot;
-    size_t i;
-    PageTable *table = page_table_new(titles);
-    if (json_array_size(list) == 0)
-        page_line(page, ROLE_DIM, "It has no snapshot.");
-    json_array_foreach(list, i, snapshot)
-    {
-        bool current = json_is_true(json_object_get(snapshot, "current"));
-        page_table_add(table, page_word(snapshot, "name"));
-        page_table_add(table, page_when(snapshot, "created"));
-        page_table_add(table, page_word(snapshot, "state"));
-        page_table_add(table, page_word(snapshot, "parent"));
-        page_table_add(table, join(current ? g_strdup("what it runs on") : NULL,
-                                   page_word(snapshot, "description"), NULL));
-    }
-    page_table_put(page, table);
-}
-
-void describe_backups(Page *page, const json_t *backups)
-{
-    static const char *const titles[] = {"Taken",   "Name", "Size", "State",
-                                         "Storage", "Note", NULL};
-    PageTable *table = page_table_new(titles);
-    page_line(page, ROLE_DIM,
-              json_array_size(backups)
-                  ? "The menu of acts restores, protects and deletes backups."
-                  : "The guest has no backup that its node can see.");
-    for (size_t i = json_array_size(backups); i-- > 0;) {
-        const json_t *backup = json_array_get(backups, i);
-        bool protected = json_is_true(json_object_get(backup, "protected"));
-        page_table_add(table, page_when(backup, "time"));
-        page_table_add(table, page_word(backup, "name"));
-        page_table_add(table, page_bytes(backup, "size"));
-        page_table_add(table, page_word(backup, "state"));
-        page_table_add(table, page_word(backup, "storage"));
-        page_table_add(table, join(protected ? g_strdup("protected") : NULL,
-                                   page_word(backup, "notes"), NULL));
-    }
-    page_table_put(page, table);
-}
-
 static void put_addresses(Page *page, const ModelGuest *guest, const json_t *detail)
 {
     const json_t *nic;

@@ -11,9 +11,6 @@
 
 /* What it is made of; for a container also its limits and processes. */
 void describe_hardware(Page *page, const json_t *guest);
-void describe_snapshots(Page *page, const json_t *guest);
-/* backups: as backup.list has them, the oldest first. */
-void describe_backups(Page *page, const json_t *backups);
 /* The facts beside the charts; shown is NULL until the agent answered. */
 void describe_guest_facts(Page *page, const ModelGuest *guest, const json_t *shown);
 

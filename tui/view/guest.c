@@ -3,6 +3,7 @@
 
 #include "backend/wire/message.h"
 #include "tui/view/describe_guest.h"
+#include "tui/view/guest_pages.h"
 #include "tui/view/object_summary.h"
 #include "tui/view/tabbed.h"
 #include "tui/widget/panel.h"
@@ -82,36 +83,15 @@ static gpointer definition_open(Console *console, const Subject *subject)
     return text_open(console, subject, "guest.definition", "guest");
 }
 
-static gpointer hardware_open(Console *console, const Subject *subject)
+static gpointer details_open(Console *console, const Subject *subject)
 {
     TextTab *tab = text_open(console, subject, "guest.show", "guest");
     tab->show = describe_hardware;
     return tab;
 }
 
-static gpointer snapshots_open(Console *console, const Subject *subject)
-{
-    TextTab *tab = text_open(console, subject, "guest.show", "guest");
-    tab->show = describe_snapshots;
-    return tab;
-}
-
-static void show_backups(Page *page, const json_t *answer)
-{
-    describe_backups(page, json_object_get(answer, "backups"));
-}
-
-static gpointer backups_open(Console *console, const Subject *subject)
-{
-    TextTab *tab = text_open(console, subject, "backup.list", "of");
-    tab->show = show_backups;
-    return tab;
-}
-
 static const ViewClass definition_tab = {.open = definition_open, TEXT_TAB};
-static const ViewClass hardware_tab = {.open = hardware_open, TEXT_TAB};
-static const ViewClass snapshots_tab = {.open = snapshots_open, TEXT_TAB};
-static const ViewClass backups_tab = {.open = backups_open, TEXT_TAB};
+static const ViewClass details_tab = {.open = details_open, TEXT_TAB};
 
 /* ---- its tasks ---- */
 
@@ -160,10 +140,11 @@ static gpointer guest_open(Console *console, const Subject *subject)
 {
     static const TabbedTab tabs[] = {
         {"Summary", &view_object_summary},
-        {"Hardware", &hardware_tab},
-        {"Snapshots", &snapshots_tab},
-        {"Backups", &backups_tab},
+        {"Hardware", &view_guest_hardware},
+        {"Snapshots", &view_guest_snapshots},
+        {"Backups", &view_guest_backups},
         {"Tasks", &tasks_tab},
+        {"Details", &details_tab},
         {"Definition", &definition_tab},
         {NULL, NULL},
     };

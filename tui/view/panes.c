@@ -34,12 +34,6 @@ static void on_changed(gpointer user)
     console_draw_soon(panes->console);
 }
 
-static void on_succeeded(const char *line, gpointer user)
-{
-    const Panes *panes = user;
-    console_note_command_done(panes->console, line);
-}
-
 static void on_leave(gpointer user)
 {
     const Panes *panes = user;
@@ -90,7 +84,7 @@ static Panes *panes_of(Console *console)
     ConsolesHost host = blank;
     panes->console = console;
     panes->cluster = console_cluster(console);
-    panes->opener = consoles_open_new(find_connection, on_succeeded, panes);
+    panes->opener = consoles_open_new(find_connection, panes);
     host.screen = console->screen;
     host.cluster = cluster_name(panes->cluster);
     panes->consoles = consoles_new(consoles_open_opener(), panes->opener, &host, panes);
