@@ -26,6 +26,10 @@ class Beside:
             file.write(text)
         return self.home + name
 
+    def new_key(self, name, kind="ed25519"):
+        self.lab("ws", "ssh-keygen", "-qt", kind, *(["-b", "2048"] if kind == "rsa" else []), "-N", "", "-f", f"{self.home}/{name}")
+        return " ".join(self.read(f"/{name}.pub").split()[:2])
+
     def configure(self, config, known=None, only=False):
         if known is not None:
             config = f"UserKnownHostsFile {self.write('/known', known)}\n" + config
@@ -57,6 +61,99 @@ def known_hosts(beside):
     beside.both("a revoked key that is not known otherwise", False, "node1",
                 known=f"@revoked node1 {key}\n", says="REVOKED")
     beside.both("another host's revoked key", True, "node1", known=f"@revoked * {other}\nnode1 {key}\n")
+    beside.both("tabs and blanks between the fields", True, "node1", known=f"  node1 \t{key.replace(' ', '   ')} a note\n")
+    beside.both("a marker that ssh does not know", False, "node1", known=f"@trusted node1 {key}\n", says="not known")
+    beside.both("an authority's key is no host's key", False, "node1", known=f"@cert-authority * {key}\n", says="not known")
+    beside.both("a good line beside an old one", True, "node1", known=f"node1 {other}\nnod?1,x {key}\n")
+    beside.both("a host that is known by a key of another type has changed", False, "node1",
+                "StrictHostKeyChecking accept-new\nHostKeyAlgorithms ssh-ed25519\n",
+                known=f"node1 {beside.new_key('former', 'ecdsa')}\n", says="HAS CHANGED")
+    by_port = f"Host shed\nHostName {beside.lab('addr', 'node1')}\nUser root\n"
+    name = f"[{beside.lab('addr', 'node1')}]"
+    beside.both("a host with its port", True, "shed:2022", by_port, known=f"{name}:2022 {key}\n")
+    beside.both("is not known at port 22", False, "shed", by_port, known=f"{name}:2022 {key}\n", says="not known")
+    beside.both("its port's key stands above that of port 22", False, "shed:2022", by_port,
+                known=f"{name}:2022 {other}\n{name[1:-1]} {key}\n", says="HAS CHANGED")
+    beside.both("an alias has no port and no case", True, "shed:2022", by_port + "HostKeyAlias Barn\n", known=f"barn {key}\n")
+    everybody = beside.write("/global", f"@revoked node1 {key}\n")
+    beside.both("the machine's file revokes what the user's knows", False, "node1", f"GlobalKnownHostsFile {everybody}\n",
+                says="REVOKED, by .*global:1")
+    beside.both("a list of other revoked keys", True, "node1", f"RevokedHostKeys {beside.write('/others', other)}\n")
+    beside.both("a list of revoked keys that is missing", False, "node1", "RevokedHostKeys /nonexistent\n", says="REVOKED")
+    beside.both("KnownHostsCommand", True, "node1", 'KnownHostsCommand /bin/echo %H "%t" %K\n', known="")
+    beside.both("one that fails", False, "node1", "KnownHostsCommand /bin/false\n", says="KnownHostsCommand")
+
+
+def certificates(beside):
+    """Each certificate has an sshd of its own, and so a name of its own in gantry's cache."""
+    lab, home, ports = beside.lab, beside.home, iter(range(2100, 2200))
+    authority, stranger = beside.new_key("ca"), beside.new_key("stranger")
+    trusted = f"@cert-authority *.lab {authority}\n"
+    config = f"Host *.lab\nUser root\nProxyCommand busybox nc {lab('addr', 'node1')} %p\n"
+    keys = {kind: beside.new_key(kind, kind) for kind in ("ed25519", "ecdsa", "rsa")}
+
+    def serve(*options, kind="ed25519", server=()):
+        port = next(ports)
+        lab("ws", "ssh-keygen", "-qs", home + "/ca", "-I", "test", "-z", port, *options, f"{home}/{kind}.pub")
+        for ending in ("", "-cert.pub"):
+            lab.run("install", "-m600", "/dev/stdin", f"/run/key{port}{ending}", input=beside.read(f"/{kind}{ending}"))
+        others = [] if kind == "ed25519" else ["-h", "/etc/ssh/ssh_host_ed25519_key"]
+        lab.run("/usr/sbin/sshd", "-f", "/dev/null", "-p", port, "-oPidFile=none", "-oUsePAM=yes", "-h", f"/run/key{port}",
+                "-c", f"/run/key{port}-cert.pub", *others, *server)
+        lib.eventually(lambda: lab.run("ss", "-Htln", f"sport = :{port}"))
+        return f"a.lab:{port}"
+
+    def both(what, expected, target, more="", known=trusted, **options):
+        beside.both(what, expected, target, more + config, known=known, **options)
+
+    good = serve("-h", "-n", "b.lab,a.lab")
+    both("a host certificate of a known authority", True, good)
+    both("again, from the cache", True, good)
+    both("of another authority", False, good, known=f"@cert-authority * {stranger}\n", says="not known")
+    both("of an authority for other hosts", False, good, known=f"@cert-authority *,!*a.lab* {authority}\n", says="not known")
+    both("it stands above an old key", True, good, known=f"@cert-authority * {authority}\n* {stranger}\n")
+    both("its principal is the alias", False, good, "HostKeyAlias c.lab\n", says="c.lab is not one of its principals")
+    lenient = "StrictHostKeyChecking accept-new\n"
+    both("a revoked authority", False, good, lenient, known=f"@revoked * {authority}\n", says="REVOKED")
+    both("a revoked key with a good certificate", False, good, known=f"@cert-authority * {authority}\n@revoked * {keys['ed25519']}\n",
+         says="REVOKED")
+    lab("ws", "ssh-keygen", "-qkf", home + "/krl", "-s", home + "/ca.pub", beside.write("/serials", "serial: 2100\n"))
+    both("a serial number in a KRL", False, good, "RevokedHostKeys HOME/krl\n", says="REVOKED")
+    both("CASignatureAlgorithms", False, good, "CASignatureAlgorithms rsa-sha2-512\n", says="CASignatureAlgorithms")
+    both("HostKeyAlgorithms without certificates", False, good, "HostKeyAlgorithms ssh-ed25519\n", says="not known")
+    both("a certified RSA key beside a plain one, and a KRL of others", True, serve("-h", "-n", "a.lab", kind="rsa"),
+         "RevokedHostKeys HOME/krl\n")
+    both("ECDSA, at a server without Curve25519", True,
+         serve("-h", "-n", "a.lab", kind="ecdsa", server=["-oKexAlgorithms=ecdh-sha2-nistp256"]))
+    both("a principal is no pattern", False, serve("-h", "-n", "*.lab"), says="principals")
+    expired = serve("-h", "-n", "a.lab", "-V", "-2d:-1d")
+    both("an expired certificate", False, expired, says="expired")
+    both("leaves a key that is known", True, expired, known=f"{trusted}* {keys['ed25519']}\n")
+    both("one that is not yet valid", False, serve("-h", "-n", "a.lab", "-V", "+1d:+2d"), says="not yet valid")
+    both("one with critical options", False, serve("-h", "-n", "a.lab", "-O", "critical:x=y"), says="critical options")
+
+
+def tokens(beside):
+    lab, address = beside.lab, beside.lab("addr", "node1")
+    local = "HostName 127.0.0.1\nHostKeyAlias node1\nUser root\n"
+    gate = f"HostName {address}\nHostKeyAlias node1\n"
+    beside.both("tokens in ProxyJump", True, "shed",
+                f"Host shed\n{local}ProxyJump %r@gate-%n-%h-%p\nHost gate-shed-127.0.0.1-22\n{gate}", node="node1")
+    beside.both("in a list of jump hosts, and in a jump host's own", True, "shed",
+                f"Host shed\n{local}ProxyJump %n-a,%n-b\nHost shed-a\nProxyJump %n-c\nHost shed-*\n{gate}", node="node1")
+    beside.both("a token that ProxyJump does not have", False, "shed", f"Host shed\n{local}ProxyJump %u@node1\n",
+                says="proxyjump has no token %u")
+    beside.both("nor ProxyCommand", False, "shed", f"Host shed\n{local}ProxyCommand busybox nc {address} 22 %d\n",
+                says="no token %d")
+    beside.both("a variable that is not set", False, "node1", "IdentityFile ${UNSET}/key\n", says="UNSET")
+    # ssh itself says what they stand for, and the key is put there.
+    name, wrap = "%%h_%C_%h_%i_%k_%L_%l_%n_%p_%r_%u_${ODD}", ["env", "ODD=%p"]
+    path = beside.configure(f"Host shed\n{gate}User root\nUserKnownHostsFile HOME/{name}\n")
+    meant = re.search("^userknownhostsfile (.*)", lab("ws", *wrap, "ssh", "-GTF", path, "shed"), re.M)[1]
+    lab("ws", "cp", beside.home + "/.ssh/id_ed25519", meant + ".key")
+    lab("ws", "cp", beside.home + "/.ssh/known_hosts", meant)
+    beside.both("all tokens and a variable in the names of files", True, "shed",
+                f"Host shed\n{gate}User root\nUserKnownHostsFile HOME/{name}\nIdentityFile HOME/{name}.key\n", wrap=wrap, only=True)
 
 
 def files(beside):
@@ -144,6 +241,8 @@ def test(lab):
     beside = Beside(lab)
     lab.run("/usr/sbin/sshd", "-p", "2022", "-o", "PidFile=none")
     known_hosts(beside)
+    certificates(beside)
+    tokens(beside)
     files(beside)
     configuration(beside)
     others(beside)

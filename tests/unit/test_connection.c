@@ -3,6 +3,7 @@
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "tui/connection/connection.h"
+#include "tui/connection/host_certificate.h"
 #include "tui/connection/ssh_config.h"
 
 #include <glib/gstdio.h>
@@ -79,7 +80,6 @@ static void test_ssh_config(void)
                                "  Port 2222\n"
                                "  IdentityFile /keys/%h-%n-%r-%p-%%\n"
                                "  IdentityFile \"/keys/${GANTRY_TEST} too\"\n"
-                               "  IdentityFile ${GANTRY_ABSENT}/${\n"
                                "  UserKnownHostsFile /one \"/two words\" /%n\n"
                                "  IdentityAgent none\n"
                                "  ProxyCommand nc %h %p %% %r %n\n"
@@ -104,16 +104,14 @@ static void test_ssh_config(void)
     g_assert_true(ssh_config_is_none(config, "identityagent"));
     g_assert_false(ssh_config_is_none(config, "hostkeyalias"));
     g_auto(GStrv) keys = ssh_config_paths(config, "identityfile");
-    g_assert_cmpuint(g_strv_length(keys), ==, 3);
+    g_assert_cmpuint(g_strv_length(keys), ==, 2);
     g_assert_cmpstr(keys[0], ==, "/keys/192.0.2.1-web1-first-2222-%");
     g_assert_cmpstr(keys[1], ==, "/keys/${GANTRY_TEST} too");
-    g_assert_cmpstr(keys[2], ==, "/${");
     g_auto(GStrv) known = ssh_config_paths(config, "userknownhostsfile");
     g_assert_cmpuint(g_strv_length(known), ==, 3);
     g_assert_cmpstr(known[1], ==, "/two words");
     g_assert_cmpstr(known[2], ==, "/web1");
-    g_autofree char *command =
-        ssh_config_expand(config, ssh_config_get(config, "proxycommand"));
+    g_autofree char *command = ssh_config_expand(config, "proxycommand");
     g_assert_cmpstr(command, ==, "nc 192.0.2.1 2222 % first web1");
 
     /* What the person typed goes before the file, and ssh's words come through. */
@@ -435,6 +433,32 @@ static void test_prompt_box(void)
     g_assert_null(ask_in_thread(box));
 }
 
+/* sshd shows no certificate whose signature is wrong, so the tests beside ssh can't try one. */
+static void test_forged_certificate(void)
+{
+    const char *const sign[] = {
+        "sh", "-c",
+        "cd $(mktemp -d) && for k in ca host; do ssh-keygen -qt ed25519 -N '' -f $k; done && "
+        "ssh-keygen -qs ca -h -I test -n node1 host.pub && cut -d' ' -f2 host-cert.pub; rm -r "
+        "$PWD",
+        NULL};
+    g_autofree char *encoded = NULL;
+    g_assert_true(g_spawn_sync(NULL, (char **)(gintptr)sign, NULL, G_SPAWN_SEARCH_PATH, NULL,
+                               NULL, &encoded, NULL, NULL, NULL));
+    gsize length = 0;
+    g_autofree guint8 *blob = g_base64_decode(encoded, &length);
+    char *principal = memmem(blob, length, "node1", strlen("node1"));
+    g_assert_nonnull(principal);
+    for (gsize size = 0; size <= length + 1; size++) { /* cut short, whole, and changed */
+        if (size > length)
+            principal[4] = '2';
+        g_autofree char *part = g_base64_encode(blob, MIN(size, length));
+        g_autofree char *text = g_strconcat("ssh-ed25519-cert-v01@openssh.com ", part, NULL);
+        g_autoptr(HostCertificate) certificate = host_certificate_parse(text);
+        g_assert_cmpint(certificate != NULL, ==, size == length);
+    }
+}
+
 int main(int argc, char **argv)
 {
     g_test_init(&argc, &argv, NULL);
@@ -442,6 +466,7 @@ int main(int argc, char **argv)
     g_test_add_func("/connection/target", test_targets);
     g_test_add_func("/connection/target/bad", test_bad_targets);
     g_test_add_func("/connection/ssh-config", test_ssh_config);
+    g_test_add_func("/connection/forged-certificate", test_forged_certificate);
     g_test_add_func("/connection/prompt", test_prompt_box);
     g_test_add("/connection/rpc/calls", Fixture, GINT_TO_POINTER(1), set_up, test_rpc_calls,
                tear_down);

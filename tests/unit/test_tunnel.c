@@ -165,7 +165,8 @@ static void set_up(Fixture *fixture, gconstpointer unused)
 
     stage.descriptor = pair[0];
     g_autoptr(Target) target = target_parse("node1", NULL);
-    fixture->tunnel = tunnel_new(target, fixture->config, pair[0], TRUE, &events, fixture);
+    fixture->tunnel =
+        tunnel_new(target, fixture->config, pair[0], NULL, TRUE, &events, fixture);
     g_assert_cmpint(ssh_handle_key_exchange(fixture->session), ==, SSH_OK);
     let_in(fixture);
     WAIT_FOR(fixture->ready);

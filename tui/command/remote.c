@@ -82,7 +82,7 @@ Remote *remote_open(Client *client, const char *target, const CommandOptions *op
     self->name = g_strdup(target);
     self->output = g_string_new(NULL);
     self->tunnel =
-        tunnel_new(parsed, options->ssh_config, -1, !ask_is_possible(), &events, self);
+        tunnel_new(parsed, options->ssh_config, -1, NULL, !ask_is_possible(), &events, self);
     while (!self->ready && !self->failure)
         if (!client_iterate(client, error))
             return NULL;

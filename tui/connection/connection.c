@@ -251,18 +251,6 @@ static void on_tunnel_ended(const GError *error, gpointer user)
 
 /* ---- connecting ---- */
 
-static int open_via(Connection *connection, GError **error)
-{
-    if (connection->via->state != CONNECTION_CONNECTED || !connection->via->tunnel) {
-        wire_error_set(error, WIRE_ERROR_UNREACHABLE,
-                       "%s is reached through %s, which is not connected",
-                       connection->target->name, connection_name(connection->via));
-        return -1;
-    }
-    return tunnel_open_host(connection->via->tunnel, connection->target->host,
-                            connection->target->port ? connection->target->port : 22, NULL);
-}
-
 static void begin(Connection *connection)
 {
     static const TunnelEvents events = {on_tunnel_asked, on_tunnel_ready, on_tunnel_warned,
@@ -270,11 +258,14 @@ static void begin(Connection *connection)
     GError *error = NULL;
     connection->attempt++;
     connection->state = CONNECTION_CONNECTING;
+    Connection *via = connection->via;
     int descriptor = -1;
     if (connection->target->path)
         descriptor = local_connect(connection->target->path, connection->target->name, &error);
-    else if (connection->via)
-        descriptor = open_via(connection, &error);
+    else if (via && (via->state != CONNECTION_CONNECTED || !via->tunnel))
+        wire_error_set(&error, WIRE_ERROR_UNREACHABLE,
+                       "%s is reached through %s, which is not connected",
+                       connection->target->name, connection_name(via));
     if (error) {
         fail(connection, error);
         return;
@@ -283,8 +274,9 @@ static void begin(Connection *connection)
         open_rpc(connection, descriptor);
     } else {
         connection->session++;
-        connection->tunnel = tunnel_new(connection->target, connection->ssh_config, descriptor,
-                                        connection->unattended, &events, connection);
+        connection->tunnel =
+            tunnel_new(connection->target, connection->ssh_config, -1, via ? via->tunnel : NULL,
+                       connection->unattended, &events, connection);
     }
     set_state(connection, CONNECTION_CONNECTING);
 }

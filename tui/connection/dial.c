@@ -248,7 +248,7 @@ static gboolean open_jumps(Tunnel *tunnel, const char *config, const char *jumps
             target && target->host ? ssh_config_read(config, target, error) : NULL;
         if (!own)
             return FALSE;
-        before = g_strdup(ssh_config_get(own, "proxyjump"));
+        before = ssh_config_expand(own, "proxyjump");
     }
     if (before && !open_jumps(tunnel, config, before, depth + 1, error))
         return FALSE;
@@ -283,8 +283,7 @@ static int dial_jumps(Tunnel *tunnel, const char *jumps, GError **error)
 /* The person's own ProxyCommand runs in a shell, as ssh_config(5) says. */
 static int dial_command(Tunnel *tunnel, const char *text, GError **error)
 {
-    g_autofree char *expanded = ssh_config_expand(tunnel->config, text);
-    g_autofree char *command = g_strconcat("exec ", expanded, NULL);
+    g_autofree char *command = g_strconcat("exec ", text, NULL);
     const char *shell = g_getenv("SHELL");
     const char *const arguments[] = {shell && *shell ? shell : "/bin/sh", "-c", command, NULL};
     return helper_open(tunnel, arguments, "the ProxyCommand",
@@ -294,8 +293,12 @@ static int dial_command(Tunnel *tunnel, const char *text, GError **error)
 
 int tunnel_dial(Tunnel *tunnel, GError **error)
 {
-    const char *jumps = ssh_config_get(tunnel->config, "proxyjump");
-    const char *command = ssh_config_get(tunnel->config, "proxycommand");
+    g_autofree char *jumps = ssh_config_expand(tunnel->config, "proxyjump");
+    g_autofree char *command = ssh_config_expand(tunnel->config, "proxycommand");
+    const Target *target = tunnel->target;
+    if (tunnel->via)
+        return tunnel_open_host(tunnel->via, target->host, target->port ? target->port : 22,
+                                NULL);
     if (jumps)
         return dial_jumps(tunnel, jumps, error);
     return command ? dial_command(tunnel, command, error) : dial_tcp(tunnel, error);

@@ -1,6 +1,7 @@
 #include "tui/connection/known_hosts.h"
 
 #include "backend/wire/error.h"
+#include "backend/wire/io.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -29,7 +30,8 @@ GPtrArray *known_hosts_new(void)
 /* "[marker] names type key [comment]", after "# Host NAME found: line NUMBER [what]". */
 static void take_line(GPtrArray *keys, const char *line, const char *file, const char *number)
 {
-    g_auto(GStrv) words = g_strsplit_set(line, " \t", 5);
+    g_auto(GStrv) words =
+        g_regex_split_simple("\\s+", line + strspn(line, " \t"), G_REGEX_RAW, 0);
     guint first = words[0] && words[0][0] == '@' ? 1 : 0;
     if (g_strv_length(words) < first + 3)
         return;
@@ -62,18 +64,28 @@ static void read_plainly(GPtrArray *keys, const char *file, const char *host)
     }
 }
 
-void known_hosts_find(GPtrArray *keys, const char *file, const char *host)
+char *keygen_run(const char *const *argv, const char *text)
 {
-    const char *arguments[] = {"ssh-keygen", "-F", host, "-f", file, NULL};
-    g_autofree char *output = NULL;
-    if (access(file, R_OK) != 0)
-        return;
-    if (!g_spawn_sync(NULL, (char **)(gintptr)arguments, NULL,
-                      G_SPAWN_SEARCH_PATH | G_SPAWN_STDERR_TO_DEV_NULL, NULL, NULL, &output,
-                      NULL, NULL, NULL)) {
-        read_plainly(keys, file, host);
-        return;
-    }
+    g_autofree char *path = NULL, *output = NULL;
+    int file = g_file_open_tmp("gantry-key-XXXXXX", &path, NULL), status = -1;
+    if (file < 0)
+        return NULL;
+    g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
+    for (; *argv; argv++)
+        g_strv_builder_add(builder, g_str_equal(*argv, KEYGEN_INPUT) ? path : *argv);
+    g_auto(GStrv) command = g_strv_builder_end(builder);
+    gboolean ran =
+        io_write_text(file, text) && io_write_text(file, "\n") &&
+        g_spawn_sync(NULL, command, NULL, G_SPAWN_SEARCH_PATH | G_SPAWN_STDERR_TO_DEV_NULL,
+                     NULL, NULL, &output, NULL, &status, NULL);
+    close(file);
+    (void)g_unlink(path);
+    return ran && status == 0 ? g_steal_pointer(&output) : NULL;
+}
+
+/* What ssh-keygen -F has printed. */
+static void take_found(GPtrArray *keys, const char *output, const char *file)
+{
     g_auto(GStrv) lines = g_strsplit(output, "\n", -1);
     g_autofree char *number = g_strdup("?");
     for (char **line = lines; *line; line++) {
@@ -88,36 +100,50 @@ void known_hosts_find(GPtrArray *keys, const char *file, const char *host)
     }
 }
 
-gboolean known_hosts_has(const GPtrArray *keys, const char *type)
+void known_hosts_find(GPtrArray *keys, const char *file, const char *host)
 {
-    for (guint i = 0; i < keys->len; i++) {
-        const KnownKey *known = keys->pdata[i];
-        if (!known->marker && g_str_equal(known->type, type))
-            return TRUE;
-    }
-    return FALSE;
+    const char *arguments[] = {"ssh-keygen", "-F", host, "-f", file, NULL};
+    g_autofree char *output = NULL;
+    if (access(file, R_OK) != 0)
+        return;
+    if (g_spawn_sync(NULL, (char **)(gintptr)arguments, NULL,
+                     G_SPAWN_SEARCH_PATH | G_SPAWN_STDERR_TO_DEV_NULL, NULL, NULL, &output,
+                     NULL, NULL, NULL))
+        take_found(keys, output, file);
+    else
+        read_plainly(keys, file, host);
 }
 
-KnownVerdict known_hosts_judge(const GPtrArray *keys, const char *type, const char *key,
-                               const char **place)
+void known_hosts_find_in(GPtrArray *keys, const char *text, const char *source,
+                         const char *host)
 {
-    KnownVerdict verdict = KNOWN_NOT;
+    const char *const find[] = {"ssh-keygen", "-F", host, "-f", KEYGEN_INPUT, NULL};
+    g_autofree char *output = keygen_run(find, text);
+    take_found(keys, output ? output : "", source);
+}
+
+const KnownKey *known_hosts_search(const GPtrArray *keys, const char *marker, const char *type,
+                                   const char *key)
+{
     for (guint i = 0; i < keys->len; i++) {
         const KnownKey *known = keys->pdata[i];
-        gboolean same = g_str_equal(known->key, key);
-        KnownVerdict says = KNOWN_NOT;
-        if (g_strcmp0(known->marker, "@revoked") == 0)
-            says = same ? KNOWN_REVOKED : KNOWN_NOT;
-        else if (!known->marker && g_str_equal(known->type, type))
-            says = same ? KNOWN_GOOD : KNOWN_CHANGED;
-        /* Revoked stands above all, and one good line above others that differ. */
-        if (says == KNOWN_REVOKED || (says == KNOWN_GOOD && verdict != KNOWN_REVOKED) ||
-            (says == KNOWN_CHANGED && verdict == KNOWN_NOT)) {
-            verdict = says;
-            *place = known->place;
-        }
+        if (g_strcmp0(known->marker, marker) == 0 &&
+            (!type || g_str_equal(known->type, type)) && (!key || g_str_equal(known->key, key)))
+            return known;
     }
-    return verdict;
+    return NULL;
+}
+
+gboolean known_hosts_is_revoked_by(const char *file, const char *line)
+{
+    const char *const query[] = {"ssh-keygen", "-Q", "-f", file, KEYGEN_INPUT, NULL};
+    g_autofree char *text = NULL;
+    if (!g_file_get_contents(file, &text, NULL, NULL))
+        return TRUE;
+    if (!g_str_has_prefix(text, "SSHKRL\n"))
+        return strstr(text, strchr(line, ' ') + 1) != NULL;
+    g_autofree char *good = keygen_run(query, line);
+    return good == NULL;
 }
 
 /* "|1|salt|HMAC-SHA1 of the name", as ssh-keygen -H writes it. */

@@ -12,21 +12,16 @@ struct SshConfig {
     gboolean real;
 };
 
-/* As ssh does: the home of the password database, not of $HOME. */
-static const char *home_directory(void)
+static gboolean check_tokens(const SshConfig *config, const Target *target, GError **error);
+
+/* As ssh does: the home of the password database, not of $HOME. user: "" is who runs this. */
+static char *home_directory(const char *user)
 {
-    static gsize once;
-    static const char *home;
-    if (g_once_init_enter(&once)) {
-        struct passwd entry, *found = NULL;
-        char buffer[4096];
-        if (getpwuid_r(getuid(), &entry, buffer, sizeof buffer, &found) == 0 && found)
-            home = g_intern_string(found->pw_dir);
-        else
-            home = g_intern_string(g_get_home_dir());
-        g_once_init_leave(&once, 1);
-    }
-    return home;
+    struct passwd entry, *found = NULL;
+    char buffer[4096];
+    (void)(*user ? getpwnam_r(user, &entry, buffer, sizeof buffer, &found)
+                 : getpwuid_r(getuid(), &entry, buffer, sizeof buffer, &found));
+    return g_strdup(found ? found->pw_dir : g_get_home_dir());
 }
 
 static void take_lines(SshConfig *config, const char *text)
@@ -74,6 +69,8 @@ SshConfig *ssh_config_read(const char *file, const Target *target, GError **erro
     const struct {
         const char *option, *value;
     } options[] = {{"-F", file},
+                   /* What %C is made of depends on ssh's version, so ssh says it. */
+                   {"-o", "ControlPath=%C"},
                    {"-l", target->user},
                    {"-p", target->port ? port : NULL},
                    {"--", target->host}};
@@ -99,7 +96,7 @@ SshConfig *ssh_config_read(const char *file, const Target *target, GError **erro
                               target->name, said);
     }
     take_lines(config, output);
-    return g_steal_pointer(&config);
+    return check_tokens(config, target, error) ? g_steal_pointer(&config) : NULL;
 }
 
 void ssh_config_free(SshConfig *config)
@@ -143,89 +140,156 @@ int ssh_config_number(const SshConfig *config, const char *keyword, int otherwis
 
 /* ---- tokens ---- */
 
-/* What ssh names connections by: of this machine's name, host, port, user and jumps. */
-static char *connection_hash(const SshConfig *config)
+/* The keywords whose tokens `ssh -G` leaves, and which ones each takes; $ is for ${NAME}. */
+static const struct {
+    const char *keyword, *tokens;
+} expanded[] = {
+    {"proxycommand", "%hknpr"},
+    {"proxyjump", "%hknpr"},
+    {"identityfile", "%$CdhijkLlnpru"},
+    {"certificatefile", "%$CdhijkLlnpru"},
+    {"knownhostscommand", "%$CdhijkLlnpruHItKf"},
+};
+
+static const char *tokens_of(const char *keyword)
 {
-    g_autofree char *all = g_strconcat(
-        g_get_host_name(), ssh_config_get(config, "hostname"), ssh_config_get(config, "port"),
-        ssh_config_get(config, "user"), ssh_config_get(config, "proxyjump"), NULL);
-    return g_compute_checksum_for_string(G_CHECKSUM_SHA1, all, -1);
+    for (size_t i = 0; i < G_N_ELEMENTS(expanded); i++)
+        if (g_str_equal(expanded[i].keyword, keyword))
+            return expanded[i].tokens;
+    return "";
 }
 
-static char *token_value(const SshConfig *config, char token)
+/* Of the last one, without its user and port. */
+static char *jump_host(const SshConfig *config)
 {
-    static const struct {
+    const char *jumps = ssh_config_get(config, "proxyjump");
+    const char *comma = jumps ? strrchr(jumps, ',') : NULL;
+    g_autoptr(Target) last = jumps ? target_parse(comma ? comma + 1 : jumps, NULL) : NULL;
+    return g_strdup(last ? last->host : NULL);
+}
+
+/* NULL stands for nothing. */
+static char *token_value(const SshConfig *config, char token, const SshHostQuery *query)
+{
+    const char *alias = ssh_config_get(config, "hostkeyalias"), *machine = g_get_host_name();
+    const struct {
         char token;
-        const char *keyword;
-    } keywords[] = {{'h', "hostname"},     {'n', "host"}, {'p', "port"},     {'r', "user"},
-                    {'k', "hostkeyalias"}, {'k', "host"}, {'j', "proxyjump"}};
-    for (size_t i = 0; i < G_N_ELEMENTS(keywords); i++)
-        if (keywords[i].token == token && ssh_config_get(config, keywords[i].keyword))
-            return g_strdup(ssh_config_get(config, keywords[i].keyword));
+        const char *value;
+    } values[] = {{'%', "%"},
+                  {'C', ssh_config_get(config, "controlpath")},
+                  {'h', ssh_config_get(config, "hostname")},
+                  {'k', alias ? alias : ssh_config_get(config, "host")},
+                  {'l', machine},
+                  {'n', ssh_config_get(config, "host")},
+                  {'p', ssh_config_get(config, "port")},
+                  {'r', ssh_config_get(config, "user")},
+                  {'u', g_get_user_name()},
+                  {'H', query->name},
+                  {'I', query->reason},
+                  {'t', query->type},
+                  {'K', query->key},
+                  {'f', query->fingerprint}};
+    for (size_t i = 0; i < G_N_ELEMENTS(values); i++)
+        if (values[i].token == token)
+            return g_strdup(values[i].value);
     switch (token) {
-    case '%':
-        return g_strdup("%");
-    case 'C':
-        return connection_hash(config);
     case 'd':
-        return g_strdup(home_directory());
+        return home_directory("");
     case 'i':
         return g_strdup_printf("%u", getuid());
     case 'L':
-        return g_strndup(g_get_host_name(), strcspn(g_get_host_name(), "."));
-    case 'l':
-        return g_strdup(g_get_host_name());
-    case 'u':
-        return g_strdup(g_get_user_name());
+        return g_strndup(machine, strcspn(machine, "."));
     default:
-        return g_strdup("");
+        return jump_host(config);
     }
 }
 
-char *ssh_config_expand(const SshConfig *config, const char *text)
+/* In one pass: what is put in is not looked at again. query may be NULL. */
+static char *expand(const SshConfig *config, const char *keyword, const char *text,
+                    const SshHostQuery *query, GError **error)
 {
-    GString *out = g_string_new(NULL);
+    static const SshHostQuery none;
+    const char *tokens = tokens_of(keyword);
+    g_autoptr(GString) out = g_string_new(NULL);
     for (const char *c = text; *c; c++) {
-        if (*c != '%' || !c[1]) {
+        if (*c == '%' && *tokens) {
+            if (!*++c || *c == '$' || !strchr(tokens, *c))
+                return wire_fail_null(error, WIRE_ERROR_CONFIG, "%s has no token %%%.1s",
+                                      keyword, c);
+            g_autofree char *value = token_value(config, *c, query ? query : &none);
+            g_string_append(out, value ? value : "");
+        } else if (g_str_has_prefix(c, "${") && strchr(tokens, '$')) {
+            g_autofree char *name = g_strndup(c + 2, strcspn(c + 2, "}"));
+            const char *value = g_getenv(name);
+            c += 2 + strlen(name);
+            if (!*c || !value)
+                return wire_fail_null(error, WIRE_ERROR_CONFIG,
+                                      "%s names the variable %s, which is not set", keyword,
+                                      name);
+            g_string_append(out, value);
+        } else {
             g_string_append_c(out, *c);
-            continue;
         }
-        g_autofree char *value = token_value(config, *++c);
-        g_string_append(out, value);
     }
-    return g_string_free(out, FALSE);
+    return g_string_free(g_steal_pointer(&out), FALSE);
 }
 
-/* A leading ~/ and ${NAME} too. */
-static char *expand_path(const SshConfig *config, const char *text)
+static gboolean check_tokens(const SshConfig *config, const Target *target, GError **error)
 {
-    g_autoptr(GString) path = g_string_new(text);
-    if (g_str_has_prefix(text, "~/"))
-        (void)g_string_replace(path, "~", home_directory(), 1);
-    gsize from = 0;
-    for (char *begin; (begin = strstr(path->str + from, "${"));) {
-        const char *end = strchr(begin, '}');
-        if (!end)
-            break;
-        g_autofree char *name = g_strndup(begin + 2, (gsize)(end - begin) - 2);
-        const char *value = g_getenv(name) ? g_getenv(name) : "";
-        from = (gsize)(begin - path->str);
-        g_string_erase(path, (gssize)from, end - begin + 1);
-        g_string_insert(path, (gssize)from, value);
-        from += strlen(value);
+    for (size_t i = 0; i < G_N_ELEMENTS(expanded); i++) {
+        const GPtrArray *values = g_hash_table_lookup(config->values, expanded[i].keyword);
+        for (guint j = 0; values && j < values->len; j++) {
+            g_autofree char *text =
+                expand(config, expanded[i].keyword, values->pdata[j], NULL, error);
+            if (!text) {
+                g_prefix_error(error, "%s: ssh's configuration is wrong: ", target->name);
+                return FALSE;
+            }
+        }
     }
-    return ssh_config_expand(config, path->str);
+    return TRUE;
+}
+
+char *ssh_config_expand(const SshConfig *config, const char *keyword)
+{
+    const char *text = ssh_config_get(config, keyword);
+    return text ? expand(config, keyword, text, NULL, NULL) : NULL;
+}
+
+char **ssh_config_known_hosts_command(const SshConfig *config, const SshHostQuery *query)
+{
+    const char *text = ssh_config_get(config, "knownhostscommand");
+    char **argv = NULL;
+    if (!text || !g_shell_parse_argv(text, NULL, &argv, NULL))
+        return NULL;
+    for (char **word = argv + 1; *word; word++) {
+        g_autofree char *raw = *word;
+        char *value = expand(config, "knownhostscommand", raw, query, NULL);
+        *word = value ? value : g_steal_pointer(&raw);
+    }
+    return argv;
+}
+
+/* A leading ~/ or ~USER/ too. */
+static char *expand_path(const SshConfig *config, const char *keyword, const char *text)
+{
+    size_t tilde = *text == '~' ? strcspn(text, "/") : 0;
+    g_autofree char *user = tilde ? g_strndup(text + 1, tilde - 1) : NULL;
+    g_autofree char *home = user ? home_directory(user) : g_strdup("");
+    g_autofree char *rest = expand(config, keyword, text + tilde, NULL, NULL);
+    return g_strconcat(home, rest, NULL);
 }
 
 /* `ssh -G` writes the files of one line without quotes: a new one begins at " /" or " ~". */
-static void add_files(const SshConfig *config, const char *line, GPtrArray *paths)
+static void add_files(const SshConfig *config, const char *keyword, const char *line,
+                      GPtrArray *paths)
 {
     for (const char *begin = line, *c = line;; c++) {
         if (*c && !(*c == ' ' && (c[1] == '/' || c[1] == '~')))
             continue;
         g_autofree char *one = g_strndup(begin, (gsize)(c - begin));
         if (!g_str_equal(one, "none"))
-            g_ptr_array_add(paths, expand_path(config, one));
+            g_ptr_array_add(paths, expand_path(config, keyword, one));
         if (!*c)
             return;
         begin = c + 1;
@@ -237,7 +301,7 @@ char **ssh_config_paths(const SshConfig *config, const char *keyword)
     GPtrArray *paths = g_ptr_array_new();
     const GPtrArray *values = g_hash_table_lookup(config->values, keyword);
     for (guint i = 0; values && i < values->len; i++)
-        add_files(config, values->pdata[i], paths);
+        add_files(config, keyword, values->pdata[i], paths);
     g_ptr_array_add(paths, NULL);
     return (char **)g_ptr_array_free(paths, FALSE);
 }

@@ -56,7 +56,10 @@ void tunnel_unref(Tunnel *tunnel)
     ssh_config_free(tunnel->config);
     g_free(tunnel->config_file);
     g_clear_pointer(&tunnel->known, g_ptr_array_unref);
+    g_clear_pointer(&tunnel->known_bare, g_ptr_array_unref);
     g_free(tunnel->known_name);
+    host_certificate_free(tunnel->certificate);
+    g_clear_pointer(&tunnel->via, tunnel_unref);
     g_hash_table_unref(tunnel->offered);
     g_free(tunnel);
 }
@@ -170,7 +173,7 @@ static gboolean read_config(Tunnel *tunnel, GError **error)
     tunnel->patience =
         ssh_config_number(tunnel->config, "connecttimeout", TUNNEL_CONNECT_TIMEOUT);
     tunnel->unattended |= ssh_config_is_on(tunnel->config, "batchmode");
-    return TRUE;
+    return tunnel_recall_host_keys(tunnel, error);
 }
 
 /* A session with the options of ssh_config. libssh keeps those algorithms that it knows. */
@@ -206,7 +209,7 @@ static void prepare_session(Tunnel *tunnel)
         for (int way = 0; way < 2 && ssh_config_get(tunnel->config, lists[i].keyword); way++)
             (void)ssh_options_set(session, lists[i].options[way],
                                   ssh_config_get(tunnel->config, lists[i].keyword));
-    tunnel_recall_host_keys(tunnel);
+    tunnel_prefer_host_keys(tunnel);
 }
 
 static gboolean connect_session(Tunnel *tunnel, GError **error)
@@ -261,6 +264,20 @@ static void disconnect(Tunnel *tunnel)
     }
 }
 
+static gboolean fetch_certificate(Tunnel *tunnel, GError **error)
+{
+    int descriptor = tunnel_dial(tunnel, error);
+    if (descriptor < 0)
+        return FALSE;
+    gboolean goes_on = tunnel_set_cancel(tunnel, descriptor);
+    if (goes_on)
+        tunnel_fetch_certificate(tunnel, descriptor);
+    (void)shutdown(descriptor, SHUT_RDWR);
+    close(descriptor);
+    disconnect(tunnel);
+    return goes_on;
+}
+
 /* Connects, and signs in. A server that takes only so many keys on one connection is shown the
  * others on another. */
 static gboolean open_session(Tunnel *tunnel, GError **error)
@@ -268,10 +285,14 @@ static gboolean open_session(Tunnel *tunnel, GError **error)
     for (int left = CONNECTIONS_MAX;; left--) {
         gboolean redial = tunnel->given < 0 && left > 1, again = FALSE;
         g_autoptr(GError) failure = NULL;
+        if (redial && tunnel->certificate_state == CERTIFICATE_WANTED &&
+            !fetch_certificate(tunnel, error))
+            return FALSE;
         prepare_session(tunnel);
         if (connect_session(tunnel, &failure) && tunnel_check_host_key(tunnel, &failure) &&
             tunnel_authenticate(tunnel, &again, &failure))
             return TRUE;
+        again |= tunnel->certificate_state == CERTIFICATE_WANTED;
         if (!again || !redial || tunnel_stopping(tunnel)) {
             g_propagate_error(error, g_steal_pointer(&failure));
             return FALSE;
@@ -327,7 +348,7 @@ static void join_finished(void)
     g_slist_free(threads);
 }
 
-Tunnel *tunnel_new(const Target *target, const char *ssh_config, int descriptor,
+Tunnel *tunnel_new(const Target *target, const char *ssh_config, int descriptor, Tunnel *via,
                    gboolean unattended, const TunnelEvents *events, gpointer user)
 {
     Tunnel *tunnel = g_new0(Tunnel, 1);
@@ -335,6 +356,7 @@ Tunnel *tunnel_new(const Target *target, const char *ssh_config, int descriptor,
     tunnel->target = target_copy(target);
     tunnel->config_file = g_strdup(ssh_config);
     tunnel->given = descriptor;
+    tunnel->via = via ? tunnel_ref(via) : NULL;
     tunnel->unattended = unattended;
     tunnel->cancel = -1;
     tunnel->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);

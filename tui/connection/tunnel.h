@@ -1,11 +1,11 @@
 /* connection/tunnel - one SSH session in a thread of its own.
  *
  * The thread reads what ssh_config means for the host, dials (TCP, a ProxyCommand, ProxyJump
- * hosts, or a descriptor it was given), checks the host's key, authenticates, and then moves
- * bytes between SSH channels and socket pairs until it is closed or the session is
- * lost. The rest of the program sees descriptors. The thread sleeps in poll();
- * every step ends at once when the tunnel is closed, except a name look-up and `ssh -G`,
- * which the thread sits out alone.
+ * hosts, another tunnel, or a descriptor it was given), checks the host's key, authenticates,
+ * and then moves bytes between SSH channels and socket pairs until it is closed or the session
+ * is lost. The rest of the program sees descriptors. The thread sleeps in poll(); every step
+ * ends at once when the tunnel is closed, except a name look-up and `ssh -G`, which the thread
+ * sits out alone.
  *
  * OpenSSH's own programs say what is configured and known and go through jump hosts
  * (ssh_config.h, known_hosts.h, dial.c); libssh has the last hop.
@@ -44,9 +44,9 @@ typedef struct {
     void (*ended)(const GError *error, gpointer user);
 } TunnelEvents;
 
-/* descriptor: a stream to the SSH server, taken over, or -1 to dial. unattended: nobody can be
- * asked. */
-Tunnel *tunnel_new(const Target *target, const char *ssh_config, int descriptor,
+/* descriptor: a stream to the SSH server, taken over, or -1 to dial. via: the tunnel
+ * through which to dial, or NULL. unattended: nobody can be asked. */
+Tunnel *tunnel_new(const Target *target, const char *ssh_config, int descriptor, Tunnel *via,
                    gboolean unattended, const TunnelEvents *events, gpointer user);
 void tunnel_close(Tunnel *tunnel);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(Tunnel, tunnel_close)

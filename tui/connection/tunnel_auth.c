@@ -145,10 +145,7 @@ static Agent *find_agent(const SshConfig *config)
         path = ssh_config_is_none(config, "identityagent") ? NULL : g_getenv("SSH_AUTH_SOCK");
     else if (*path == '$')
         path = g_getenv(path + 1);
-    if (!path)
-        return NULL;
-    g_autofree char *expanded = ssh_config_expand(config, path);
-    return agent_new(expanded);
+    return path ? agent_new(path) : NULL;
 }
 
 static void find_identities(Auth *auth)

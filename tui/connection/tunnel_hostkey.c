@@ -1,13 +1,14 @@
-/* Whether the host is the one it was: known_hosts.h says what is known, and what is not known
- * the person is asked, in ssh's words. */
+/* Whether the host is the one it was: known_hosts.h says what is known, a certificate of a
+ * known authority vouches for a key, and what is not known the person is asked, in ssh's words.
+ */
 #include "tui/connection/known_hosts.h"
 #include "tui/connection/tunnel_private.h"
 
 #include "backend/wire/error.h"
 
-#include <glib/gstdio.h>
 #include <string.h>
-#include <unistd.h>
+
+typedef enum { KNOWN_NOT, KNOWN_GOOD, KNOWN_CHANGED, KNOWN_REVOKED } KnownVerdict;
 
 typedef struct {
     char *type;  /* "ssh-ed25519" */
@@ -132,28 +133,27 @@ static gboolean accept_unknown(Tunnel *tunnel, const Shown *shown, GError **erro
     return TRUE;
 }
 
-/* RevokedHostKeys: a list of keys, or a KRL. */
-static gboolean is_revoked(Tunnel *tunnel, const Shown *shown)
+/* ---- what is known ---- */
+
+/* Adds what KnownHostsCommand says. shown: NULL before the server has shown a key. */
+static gboolean ask_command(Tunnel *tunnel, const Shown *shown, GError **error)
 {
-    g_auto(GStrv) lists = ssh_config_paths(tunnel->config, "revokedhostkeys");
-    g_autofree char *line = g_strdup_printf("%s %s\n", shown->type, shown->key);
-    g_autofree char *name = NULL;
-    gboolean revoked = FALSE;
-    int file = lists[0] ? g_file_open_tmp("gantry-key-XXXXXX", &name, NULL) : -1;
-    if (file < 0)
-        return lists[0] != NULL;
-    const char *const check[] = {"ssh-keygen", "-Q", "-f", lists[0], name, NULL};
+    const SshHostQuery query =
+        shown ? (SshHostQuery){tunnel->known_name, "HOSTNAME", shown->type, shown->key,
+                               shown->print}
+              : (SshHostQuery){tunnel->known_name, "ORDER", "NONE", "NONE", "NONE"};
+    g_auto(GStrv) argv = ssh_config_known_hosts_command(tunnel->config, &query);
+    g_autofree char *output = NULL;
     int status = -1;
-    /* A list that can't be read revokes all keys, as with ssh. */
-    revoked = write(file, line, strlen(line)) != (ssize_t)strlen(line) ||
-              !g_spawn_sync(NULL, (char **)(gintptr)check, NULL,
-                            G_SPAWN_SEARCH_PATH | G_SPAWN_STDOUT_TO_DEV_NULL |
-                                G_SPAWN_STDERR_TO_DEV_NULL,
-                            NULL, NULL, NULL, NULL, &status, NULL) ||
-              status != 0;
-    close(file);
-    (void)g_unlink(name);
-    return revoked;
+    if (!argv)
+        return TRUE;
+    if (!g_spawn_sync(NULL, argv, NULL, G_SPAWN_SEARCH_PATH | G_SPAWN_STDERR_TO_DEV_NULL, NULL,
+                      NULL, &output, NULL, &status, NULL) ||
+        status != 0)
+        return wire_fail(error, WIRE_ERROR_AUTH, "%s: the KnownHostsCommand %s failed",
+                         tunnel->target->name, argv[0]);
+    known_hosts_find_in(tunnel->known, output, "KnownHostsCommand", tunnel->known_name);
+    return TRUE;
 }
 
 /* What all files say of a name. */
@@ -169,51 +169,173 @@ static GPtrArray *recall(const Tunnel *tunnel, const char *name)
     return known;
 }
 
-/* Algorithms of keys that are known first, so that the server shows such a one. */
-void tunnel_recall_host_keys(Tunnel *tunnel)
+/* Its name in certificates, and in known_hosts for port 22. */
+static char *bare_name(const Tunnel *tunnel)
 {
     const char *alias = ssh_config_get(tunnel->config, "hostkeyalias");
+    return g_ascii_strdown(alias ? alias : tunnel->host, -1);
+}
+
+/* Whether a line has that marker, for the host's port or for port 22. */
+static const KnownKey *find_marked(const Tunnel *tunnel, const char *marker, const char *key)
+{
+    const KnownKey *line = known_hosts_search(tunnel->known, marker, NULL, key);
+    return line ? line : known_hosts_search(tunnel->known_bare, marker, NULL, key);
+}
+
+/* Those of HostKeyAlgorithms that are for certificates; NULL when none is. */
+static char *certificate_algorithms(const Tunnel *tunnel)
+{
     const char *algorithms = ssh_config_get(tunnel->config, "hostkeyalgorithms");
-    if (!tunnel->known) {
-        g_autofree char *host = g_ascii_strdown(tunnel->host, -1);
-        tunnel->known_name = alias || tunnel->port == 22
-                                 ? g_strdup(alias ? alias : host)
-                                 : g_strdup_printf("[%s]:%d", host, tunnel->port);
-        tunnel->known = recall(tunnel, tunnel->known_name);
-    }
+    g_auto(GStrv) all = g_strsplit(algorithms ? algorithms : "", ",", -1);
+    GString *list = g_string_new(NULL);
+    for (char **one = all; *one; one++)
+        if (strstr(*one, "-cert-"))
+            g_string_append_printf(list, "%s%s", list->len ? "," : "", *one);
+    return g_string_free(list, list->len == 0);
+}
+
+/* Fetching a certificate costs a connection that never signs in, which sshd holds against a
+ * client. So it is done only where the certificate could change the verdict, and once. */
+static void consider_certificate(Tunnel *tunnel, gboolean key_is_good)
+{
+    gboolean trusts = find_marked(tunnel, KNOWN_MARK_AUTHORITY, NULL) != NULL;
+    gboolean revokes = find_marked(tunnel, KNOWN_MARK_REVOKED, NULL) ||
+                       ssh_config_get(tunnel->config, "revokedhostkeys");
+    g_autofree char *algorithms = certificate_algorithms(tunnel);
+    if (tunnel->certificate_state != CERTIFICATE_UNASKED || !algorithms)
+        return;
+    if (key_is_good ? trusts && revokes && !tunnel->certificate : trusts || revokes)
+        tunnel->certificate_state = CERTIFICATE_WANTED;
+}
+
+gboolean tunnel_recall_host_keys(Tunnel *tunnel, GError **error)
+{
+    g_autofree char *name = bare_name(tunnel);
+    gboolean bare = tunnel->port == 22 || ssh_config_get(tunnel->config, "hostkeyalias");
+    tunnel->known_name = bare ? g_strdup(name) : g_strdup_printf("[%s]:%d", name, tunnel->port);
+    tunnel->known = recall(tunnel, tunnel->known_name);
+    tunnel->known_bare = bare ? known_hosts_new() : recall(tunnel, name);
+    if (!ask_command(tunnel, NULL, error))
+        return FALSE;
+    g_autofree char *algorithms = certificate_algorithms(tunnel);
+    if (algorithms)
+        tunnel->certificate = host_certificate_load(tunnel->known_name);
+    consider_certificate(tunnel, tunnel->certificate || find_marked(tunnel, NULL, NULL));
+    return TRUE;
+}
+
+void tunnel_fetch_certificate(Tunnel *tunnel, int descriptor)
+{
+    g_autofree char *algorithms = certificate_algorithms(tunnel);
+    host_certificate_free(tunnel->certificate);
+    tunnel->certificate = host_certificate_fetch(descriptor, algorithms, tunnel->patience);
+    tunnel->certificate_state = CERTIFICATE_ASKED;
+    host_certificate_store(tunnel->known_name, tunnel->certificate);
+}
+
+/* 0 for the type of a trusted certificate's key, 1 for that of a known key, else 2. */
+static int rank_type(const Tunnel *tunnel, const char *type)
+{
+    const HostCertificate *certificate = tunnel->certificate;
+    if (certificate && g_str_equal(certificate->type, type) &&
+        find_marked(tunnel, KNOWN_MARK_AUTHORITY, certificate->authority))
+        return 0;
+    return known_hosts_search(tunnel->known, NULL, type, NULL) ? 1 : 2;
+}
+
+void tunnel_prefer_host_keys(Tunnel *tunnel)
+{
+    const char *algorithms = ssh_config_get(tunnel->config, "hostkeyalgorithms");
     g_auto(GStrv) all = g_strsplit(algorithms ? algorithms : "", ",", -1);
     g_autoptr(GString) list = g_string_new(NULL);
-    for (int pass = 0; pass < 2; pass++)
+    for (int rank = 0; rank <= 2; rank++)
         for (char **one = all; *one; one++) {
-            const char *type = g_str_has_prefix(*one, "rsa-") ? "ssh-rsa" : *one;
-            if (!strstr(*one, "-cert-") && known_hosts_has(tunnel->known, type) == (pass == 0))
-                g_string_append_printf(list, "%s%s", list->len ? "," : "", *one);
+            /* libssh asks for the plain key of a certificate, which is good only with it. */
+            const char *suffix = strstr(*one, "-cert-");
+            g_autofree char *plain =
+                suffix ? g_strndup(*one, (gsize)(suffix - *one)) : g_strdup(*one);
+            const char *type = g_str_has_prefix(plain, "rsa-") ? "ssh-rsa" : plain;
+            if (rank_type(tunnel, type) == rank && (!suffix || rank == 0))
+                g_string_append_printf(list, "%s%s", list->len ? "," : "", plain);
         }
     if (list->len)
         (void)ssh_options_set(tunnel->session, SSH_OPTIONS_HOSTKEYS, list->str);
 }
 
-static KnownVerdict judge(Tunnel *tunnel, const Shown *shown, const char **place)
+/* ---- the verdict ---- */
+
+/* By RevokedHostKeys. */
+static gboolean is_revoked(const Tunnel *tunnel, const Shown *shown,
+                           const HostCertificate *certificate)
 {
-    if (is_revoked(tunnel, shown))
+    g_auto(GStrv) files = ssh_config_paths(tunnel->config, "revokedhostkeys");
+    for (char **file = files; *file; file++) {
+        g_autofree char *key = g_strjoin(" ", shown->type, shown->key, NULL);
+        g_autofree char *authority = certificate ? g_strjoin(" ", certificate->authority_type,
+                                                             certificate->authority, NULL)
+                                                 : NULL;
+        if (known_hosts_is_revoked_by(*file, key) ||
+            (certificate && (known_hosts_is_revoked_by(*file, certificate->text) ||
+                             known_hosts_is_revoked_by(*file, authority))))
+            return TRUE;
+    }
+    return FALSE;
+}
+
+/* As in ssh, a certificate that is no good leaves the plain key to be judged. *fault: why one
+ * of a trusted authority is no good. */
+static KnownVerdict judge(const Tunnel *tunnel, const Shown *shown, const char **place,
+                          char **fault)
+{
+    const HostCertificate *certificate = tunnel->certificate;
+    if (certificate && !g_str_equal(certificate->key, shown->key))
+        certificate = NULL;
+    const KnownKey *revoked = find_marked(tunnel, KNOWN_MARK_REVOKED, shown->key);
+    if (!revoked && certificate)
+        revoked = find_marked(tunnel, KNOWN_MARK_REVOKED, certificate->authority);
+    *place = revoked ? revoked->place : "RevokedHostKeys";
+    if (revoked || is_revoked(tunnel, shown, certificate))
         return KNOWN_REVOKED;
-    KnownVerdict verdict = known_hosts_judge(tunnel->known, shown->type, shown->key, place);
-    if (verdict != KNOWN_NOT || tunnel->known_name[0] != '[')
-        return verdict;
+    if (certificate && find_marked(tunnel, KNOWN_MARK_AUTHORITY, certificate->authority)) {
+        g_autofree char *name = bare_name(tunnel);
+        const char *algorithms = ssh_config_get(tunnel->config, "casignaturealgorithms");
+        *fault = host_certificate_find_fault(certificate, name, algorithms ? algorithms : "",
+                                             g_get_real_time() / G_USEC_PER_SEC);
+        if (!*fault)
+            return KNOWN_GOOD;
+    }
+    if (known_hosts_search(tunnel->known, NULL, NULL, shown->key))
+        return KNOWN_GOOD;
+    const KnownKey *other = known_hosts_search(tunnel->known, NULL, shown->type, NULL);
+    if (!other)
+        other = known_hosts_search(tunnel->known, NULL, NULL, NULL);
+    if (other) {
+        *place = other->place;
+        return KNOWN_CHANGED;
+    }
     /* What is good at port 22 is good at others. */
-    g_autofree char *host = g_ascii_strdown(tunnel->host, -1);
-    g_autoptr(GPtrArray) plain = recall(tunnel, host);
-    verdict = known_hosts_judge(plain, shown->type, shown->key, place);
-    return verdict == KNOWN_CHANGED ? KNOWN_NOT : verdict;
+    return known_hosts_search(tunnel->known_bare, NULL, NULL, shown->key) ? KNOWN_GOOD
+                                                                          : KNOWN_NOT;
 }
 
 gboolean tunnel_check_host_key(Tunnel *tunnel, GError **error)
 {
     g_auto(Shown) shown = {0};
-    const char *place = "RevokedHostKeys";
-    if (!take_shown(tunnel, &shown, error))
+    g_autofree char *fault = NULL;
+    const char *place;
+    if (!take_shown(tunnel, &shown, error) || !ask_command(tunnel, &shown, error))
         return FALSE;
-    switch (judge(tunnel, &shown, &place)) {
+    KnownVerdict verdict = judge(tunnel, &shown, &place, &fault);
+    if (verdict != KNOWN_GOOD || fault)
+        consider_certificate(tunnel, FALSE);
+    if (tunnel->certificate_state == CERTIFICATE_WANTED)
+        return wire_fail(error, WIRE_ERROR_AUTH,
+                         "%s: its host certificate could not be fetched", tunnel->target->name);
+    if (fault)
+        tunnel_warn(tunnel, "%s: its host certificate is not accepted: %s",
+                    tunnel->target->name, fault);
+    switch (verdict) {
     case KNOWN_GOOD:
         return TRUE;
     case KNOWN_REVOKED:

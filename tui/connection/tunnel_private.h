@@ -2,6 +2,7 @@
  * unless it says otherwise. */
 #pragma once
 
+#include "tui/connection/host_certificate.h"
 #include "tui/connection/ssh_config.h"
 #include "tui/connection/tunnel.h"
 
@@ -31,14 +32,18 @@ struct Tunnel {
     int cancel;      /* under mutex: dup of the transport, to shut down; or -1 */
 
     /* Of the thread. */
-    int given; /* descriptor to use instead of dialling, or -1 */
+    int given;   /* descriptor to use instead of dialling, or -1 */
+    Tunnel *via; /* whose session leads to the host, or NULL */
     SshConfig *config;
     const char *host; /* the config's, as are the others */
     int port;
     const char *login;
-    int patience;        /* s for an address, and for the SSH server to answer */
-    GPtrArray *known;    /* known_hosts.h: what is known of the host's keys */
-    char *known_name;    /* under which name */
+    int patience;                 /* s for an address, and for the SSH server to answer */
+    GPtrArray *known;             /* known_hosts.h: what is known of the host's keys */
+    GPtrArray *known_bare;        /* of those at port 22, where the host is at another */
+    char *known_name;             /* under which name */
+    HostCertificate *certificate; /* the host's, or NULL */
+    enum { CERTIFICATE_UNASKED, CERTIFICATE_WANTED, CERTIFICATE_ASKED } certificate_state;
     GHashTable *offered; /* fingerprints of keys that the server has seen */
     GPid proxy;          /* the program that we go through, or 0 */
     ssh_session session;
@@ -75,9 +80,13 @@ void tunnel_warn(Tunnel *tunnel, const char *format, ...) G_GNUC_PRINTF(2, 3);
 
 /* dial.c: a stream to the SSH server, close-on-exec; -1 and an error. */
 int tunnel_dial(Tunnel *tunnel, GError **error);
-/* tunnel_hostkey.c: reads what is known of the host's keys, and lets the session ask for such.
- */
-void tunnel_recall_host_keys(Tunnel *tunnel);
+/* tunnel_hostkey.c: reads what is known of the host's keys. */
+gboolean tunnel_recall_host_keys(Tunnel *tunnel, GError **error);
+/* For CERTIFICATE_WANTED, over a stream to the server that serves nothing else. */
+void tunnel_fetch_certificate(Tunnel *tunnel, int descriptor);
+/* Lets the session ask for a key that is known or certified. */
+void tunnel_prefer_host_keys(Tunnel *tunnel);
+/* A failure with CERTIFICATE_WANTED is not final: the certificate may vouch for the key. */
 gboolean tunnel_check_host_key(Tunnel *tunnel, GError **error);
 /* tunnel_auth.c. *again: the server has closed the connection and was not shown all keys yet.
  */
