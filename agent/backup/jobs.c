@@ -74,7 +74,8 @@ static void serve_jobs(Request *request)
         json_object_set_new(job, "keeps", wire_string(keeps));
         json_object_set_new(job, "storage", wire_string(params.storage));
     }
-    request_answer(request, json_pack("{s:o,s:o}", "jobs", jobs, "uncovered", uncovered));
+    schedule_answer(request, json_pack("{s:o,s:o}", "jobs", jobs, "uncovered", uncovered),
+                    jobs);
 }
 
 /* ---- changes ---- */

@@ -168,6 +168,13 @@ void backup_restore_begin(Request *request, const SavedGuest *saved)
     store_each(agent->store, GUEST_DOCUMENTS_FOLDER, search_definition, &search);
     g_autofree char *name =
         g_strconcat(spec->name, is_taken(guests, "name", spec->name) ? "-restored" : "", NULL);
+    if (!asked.name && is_taken(guests, "name", name)) {
+        request_refuse(request, WIRE_ERROR_STATE, "name",
+                       "the names %s and %s are taken: give another with --name, or replace a "
+                       "guest with --over",
+                       spec->name, name);
+        return;
+    }
     RestoreExtras extras = {.type = guest_kind_name(spec->kind),
                             .preferred_number = choose_number(agent, saved),
                             .document = document};

@@ -5,6 +5,7 @@
 #include "agent/schedule/calendar.h"
 #include "agent/schedule/schedules.h"
 #include "backend/wire/error.h"
+#include "backend/wire/message.h"
 #include "backend/wire/params/schedule.h"
 
 #include <string.h>
@@ -215,4 +216,66 @@ void schedule_change(Request *request, DocumentBuild build)
                                                         .free_data = check_free,
                                                         .done = on_checked,
                                                         .user = check});
+}
+
+/* ---- answers with lists of schedules ---- */
+
+enum { LIST_DEADLINE = 5000 /* ms */ };
+
+typedef struct {
+    Request *request;
+    json_t *answer, *rows; /* the rows are the answer's */
+} Listing;
+
+/* Of calendar events by schedule, the next times by schedule. */
+static gpointer run_next(gpointer events, GError **error)
+{
+    json_t *times = json_object(), *event;
+    const char *name;
+    gint64 next;
+    json_object_foreach(events, name, event)
+    {
+        if (calendar_next(json_string_value(event), now_seconds(), &next, NULL) &&
+            next != CALENDAR_NEVER)
+            json_object_set_new(times, name, json_integer(next));
+    }
+    return times;
+}
+
+static void on_next(gpointer result, const GError *error, gpointer user)
+{
+    g_autofree Listing *listing = user;
+    g_autoptr(json_t) times = result;
+    for (size_t i = 0; i < json_array_size(listing->rows); i++) {
+        json_t *row = json_array_get(listing->rows, i);
+        (void)json_object_set(row, "next",
+                              json_object_get(times, wire_get_string(row, "name", "")));
+    }
+    request_answer(listing->request, listing->answer);
+}
+
+void schedule_answer(Request *request, json_t *answer, json_t *rows)
+{
+    g_autoptr(json_t) events = json_object();
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        if (json_is_null(json_object_get(row, "next")) &&
+            wire_get_boolean(row, "enabled", FALSE))
+            json_object_set_new(events, wire_get_string(row, "name", ""),
+                                json_string(wire_get_string(row, "when", "")));
+    }
+    if (json_object_size(events) == 0) {
+        request_answer(request, answer);
+        return;
+    }
+    Listing *listing = g_new(Listing, 1);
+    *listing = (Listing){request, answer, rows};
+    worker_submit(request->agent->workers, &(WorkerJob){.key = "calendar for lists",
+                                                        .deadline = LIST_DEADLINE,
+                                                        .run = run_next,
+                                                        .data = g_steal_pointer(&events),
+                                                        .free_data = wire_json_free,
+                                                        .free_result = wire_json_free,
+                                                        .done = on_next,
+                                                        .user = listing});
 }

@@ -10,8 +10,8 @@
 
 static void serve_list(Request *request)
 {
-    request_answer(request, json_pack("{s:o}", "schedules",
-                                      schedule_table_list(request->agent->schedules, NULL)));
+    json_t *rows = schedule_table_list(request->agent->schedules, NULL);
+    schedule_answer(request, json_pack("{s:o}", "schedules", rows), rows);
 }
 
 /* ["guest=web", "memory=true"] as the method's row wants them. NULL and an error. */

@@ -66,3 +66,7 @@ StoreTransaction *schedule_build_new(const Request *request, const char *method,
  * list, and 0, take a parameter back. method: the one that it must have, or NULL. */
 StoreTransaction *schedule_build_change(const Request *request, const char *method,
                                         const json_t *params, GError **error);
+/* Answers with rows of schedule_table_list(), which the answer holds. The table learns the next
+ * time of a new schedule a moment later; for such a row it is worked out first. Takes the
+ * answer. */
+void schedule_answer(Request *request, json_t *answer, json_t *rows);

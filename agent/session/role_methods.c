@@ -1,14 +1,21 @@
 /* role.*: roles that hold in the whole cluster (rpc/roles.h). */
 #include "agent/agent.h"
+#include "agent/core/worker.h"
 #include "agent/rpc/audit.h"
 #include "agent/rpc/handlers.h"
+#include "agent/rpc/identity.h"
 #include "agent/rpc/roles.h"
 #include "agent/session/session.h"
 #include "agent/store/document.h"
 #include "backend/wire/error.h"
+#include "backend/wire/message.h"
 #include "backend/wire/params/role.h"
 
+#include <grp.h>
+#include <pwd.h>
 #include <string.h>
+
+enum { LOOK_UP_DEADLINE = 5000 /* ms */, ENTRY_MAX = 1 << 20 /* bytes */ };
 
 static void serve_list(Request *request)
 {
@@ -56,6 +63,60 @@ static StoreTransaction *build_remove(const Store *store, gpointer user, GError 
                                                            : NULL;
 }
 
+/* A role for somebody who can't use it is no error: the account may come later, or exist on
+ * other nodes. data: who, this node, and the group of its socket. */
+static gpointer run_look_up(gpointer data, GError **error)
+{
+    const char *who = ((GStrv)data)[0], *node = ((GStrv)data)[1], *needed = ((GStrv)data)[2];
+    g_autofree char *buffer = g_malloc(ENTRY_MAX);
+    struct passwd user, *found_user = NULL;
+    struct group group, *found_group = NULL;
+    if (*who == '@')
+        return getgrnam_r(who + 1, &group, buffer, ENTRY_MAX, &found_group) == 0 && !found_group
+                   ? json_sprintf("%s has no group %s: create it with addgroup %s", node,
+                                  who + 1, who + 1)
+                   : NULL;
+    if (getpwnam_r(who, &user, buffer, ENTRY_MAX, &found_user) == 0 && !found_user)
+        return json_sprintf("%s has no user %s: create it on each node with adduser %s", node,
+                            who, who);
+    g_autoptr(Identity) identity = identity_resolve_name(who, WIRE_ROLE_ADMIN);
+    if (!needed || identity->uid == 0 ||
+        g_strv_contains((const char *const *)identity->groups, needed))
+        return NULL;
+    return json_sprintf(
+        "%s can't reach the agent on %s until it is in the group %s: adduser %s %s", who, node,
+        needed, who, needed);
+}
+
+static void on_looked_up(gpointer warning, const GError *error, gpointer request)
+{
+    request_answer(request,
+                   warning ? json_pack("{s:[o]}", "warnings", warning) : json_object());
+}
+
+static void free_names(gpointer names)
+{
+    g_strfreev(names);
+}
+
+static void on_set(guint64 revision, const GError *error, gpointer user)
+{
+    Request *request = user;
+    char *names[] = {request->object, (char *)(gintptr)request->agent->node,
+                     request->agent->config->group, NULL};
+    if (error)
+        request_on_stored(revision, error, request);
+    else
+        worker_submit(request->agent->workers, &(WorkerJob){.key = "accounts",
+                                                            .deadline = LOOK_UP_DEADLINE,
+                                                            .run = run_look_up,
+                                                            .data = g_strdupv(names),
+                                                            .free_data = free_names,
+                                                            .free_result = wire_json_free,
+                                                            .done = on_looked_up,
+                                                            .user = request});
+}
+
 static void change(Request *request, const char *who, WireRole role, DocumentBuild build)
 {
     GError *error = NULL;
@@ -64,7 +125,7 @@ static void change(Request *request, const char *who, WireRole role, DocumentBui
     if (!path || !stays_admin(request, path, role, &error))
         request_fail(request, error);
     else
-        audit_change(request, build, request_on_stored);
+        audit_change(request, build, build == build_set ? on_set : request_on_stored);
 }
 
 static void serve_set(Request *request)

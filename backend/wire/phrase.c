@@ -190,7 +190,9 @@ char *phrase_outcome(const PhraseFacts *facts)
 char *phrase_title_of(const json_t *object)
 {
     const char *title = wire_get_string(object, "title", NULL);
-    const char *name = wire_get_string(object, "name", NULL);
+    /* A schedule's name is its own, not that of what its task is about. */
+    const char *name =
+        json_object_get(object, "object") ? wire_get_string(object, "name", NULL) : NULL;
     return title ? g_strdup(title)
                  : phrase_title(&(PhraseFacts){wire_get_string(object, "method", ""), name,
                                                json_object_get(object, "params"), NULL});

@@ -26,7 +26,7 @@ typedef struct {
 char *phrase_title(const PhraseFacts *facts);
 /* What is so once the call has succeeded. */
 char *phrase_outcome(const PhraseFacts *facts);
-/* The title of a task's object or of an audit entry, also of one from an older agent. */
+/* The title of a task's object, an audit entry or a schedule, also from an older agent. */
 char *phrase_title_of(const json_t *object);
 
 /* Of a title: "Adding node3 to the cluster", and "add node3 to the cluster" to follow "Can't".

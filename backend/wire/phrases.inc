@@ -271,4 +271,5 @@
 {"role.remove", "Revoke the role of {who|a user}", "Role of {who|the user} revoked"},
 {"token.list", "List the tokens"},
 {"token.add", "Create token[ {name}]", "Token[ {name}] created"},
+{"token.set", "Change token[ {name}]", "Token[ {name}] changed[: it has the {role} role]"},
 {"token.remove", "Revoke token[ {name}]", "Token[ {name}] revoked"},

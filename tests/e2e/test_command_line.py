@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """test_command_line.py - the command line as docs/command-line.md tells it, on a cluster of two."""
 import json
+import re
 
 import lib
 from lib import check, holds, proves, same
@@ -101,6 +102,33 @@ def test(lab):
          lab.rpc().call("storage.settings", storage="two"))
     volume = lab.run("gantry", "image", "put", f"{IMAGES}/template/iso/tiny.iso", "two")
     same("an upload prints its volume", volume, json.loads(out(f"volume show {volume} --json"))["volume"])
+    check("images on storages are listed with their option",
+          re.search(f"{volume} +vm create --iso", out("image stored")))
+    spare = out("volume create local vm-900-disk-0 1G")
+    out(f"volume set {spare} size=2G")
+    same("volume set grows it", 2 << 30, json.loads(out(f"volume show {spare} --json"))["size"])
+    holds("no unused volumes are not no volumes", "node2 has no unused volumes", run("volume ls --unused").stderr)
+    out("token add robot --role admin --days 1")
+    out("token set robot role=viewer days=0")
+    same("token set changes role and expiry", [("viewer", None)],
+         [(token["role"], token["expires"]) for token in json.loads(out("token ls --json"))])
+    holds("a role for nobody warns", "Warning: node1 has no user nobdy", run("role set nobdy viewer").stderr)
+    holds("so does one who can't come in", "adduser outsider gantry", run("role set outsider viewer").stderr)
+    same("and no other", "", run("role set operator operator").stderr)
+    jobs = lab.sh("gantry backup job-add nightly 02:30 --guests web >/dev/null && gantry backup jobs")
+    check("a new job has its next time at once", re.search(r"\d{4}-\d\d-\d\d 02:30:00", jobs), jobs)
+    out("backup job-rm nightly")
+    saved = out("backup run web --storage local")
+    copy = out(f"backup restore {saved}")
+    mistake(f"backup restore {saved}", 1, "give another with --name, or replace a guest with --over")
+    out(f"guest rm {copy} --confirm web-restored")
+    for line in ("node show", "storage show local", f"backup show {saved}", "task ls", "event ls", "audit ls"):
+        text = out(line)
+        check(f"{line} has no epoch time and no method's name",
+              not re.search(r"(?<![\w.-])1[789]\d{8}(?![\w.-])|\b(guest|backup|volume|token)\.[a-z_]+ ", text), text)
+    with proves("the outcome is told"), typed("-H", "node1", "vm", "set", "web", "memory=128M", "-y") as terminal:
+        terminal.shows("web has 128 MiB of memory")
+        assert terminal.ends() == 0
     out("notify add ops ops@example.org --severity warning")
     out("notify set ops root@example.org")
     holds("notify set keeps the severity", "severity  warning", out("notify show ops"))

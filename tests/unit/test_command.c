@@ -465,7 +465,13 @@ static void test_object_output(void)
     g_autofree char *text = output_object(object, OBJECT_GUEST);
     g_assert_nonnull(strstr(text, "id       vm/100\n"));
     g_assert_nonnull(strstr(text, "GiB\n"));
-    g_assert_nonnull(strstr(text, "\ndisks\nTARGET  SIZE\nvda        5\n"));
+    g_assert_nonnull(strstr(text, "\ndisks\nTARGET  SIZE\nvda      5 B\n"));
+    g_autoptr(json_t) node =
+        json_pack("{s:s,s:i,s:i,s:[{s:i,s:i}]}", "kind", "node", "cpu", 12, "net_in", 2048,
+                  "drivers", "since", 1798282235, "total", 1 << 30);
+    g_autofree char *shown = output_object(node, OBJECT_NODE);
+    g_assert_true(g_str_has_prefix(shown, "cpu     12%\nnet_in  2 KiB/s\n"));
+    g_assert_true(g_regex_match_simple("2026-12-2. [0-9:]+ +1 GiB\n", shown, 0, 0));
 }
 
 /* The strings of a YAML text, read back with the tags that YAML gives them. */

@@ -2,6 +2,7 @@
 
 #include "backend/wire/message.h"
 #include "backend/wire/phrase.h"
+#include "backend/wire/struct.h"
 #include "tui/model/verbs.h"
 
 #include <math.h>
@@ -217,6 +218,9 @@ void result_answer(Result *result, guint node, const char *name, const json_t *a
     if (reason && g_str_has_prefix(reason, prefix))
         reason += strlen(prefix);
     add_warning(result, name, wire_get_string(answer, "warning", NULL));
+    WireStrings warnings = wire_strings(json_object_get(answer, "warnings"));
+    for (gsize i = 0; i < warnings.count; i++)
+        add_warning(result, name, wire_strings_at(warnings, i));
     if (result->count == 1 && !error)
         result->outcome = phrase_outcome(
             &(PhraseFacts){result->method, result->name, result->params, answer});

@@ -68,6 +68,7 @@ gboolean act_show(const Act *act, GError **error);
 gboolean act_show_row(const Act *act, GError **error);
 /* The rows of the noun's ls that have this name, as a new array; NOT_FOUND when none has. */
 json_t *act_find_rows(const Act *act, const char *name, GError **error);
+gboolean act_image_stored(const Act *act, GError **error);
 gboolean act_text(const Act *act, GError **error);
 gboolean act_whoami(const Act *act, GError **error);
 gboolean act_api(const Act *act, GError **error);

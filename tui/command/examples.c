@@ -92,6 +92,7 @@ static const char *const examples[] = {
     "volume show local:100/vm-100-disk-0.qcow2",
     "volume create fast vm-100-disk-1 20G",
     "volume copy fast:vm-100-disk-1 local vm-100-disk-2",
+    "volume set fast:vm-100-disk-1 size=40G",
     "volume resize fast:vm-100-disk-1 40G",
     "volume snapshot fast:vm-100-disk-1 before",
     "volume rollback fast:vm-100-disk-1 before",
@@ -156,6 +157,7 @@ static const char *const examples[] = {
     "role remove anna",
     "token show terraform",
     "token add terraform --role admin --days 365",
+    "token set terraform --role operator --days 90",
     "token remove terraform",
     "api node.history '{\"span\": \"day\"}'",
 };

@@ -135,8 +135,8 @@ Connection *act_find_connection(const Act *act, GError **error)
     if (named && client_count(act->client) > 1)
         return search(act, parameter, look_up, error);
     if (client_count(act->client) > 1)
-        return wire_fail_null(error, WIRE_ERROR_PARAMS, "%s is for one node: give -H once",
-                              act->method ? act->method->name : act->command->noun);
+        return wire_fail_null(error, WIRE_ERROR_PARAMS,
+                              "this command is for one node: give -H once");
     const ClientNode *node = client_node(act->client, 0);
     if (!node->error)
         return node->connection;

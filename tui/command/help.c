@@ -138,6 +138,11 @@ static void append_noun(GString *text, const Command *first)
          (first->type || g_str_equal(noun, "guest")) && i < G_N_ELEMENTS(verb_groups); i++)
         append_verbs(text, noun, verb_groups[i][0], verb_groups[i][1], shown);
     append_verbs(text, noun, "More", "", shown);
+    if (g_str_equal(noun, "image"))
+        g_string_append(
+            text, "\nAn image is what a guest is made from: a VM's disk (--image), an ISO "
+                  "(--iso) or\n"
+                  "a container's template (--template). rm takes a name of image stored.\n");
 }
 
 char *help_noun(const char *noun)

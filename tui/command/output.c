@@ -1,6 +1,7 @@
 #include "tui/command/output.h"
 
 #include "backend/wire/message.h"
+#include "backend/wire/phrase.h"
 #include "tui/model/units.h"
 #include "tui/screen/text.h"
 
@@ -86,6 +87,38 @@ char *output_cell(const CommandColumn *column, const json_t *value)
     return g_strdup("-");
 }
 
+static char *format_parameters(const json_t *row, const json_t *params)
+{
+    static const WireParameter plain = {.type = WIRE_TYPE_STRING};
+    const WireMethod *method = wire_method_find(wire_get_string(row, "method", ""));
+    GString *text = g_string_new(NULL);
+    const char *key;
+    json_t *value;
+    json_object_foreach((json_t *)(gintptr)params, key, value)
+    {
+        const WireParameter *p = method ? wire_parameter_find(method, key) : NULL;
+        g_autofree char *word = wire_parameter_to_text(p ? p : &plain, value);
+        g_string_append_printf(text, "%s%s=%s", text->len ? " " : "", key, word ? word : "");
+    }
+    return g_string_free(text, FALSE);
+}
+
+/* Some cells are made of more than their own value. */
+static char *row_cell(const CommandColumn *column, const json_t *row, const json_t *value)
+{
+    const char *content = json_string_value(value);
+    g_autofree char *text = NULL;
+    if (column->as == AS_TITLE)
+        text = phrase_title_of(row);
+    else if (column->as == AS_PARAMETERS && json_is_object(value))
+        text = format_parameters(row, value);
+    else if (column->as == AS_USE && content)
+        text = g_strdup_printf("%s create --%s", g_str_equal(content, "template") ? "ct" : "vm",
+                               g_str_equal(content, "import") ? "image" : content);
+    g_autoptr(json_t) made = text ? wire_string(text) : NULL;
+    return output_cell(column, made ? made : value);
+}
+
 /* ---- tables ---- */
 
 typedef struct {
@@ -118,7 +151,7 @@ static Grid grid_fill(const CommandColumn *columns, const json_t *rows)
         for (size_t c = 0; c < grid.columns; c++) {
             const json_t *value = json_is_array(row) ? json_array_get(row, c)
                                                      : json_object_get(row, columns[c].key);
-            char *cell = r ? output_cell(&columns[c], value) : g_strdup(columns[c].heading);
+            char *cell = r ? row_cell(&columns[c], row, value) : g_strdup(columns[c].heading);
             grid.cells[r][c] = cell;
             grid.widths[c] = MAX(grid.widths[c], text_columns(cell, true));
             if (json_is_number(value) && columns[c].as != AS_WHEN)
@@ -207,37 +240,44 @@ char *output_table(const CommandColumn *columns, const json_t *rows)
 
 /* ---- objects ---- */
 
-/* What stands in details, which the wire does not describe field by field. */
-static int unit_of(const char *key)
-{
-    static const char *const bytes[] = {
-        "actual",  "allocation", "available",  "bytes",      "capacity",    "disk_caches",
-        "maximum", "memory",     "memory_max", "memory_rss", "memory_used", "physical",
-        "rss",     "swap_in",    "swap_out",   "unused",     "usable"};
-    static const char *const times[] = {"created", "started", "updated"};
-    for (size_t i = 0; i < G_N_ELEMENTS(bytes); i++)
-        if (strcmp(bytes[i], key) == 0)
-            return AS_BYTES;
-    for (size_t i = 0; i < G_N_ELEMENTS(times); i++)
-        if (strcmp(times[i], key) == 0)
-            return AS_WHEN;
-    return strcmp(key, "uptime") == 0 || strcmp(key, "cpu_seconds") == 0 ? AS_SECONDS : AS_TEXT;
-}
+/* The units of what stands in details, which the wire does not describe field by field. */
+static const struct {
+    const char *keys; /* each between blanks */
+    int as;
+} detail_units[] = {
+    {" actual allocation available balloon bytes capacity disk disk_caches maximum memory "
+     "memory_max memory_rss memory_used physical read rss size stored swap swap_in swap_out "
+     "total "
+     "unused usable used write ",
+     AS_BYTES},
+    {" created ended expires last modified next since started time updated ", AS_WHEN},
+    {" cpu_seconds grace uptime ", AS_SECONDS},
+};
 
-/* How the field of an object is written, from the one description of the wire. */
-static CommandColumn column_of(ObjectKind kind, const char *key)
+/* How the field of an object is written, from the one description of the wire. *suffix follows
+ * a number that has no heading to tell its unit. */
+static CommandColumn column_of(ObjectKind kind, const char *key, const char **suffix)
 {
-    CommandColumn column = {.key = key, .heading = key, .as = unit_of(key)};
-    for (const ObjectField *f = object_kind_fields(kind); f && f->name; f++) {
-        if (strcmp(f->name, key) != 0 || !f->unit)
-            continue;
-        if (strcmp(f->unit, "bytes") == 0)
-            column.as = AS_BYTES;
-        else if (strcmp(f->unit, "bytes/s") == 0)
-            column.as = AS_RATE;
-        else if (strcmp(f->unit, "s since 1970") == 0)
-            column.as = AS_WHEN;
-    }
+    static const struct {
+        const char *unit, *suffix;
+        int as;
+    } units[] = {{"bytes", "", AS_BYTES},
+                 {"bytes/s", "/s", AS_RATE},
+                 {"percent", "%", AS_PERCENT},
+                 {"s since 1970", "", AS_WHEN}};
+    CommandColumn column = {.key = key, .heading = key};
+    g_autofree char *word = g_strdup_printf(" %s ", key);
+    *suffix = "";
+    for (size_t i = 0; i < G_N_ELEMENTS(detail_units); i++)
+        if (strstr(detail_units[i].keys, word))
+            column.as = detail_units[i].as;
+    /* People know an MTU as 1500. */
+    for (const ObjectField *f = object_kind_fields(kind); f && f->name; f++)
+        for (size_t i = 0; g_str_equal(f->name, key) && i < G_N_ELEMENTS(units); i++)
+            if (g_strcmp0(f->unit, units[i].unit) == 0 && !g_str_equal(key, "mtu")) {
+                column.as = units[i].as;
+                *suffix = units[i].suffix;
+            }
     return column;
 }
 
@@ -257,7 +297,7 @@ static json_t *all_keys(const json_t *rows)
 }
 
 /* A table with the keys of the objects as columns. */
-static void append_table(GString *text, const char *title, const json_t *rows)
+static void append_table(GString *text, ObjectKind kind, const char *title, const json_t *rows)
 {
     enum { COLUMNS_MAX = 32 };
     CommandColumn columns[COLUMNS_MAX + 1] = {0};
@@ -270,12 +310,11 @@ static void append_table(GString *text, const char *title, const json_t *rows)
     {
         if (count == COLUMNS_MAX)
             break;
-        g_autofree char *clean = text_clean(key);
-        g_ptr_array_add(headings, g_ascii_strup(clean, -1));
-        columns[count++] =
-            (CommandColumn){.key = key,
-                            .heading = g_ptr_array_index(headings, headings->len - 1),
-                            .as = unit_of(key)};
+        const char *suffix;
+        g_autofree char *clean = text_clean(key), *upper = g_ascii_strup(clean, -1);
+        columns[count] = column_of(kind, key, &suffix);
+        g_ptr_array_add(headings, g_strconcat(upper, suffix, NULL));
+        columns[count++].heading = headings->pdata[headings->len - 1];
     }
     g_autofree char *table = output_table(columns, rows);
     g_string_append_printf(text, "\n%s\n%s", title, table);
@@ -290,6 +329,13 @@ typedef struct {
     int width;
 } Walk;
 
+static gboolean is_for_programs(ObjectKind kind, const char *key, const json_t *value)
+{
+    return (g_str_equal(key, "more") && json_is_false(value)) ||
+           (g_str_equal(key, "kind") &&
+            g_strcmp0(json_string_value(value), object_kind_name(kind)) == 0);
+}
+
 /* Depth is bounded by WIRE_DEPTH_MAX: the value came over the wire. */
 static void walk(Walk *self, const char *prefix,
                  const json_t *object) // NOLINT(misc-no-recursion)
@@ -300,29 +346,53 @@ static void walk(Walk *self, const char *prefix,
     {
         g_autofree char *raw = g_strconcat(prefix, key, NULL);
         g_autofree char *name = text_clean(raw);
+        if (is_for_programs(self->kind, key, value))
+            continue;
         if (json_is_object(value)) {
             g_autofree char *inner = g_strconcat(name, ".", NULL);
             walk(self, inner, value);
         } else if (is_table(value)) {
             if (self->pass == PASS_TABLES)
-                append_table(self->text, name, value);
+                append_table(self->text, self->kind, name, value);
         } else if (self->pass == PASS_WIDTH) {
             self->width = MAX(self->width, text_columns(name, true));
         } else if (self->pass == PASS_VALUES) {
-            CommandColumn column = column_of(self->kind, key);
+            const char *suffix;
+            CommandColumn column = column_of(self->kind, key, &suffix);
             g_autofree char *cell = output_cell(&column, value);
             g_string_append(self->text, name);
             pad(self->text, self->width - text_columns(name, true));
-            g_string_append_printf(self->text, "  %s\n", cell);
+            g_string_append_printf(self->text, "  %s%s\n", cell,
+                                   json_is_number(value) ? suffix : "");
         }
     }
 }
 
+/* A history has an array for each series; people read a row for each time. */
+static json_t *tabulate_history(const json_t *history)
+{
+    json_t *rows = json_array(), *values;
+    const char *name;
+    json_object_foreach(json_object_get(history, "series"), name, values)
+    {
+        for (size_t i = 0; i < json_array_size(values); i++) {
+            gint64 time = wire_get_integer(history, "start", 0) +
+                          (gint64)i * wire_get_integer(history, "step", 0);
+            if (i == json_array_size(rows))
+                json_array_append_new(rows, json_pack("{s:I}", "time", (json_int_t)time));
+            json_object_set(json_array_get(rows, i), name, json_array_get(values, i));
+        }
+    }
+    return json_pack("{s:O*,s:o}", "span", json_object_get(history, "span"), "history", rows);
+}
+
 char *output_object(const json_t *object, ObjectKind kind)
 {
+    g_autoptr(json_t) history =
+        json_object_get(object, "series") ? tabulate_history(object) : NULL;
     Walk self = {.text = g_string_new(NULL), .kind = kind};
     for (self.pass = PASS_WIDTH; self.pass <= PASS_TABLES; self.pass++)
-        walk(&self, "", object);
+        walk(&self, "", history ? history : object);
     return g_string_free(self.text, FALSE);
 }
 

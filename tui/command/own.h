@@ -79,4 +79,7 @@ WIRE_STRUCT(ScreenshotArguments, screenshot_arguments, SCREENSHOT)
       .help = "the storage for the image") \
     X(STRING, name, false, 1, 100, .help = "its name in the storage; default: the file's")
 WIRE_STRUCT(UploadArguments, upload_arguments, UPLOAD)
+
+#define VOLUME_SET(X) X(BYTES, size, false, 1 << 20, G_GINT64_CONSTANT(1) << 50, \
+      .help = "the new size; a volume cannot shrink")
 /* clang-format on */

@@ -57,7 +57,7 @@ gboolean act_guest_set(const Act *act, GError **error)
         return TRUE;
     g_autoptr(json_t) done =
         act_call(act, connection, act->method->name, json_incref(words), error);
-    return done && (configures || act->options->format == OUTPUT_TABLE || act_print(act, done));
+    return done && (configures || act_finish(act, connection, done, error));
 }
 
 /* Calls the method with the present settings that it takes, and the given ones over them. */

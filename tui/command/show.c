@@ -2,6 +2,7 @@
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
+#include "backend/wire/params/volume.h"
 #include "backend/wire/task.h"
 #include "backend/wire/text.h"
 #include "tui/command/act.h"
@@ -36,7 +37,16 @@ static void join_rows(const Act *act, json_t *all, const json_t *result, const c
     json_t *row, *rows = json_object_get(result, act->command->key);
     g_autofree char *hint = wire_text_clean(wire_get_string(result, "hint", ""), -1, FALSE);
     if (!json_array_size(rows) && act->options->format == OUTPUT_TABLE)
-        fprintf(stderr, "%s has no %s%s%s\n", node, act->command->key, *hint ? "; " : "", hint);
+        fprintf(stderr, "%s has no %s%s%s%s\n", node,
+                volume_list_params(act->params).unused ? "unused " : "", act->command->key,
+                *hint ? "; " : "", hint);
+    const char *storage;
+    json_object_foreach(json_object_get(result, "silent"), storage, row)
+    {
+        g_autofree char *why = output_cell(NULL, row);
+        if (act->options->format == OUTPUT_TABLE)
+            fprintf(stderr, "Warning: %s could not list storage %s: %s\n", node, storage, why);
+    }
     json_array_foreach(rows, index, row)
     {
         g_autoptr(json_t) bare = json_copy(row);
@@ -180,14 +190,6 @@ gboolean act_show_row(const Act *act, GError **error)
         return rows != NULL;
     if (act->options->format != OUTPUT_TABLE)
         return act_print(act, json_array_size(rows) == 1 ? json_array_get(rows, 0) : rows);
-    for (size_t i = 0; i < json_array_size(rows); i++)
-        for (const CommandColumn *c = command_find(act->command->noun, "ls")->columns; c->key;
-             c++) {
-            g_autofree char *cell =
-                output_cell(c, json_object_get(json_array_get(rows, i), c->key));
-            if (c->as != AS_TEXT)
-                json_object_set_new(json_array_get(rows, i), c->key, json_string(cell));
-        }
     print_each(act, rows);
     return TRUE;
 }
@@ -211,6 +213,22 @@ gboolean act_show(const Act *act, GError **error)
     if (act->method->waits && task_state_of(result) != TASK_DONE)
         *act->status = 1;
     return act_print(act, result);
+}
+
+gboolean act_image_stored(const Act *act, GError **error)
+{
+    g_autoptr(json_t) media = act_call_method(act, NULL, error), rows = json_array();
+    const char *use, *name;
+    json_t *names;
+    json_object_foreach(media, use, names)
+    {
+        /* Those without a storage are the ones that can be downloaded. */
+        for (gsize i = 0; (name = wire_strings_at(wire_strings(names), i)); i++)
+            if (strchr(name, ':'))
+                json_array_append_new(rows,
+                                      json_pack("{s:s,s:s}", "volume", name, "option", use));
+    }
+    return media && act_print(act, rows);
 }
 
 /* A text or lines: raw for people, the result itself in the other formats. */

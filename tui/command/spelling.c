@@ -43,6 +43,9 @@ static const struct {
     {"cluster", "ls", "cluster", "nodes"},
     {"cluster", "add", "cluster", "join"},
     {"cluster", "set", "cluster", "settings"},
+    {"link", "add", "network", "add"},
+    {"link", "set", "network", "set"},
+    {"link", "rm", "network", "remove"},
     {"role", "add", "role", "set"},
 };
 

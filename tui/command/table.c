@@ -10,7 +10,7 @@ static const CommandColumn node_columns[] = {{"id", "NODE"},
                                              {"cpu", "CPU%", AS_PERCENT},
                                              {"cpus", "CPUS"},
                                              {"mem_used", "MEM", AS_BYTES},
-                                             {"mem_total", "OF", AS_BYTES},
+                                             {"mem_total", "TOTAL", AS_BYTES},
                                              {"boot", "UP", AS_SINCE},
                                              {"kernel", "KERNEL"},
                                              {"libvirt", "LIBVIRT"},
@@ -25,7 +25,7 @@ static const CommandColumn guest_columns[] = {{"id", "ID"},
                                               {"cpu", "CPU%", AS_PERCENT},
                                               {"vcpus", "VCPU"},
                                               {"mem_used", "MEM", AS_BYTES},
-                                              {"mem_max", "OF", AS_BYTES},
+                                              {"mem_max", "LIMIT", AS_BYTES},
                                               {"started", "UP", AS_SINCE},
                                               {"addresses", "ADDRESS"},
                                               {"tags", "TAGS"},
@@ -72,9 +72,8 @@ static const CommandColumn cluster_node_columns[] = {{"name", "NODE"},
                                                      {NULL}};
 
 static const CommandColumn task_columns[] = {{"id", "TASK"},
-                                             {"method", "METHOD"},
+                                             {"method", "WHAT", AS_TITLE},
                                              {"object", "OBJECT"},
-                                             {"name", "NAME"},
                                              {"owner", "OWNER"},
                                              {"state", "STATE"},
                                              {"progress", "%", AS_PERCENT},
@@ -82,8 +81,13 @@ static const CommandColumn task_columns[] = {{"id", "TASK"},
                                              {"error", "ERROR"},
                                              {NULL}};
 
-static const CommandColumn image_columns[] = {
-    {"name", "IMAGE"}, {"content", "FOR"}, {"about", "ABOUT"}, {"url", "URL"}, {NULL}};
+static const CommandColumn image_columns[] = {{"name", "IMAGE"},
+                                              {"content", "USE WITH", AS_USE},
+                                              {"about", "ABOUT"},
+                                              {"url", "URL"},
+                                              {NULL}};
+static const CommandColumn stored_columns[] = {
+    {"volume", "IMAGE"}, {"option", "USE WITH", AS_USE}, {NULL}};
 static const CommandColumn kind_columns[] = {{"kind", "KIND"},
                                              {"format", "FORMAT"},
                                              {"stopped", "GUEST OFF"},
@@ -91,15 +95,15 @@ static const CommandColumn kind_columns[] = {{"kind", "KIND"},
                                              {NULL}};
 static const CommandColumn volume_columns[] = {{"volume", "VOLUME"},
                                                {"size", "SIZE", AS_BYTES},
-                                               {"allocation", "TAKES", AS_BYTES},
-                                               {"owner", "OF"},
+                                               {"allocation", "USED", AS_BYTES},
+                                               {"owner", "OWNER"},
                                                {"orphan", "ORPHAN", AS_YES},
                                                {"users", "NEEDED BY"},
                                                {"node", "NODE"},
                                                {NULL}};
 static const CommandColumn storage_columns[] = {
     {"id", "STORAGE"},  {"node", "NODE"},           {"type", "TYPE"},
-    {"state", "STATE"}, {"used", "USED", AS_BYTES}, {"total", "OF", AS_BYTES},
+    {"state", "STATE"}, {"used", "USED", AS_BYTES}, {"total", "SIZE", AS_BYTES},
     {"path", "PATH"},   {"reason", "REASON"},       {NULL}};
 
 static const CommandColumn backup_columns[] = {
@@ -126,11 +130,11 @@ static const CommandColumn notify_columns[] = {
     {"name", "NAME"}, {"to", "TO"}, {"severity", "FROM"}, {"format", "FORMAT"}, {NULL}};
 
 static const CommandColumn schedule_columns[] = {
-    {"name", "SCHEDULE"},      {"when", "WHEN"},
-    {"method", "STARTS"},      {"node", "NODE"},
-    {"enabled", "ON", AS_YES}, {"next", "NEXT", AS_WHEN},
-    {"last", "LAST", AS_WHEN}, {"state", "RESULT"},
-    {"error", "ERROR"},        {NULL}};
+    {"name", "SCHEDULE"},         {"when", "WHEN"},
+    {"method", "TASK", AS_TITLE}, {"node", "NODE"},
+    {"enabled", "ON", AS_YES},    {"next", "NEXT", AS_WHEN},
+    {"last", "LAST", AS_WHEN},    {"state", "RESULT"},
+    {"error", "ERROR"},           {NULL}};
 
 static const CommandColumn link_columns[] = {{"id", "LINK"},
                                              {"node", "NODE"},
@@ -176,9 +180,9 @@ static const CommandColumn token_columns[] = {{"user", "USER"},
 static const CommandColumn audit_columns[] = {{"time", "TIME", AS_WHEN},
                                               {"node", "NODE"},
                                               {"who", "WHO"},
-                                              {"method", "METHOD"},
+                                              {"method", "WHAT", AS_TITLE},
                                               {"object", "OBJECT"},
-                                              {"params", "PARAMETERS"},
+                                              {"params", "PARAMETERS", AS_PARAMETERS},
                                               {"result", "RESULT"},
                                               {NULL}};
 
@@ -280,7 +284,12 @@ static const Command commands[] = {
     {"task", "log", act_log, "task.log", OWN(LOG),
      .help = "prints a task's log; -f follows it to its end"},
     {"task", "wait", act_show, "task.wait", .object = OBJECT_TASK},
-    {"image", "ls", act_list_once, "image.list", "images", image_columns},
+    {"image", "ls", act_list_once, "image.list", "images", image_columns,
+     .help = "lists the images that can be downloaded by name; a guest may name one before it "
+             "is downloaded"},
+    {"image", "stored", act_image_stored, "guest.media", .columns = stored_columns,
+     .help = "lists the disk images, ISOs and container templates that are on the node's "
+             "storages, as STORAGE:VOLUME"},
     {"image", "show", act_show_row, "image.list", SHOWS("an image that can be downloaded")},
     {"image", "get", act_change, "image.get", .creates = "volume"},
     {"image", "put", act_image_put, "image.put", .without = "*", OWN(UPLOAD),
@@ -296,6 +305,8 @@ static const Command commands[] = {
      .optional = "storage"},
     {"volume", "show", act_show_row, "volume.list", SHOWS("a volume, and who needs it")},
     {"volume", "create", act_change, "volume.create", .creates = "volume"},
+    {"volume", "set", act_change, "volume.resize", .without = "size", OWN(VOLUME_SET),
+     .optional = "size", .help = "changes the size of a volume that no guest uses"},
     {"volume", "copy", act_change, "volume.copy", .creates = "volume"},
     {"volume", "snapshot", act_change, "volume.snapshot", .creates = "snapshot"},
     {"volume", "rollback", act_change, "volume.rollback", .loses = LATER_DATA},

@@ -9,7 +9,19 @@ typedef struct Act Act;
 typedef struct {
     const char *key;
     const char *heading;
-    enum { AS_TEXT, AS_BYTES, AS_RATE, AS_PERCENT, AS_WHEN, AS_SINCE, AS_SECONDS, AS_YES } as;
+    enum {
+        AS_TEXT,
+        AS_BYTES,
+        AS_RATE,
+        AS_PERCENT,
+        AS_WHEN,
+        AS_SINCE,
+        AS_SECONDS,
+        AS_YES,
+        AS_TITLE,      /* of a method: the title of the row's call */
+        AS_PARAMETERS, /* of that call: name=value */
+        AS_USE,        /* of an image's content: the option that takes such an image */
+    } as;
 } CommandColumn;
 
 typedef struct {

@@ -146,7 +146,9 @@ void act_tell_kept(const json_t *result)
     {
         say_path("stays", entry, wire_get_string(entry, "why", "it is needed"));
     }
-    json_array_foreach(json_object_get(result, "pending"), index, entry)
+    /* On a terminal the outcome says it. */
+    json_array_foreach(isatty(STDERR_FILENO) ? NULL : json_object_get(result, "pending"), index,
+                       entry)
     {
         g_autofree char *field =
             text_clean(json_is_string(entry) ? json_string_value(entry) : "");
@@ -242,6 +244,16 @@ gboolean act_confirm(const Act *act, GError **error)
                            p->help);
 }
 
+/* To a person; a script has the exit status. ended: the task's object, or NULL. */
+static void tell_outcome(const Act *act, const json_t *answer, const json_t *ended)
+{
+    g_autofree char *own =
+        phrase_outcome(&(PhraseFacts){act->method->name, NULL, act->params, answer});
+    g_autofree char *outcome = text_clean(ended ? wire_get_string(ended, "outcome", own) : own);
+    if (isatty(STDERR_FILENO))
+        fprintf(stderr, "%s\n", outcome);
+}
+
 gboolean act_finish(const Act *act, Connection *connection, const json_t *answer,
                     GError **error)
 {
@@ -251,6 +263,9 @@ gboolean act_finish(const Act *act, Connection *connection, const json_t *answer
     g_autoptr(json_t) ended = NULL;
     gboolean waits = task && !act->no_wait;
     gboolean good = !waits || act_follow_task(act, connection, task, &ended, error);
+    print_warnings(answer);
+    if (good && (waits || !task) && act->options->format == OUTPUT_TABLE)
+        tell_outcome(act, answer, ended);
     if (act->options->format != OUTPUT_TABLE && (ended || !waits))
         return act_print(act, waits ? ended : answer) && good;
     const char *key = good && (waits || !task) ? act->command->creates : NULL;

@@ -15,6 +15,14 @@ static const WireParameter add_parameters[] = {
      .help = "days until the token expires; default: never"},
     END_OF_PARAMETERS};
 
+static const WireParameter set_parameters[] = {
+    TOKEN_NAME,
+    {"role", WIRE_TYPE_STRING, false, .choices = "viewer|operator|admin",
+     .help = "the token's role, never above its user's"},
+    {"days", WIRE_TYPE_INTEGER, false, 0, 36500,
+     .help = "days from now until the token expires; 0: never"},
+    END_OF_PARAMETERS};
+
 static const WireParameter remove_parameters[] = {TOKEN_NAME, END_OF_PARAMETERS};
 
 const WireMethod wire_methods_token[] = {
@@ -22,6 +30,8 @@ const WireMethod wire_methods_token[] = {
                "tokens: user, name, role, created and expires"),
     STORED_COMMAND("token.add", VIEWER, add_parameters, "creates an API token for a program",
                    "token, USER@pam!NAME=SECRET, which is not shown again"),
+    STORED_COMMAND("token.set", VIEWER, set_parameters,
+                   "changes a token's role or expiry; its secret stays", "an empty object"),
     STORED_COMMAND("token.remove", VIEWER, remove_parameters, "revokes a token immediately",
                    "an empty object"),
     {.name = NULL},
