@@ -187,15 +187,22 @@ char *phrase_outcome(const PhraseFacts *facts)
     return g_string_free(text, FALSE);
 }
 
+json_t *phrase_params_of(const json_t *object)
+{
+    json_t *params = json_object_get(object, "params");
+    return json_is_string(params) ? json_loads(json_string_value(params), 0, NULL)
+                                  : json_incref(params);
+}
+
 char *phrase_title_of(const json_t *object)
 {
     const char *title = wire_get_string(object, "title", NULL);
     /* A schedule's name is its own, not that of what its task is about. */
     const char *name =
         json_object_get(object, "object") ? wire_get_string(object, "name", NULL) : NULL;
-    return title ? g_strdup(title)
-                 : phrase_title(&(PhraseFacts){wire_get_string(object, "method", ""), name,
-                                               json_object_get(object, "params"), NULL});
+    g_autoptr(json_t) params = phrase_params_of(object);
+    const PhraseFacts facts = {wire_get_string(object, "method", ""), name, params, NULL};
+    return title ? g_strdup(title) : phrase_title(&facts);
 }
 
 /* ---- other forms of a title ---- */

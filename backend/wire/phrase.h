@@ -7,7 +7,7 @@
  * into each task's object as `title` and `outcome`. They never hold a secret parameter, but may
  * hold any other text of a user: clean them before they reach a terminal.
  *
- * All functions return a new string, never NULL.
+ * Phrases are new strings, never NULL.
  */
 #pragma once
 
@@ -28,6 +28,8 @@ char *phrase_title(const PhraseFacts *facts);
 char *phrase_outcome(const PhraseFacts *facts);
 /* The title of a task's object, an audit entry or a schedule, also from an older agent. */
 char *phrase_title_of(const json_t *object);
+/* Its parameters, which an audit entry has as text. A new reference, or NULL. */
+json_t *phrase_params_of(const json_t *object);
 
 /* Of a title: "Adding node3 to the cluster", and "add node3 to the cluster" to follow "Can't".
  */

@@ -103,7 +103,9 @@ def test(lab):
     volume = lab.run("gantry", "image", "put", f"{IMAGES}/template/iso/tiny.iso", "two")
     same("an upload prints its volume", volume, json.loads(out(f"volume show {volume} --json"))["volume"])
     check("images on storages are listed with their option",
-          re.search(f"{volume} +vm create --iso", out("image stored")))
+          re.search("two:tiny.iso +vm create --iso", out("image stored")))
+    out("image rm two:tiny.iso --confirm two:tiny.iso")
+    same("and removed by that name", 5, run(f"volume show {volume}").returncode)
     spare = out("volume create local vm-900-disk-0 1G")
     out(f"volume set {spare} size=2G")
     same("volume set grows it", 2 << 30, json.loads(out(f"volume show {spare} --json"))["size"])
@@ -126,6 +128,7 @@ def test(lab):
         text = out(line)
         check(f"{line} has no epoch time and no method's name",
               not re.search(r"(?<![\w.-])1[789]\d{8}(?![\w.-])|\b(guest|backup|volume|token)\.[a-z_]+ ", text), text)
+    holds("the audit log has titles and parameters", "Change token robot", out("audit ls"))
     with proves("the outcome is told"), typed("-H", "node1", "vm", "set", "web", "memory=128M", "-y") as terminal:
         terminal.shows("web has 128 MiB of memory")
         assert terminal.ends() == 0

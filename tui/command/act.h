@@ -104,6 +104,7 @@ gboolean act_guest_notes(const Act *act, GError **error);
 gboolean act_guest_set(const Act *act, GError **error);
 /* By the method that adds such an object: it must exist, and keeps what is not given. */
 gboolean act_set(const Act *act, GError **error);
+gboolean act_image_remove(const Act *act, GError **error);
 gboolean act_storage_set(const Act *act, GError **error);
 /* view.c */
 gboolean act_view(const Act *act, GError **error);

@@ -99,6 +99,7 @@ static const char *const examples[] = {
     "volume snapshot-delete fast:vm-100-disk-1 before",
     "volume delete fast:vm-100-disk-1",
     "image show debian-13",
+    "image remove local:win11.iso",
     "image get debian-13",
     "image put win11.iso local",
     "image probe https://example.org/golden.qcow2",

@@ -87,14 +87,17 @@ char *output_cell(const CommandColumn *column, const json_t *value)
     return g_strdup("-");
 }
 
-static char *format_parameters(const json_t *row, const json_t *params)
+static char *format_parameters(const json_t *row)
 {
+    g_autoptr(json_t) params = phrase_params_of(row);
+    if (!json_is_object(params))
+        return NULL;
     static const WireParameter plain = {.type = WIRE_TYPE_STRING};
     const WireMethod *method = wire_method_find(wire_get_string(row, "method", ""));
     GString *text = g_string_new(NULL);
     const char *key;
     json_t *value;
-    json_object_foreach((json_t *)(gintptr)params, key, value)
+    json_object_foreach(params, key, value)
     {
         const WireParameter *p = method ? wire_parameter_find(method, key) : NULL;
         g_autofree char *word = wire_parameter_to_text(p ? p : &plain, value);
@@ -110,8 +113,8 @@ static char *row_cell(const CommandColumn *column, const json_t *row, const json
     g_autofree char *text = NULL;
     if (column->as == AS_TITLE)
         text = phrase_title_of(row);
-    else if (column->as == AS_PARAMETERS && json_is_object(value))
-        text = format_parameters(row, value);
+    else if (column->as == AS_PARAMETERS)
+        text = format_parameters(row);
     else if (column->as == AS_USE && content)
         text = g_strdup_printf("%s create --%s", g_str_equal(content, "template") ? "ct" : "vm",
                                g_str_equal(content, "import") ? "image" : content);

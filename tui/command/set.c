@@ -1,15 +1,17 @@
-/* The verb set, where no one method does it.
+/* The verbs set and rm, where no one method does it.
  *
  * guest set: a guest's words (guest.set) and its fields (guest.configure) by one command. The
  * difference of the fields comes first, and somebody at a terminal is asked. */
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/storage.h"
+#include "backend/wire/params/volume.h"
 #include "tui/command/act.h"
 
 #include "tui/screen/text.h"
 
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 static void show_difference(const WireMethod *method, const json_t *before,
@@ -92,4 +94,26 @@ gboolean act_storage_set(const Act *act, GError **error)
         act_call(act, act_find_connection(act, error), "storage.settings",
                  storage_settings_params_json(&asked), error);
     return present && add_again(act, present, error);
+}
+
+/* An image goes by STORAGE:FILE, without the directory that its volume's name has. */
+gboolean act_image_remove(const Act *act, GError **error)
+{
+    Connection *connection = act_confirm(act, error) ? act_find_connection(act, error) : NULL;
+    VolumeDeleteParams params = volume_delete_params(act->params);
+    g_autoptr(json_t) listed = act_call(act, connection, "volume.list", json_object(), error);
+    const json_t *volumes = json_object_get(listed, "volumes");
+    for (size_t i = 0; i < json_array_size(volumes); i++) {
+        const json_t *volume = json_array_get(volumes, i);
+        const char *id = wire_get_string(volume, "volume", ""), *file = strrchr(id, '/');
+        g_autofree char *image =
+            g_strdup_printf("%.*s:%s", (int)strcspn(id, ":"), id, file ? file + 1 : "");
+        if (!wire_get_string(volume, "owner", NULL) && g_str_equal(image, params.volume) &&
+            g_str_equal(image, params.confirm))
+            params.volume = params.confirm = id;
+    }
+    g_autoptr(json_t) begun = listed ? act_call(act, connection, act->method->name,
+                                                volume_delete_params_json(&params), error)
+                                     : NULL;
+    return act_finish(act, connection, begun, error);
 }

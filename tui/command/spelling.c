@@ -34,7 +34,6 @@ static const struct {
     {"image", "add", "image", "get"},
     {"image", "download", "image", "get"},
     {"image", "upload", "image", "put"},
-    {"image", "rm", "volume", "delete"},
     {"backup", "add", "backup", "run"},
     {"backup", "job-ls", "backup", "jobs"},
     {"backup", "job-show", "schedule", "show"},

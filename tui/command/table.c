@@ -291,6 +291,8 @@ static const Command commands[] = {
      .help = "lists the disk images, ISOs and container templates that are on the node's "
              "storages, as STORAGE:VOLUME"},
     {"image", "show", act_show_row, "image.list", SHOWS("an image that can be downloaded")},
+    {"image", "remove", act_image_remove, "volume.delete",
+     .help = "deletes an image from its storage, unless a guest needs it"},
     {"image", "get", act_change, "image.get", .creates = "volume"},
     {"image", "put", act_image_put, "image.put", .without = "*", OWN(UPLOAD),
      .help = "uploads an image to a storage of the node; resumes if interrupted"},
