@@ -43,6 +43,13 @@ static json_t *read_token(const Store *store, const char *path)
     return NULL;
 }
 
+/* With the role, so that a session which began with another one ends. */
+static char *make_mark(const char *path, const json_t *token)
+{
+    return g_strdup_printf("%s/%s-%s", path, wire_get_string(token, "hash", ""),
+                           wire_get_string(token, "role", ""));
+}
+
 char *tokens_find(const Store *store, const char *shown, char **user, WireRole *role)
 {
     const char *mark = strchr(shown, '!'), *equals = mark ? strchr(mark, '=') : NULL;
@@ -59,14 +66,15 @@ char *tokens_find(const Store *store, const char *shown, char **user, WireRole *
         !wire_role_from_name(wire_get_string(token, "role", ""), role))
         return NULL;
     *user = g_steal_pointer(&id);
-    return g_strconcat(path, "/", hash, NULL);
+    return make_mark(path, token);
 }
 
 gboolean tokens_hold(const Store *store, const char *mark)
 {
-    g_autofree char *path = g_path_get_dirname(mark), *hash = g_path_get_basename(mark);
+    g_autofree char *path = g_path_get_dirname(mark);
     g_autoptr(json_t) token = read_token(store, path);
-    return strcmp(hash, wire_get_string(token, "hash", "")) == 0;
+    g_autofree char *present = token ? make_mark(path, token) : NULL;
+    return g_strcmp0(mark, present) == 0;
 }
 
 /* ---- token.*: one's own tokens; an admin's are everybody's ---- */
@@ -74,7 +82,7 @@ gboolean tokens_hold(const Store *store, const char *mark)
 typedef struct {
     Request *request;
     TokenAddParams token; /* with its user and role */
-    char *path, *secret;  /* secret NULL: it is taken back */
+    char *path, *secret;  /* secret NULL: it is changed or taken back */
 } Change;
 
 static void change_free(Change *change)
@@ -168,7 +176,27 @@ static gboolean may_add(const Request *request, const TokenAddParams *token, GEr
     return TRUE;
 }
 
-static void change(Request *request, gboolean add)
+/* What it is afterwards must be a token that the caller could have made. */
+static StoreTransaction *build_set(const Store *store, gpointer user, GError **error)
+{
+    const Change *change = user;
+    g_autoptr(json_t) content = document_read(store, change->path, NULL);
+    TokenAddParams token = change->token;
+    if (!content)
+        return wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "name", "there is no token %s",
+                                    change->path + strlen(FOLDER "/"));
+    if (token.given.role)
+        json_object_set_new(content, "role", json_string(token.role));
+    if (token.given.days)
+        json_object_set_new(content, "expires",
+                            json_integer(token.days ? now_seconds() + token.days * 86400 : 0));
+    token.role = wire_get_string(content, "role", "admin");
+    return may_add(change->request, &token, error)
+               ? document_replace(store, change->path, content)
+               : NULL;
+}
+
+static void change(Request *request, gboolean add, DocumentBuild builder)
 {
     GError *error = NULL;
     TokenAddParams token = token_add_params(request->params);
@@ -188,22 +216,28 @@ static void change(Request *request, gboolean add)
     Change *wanted = g_new0(Change, 1);
     *wanted = (Change){request, token, g_strdup(path), add ? g_uuid_string_random() : NULL};
     request->object = g_strdup(path);
-    document_change(request->agent->store, request->params, build, on_written, wanted);
+    document_change(request->agent->store, request->params, builder, on_written, wanted);
 }
 
 static void serve_add(Request *request)
 {
-    change(request, TRUE);
+    change(request, TRUE, build);
+}
+
+static void serve_set(Request *request)
+{
+    change(request, FALSE, build_set);
 }
 
 static void serve_remove(Request *request)
 {
-    change(request, FALSE);
+    change(request, FALSE, build);
 }
 
 const HandlerRow handlers_token[] = {
     {"token.list", serve_list},
     {"token.add", serve_add},
+    {"token.set", serve_set},
     {"token.remove", serve_remove},
     {NULL, NULL},
 };
