@@ -14,10 +14,13 @@
 #include "agent/rpc/bridge.h"
 #include "agent/run.h"
 #include "agent/storage/ask.h"
+#include "agent/storage/hook.h"
+#include "agent/storage/locks.h"
 #include "agent/storage/upload.h"
 #include "agent/stream/stream.h"
 #include "agent/tables.h"
 #include "agent/task/child.h"
+#include "backend/storage/lock.h"
 #include "config.h"
 
 #include <locale.h>
@@ -166,11 +169,13 @@ static int dispatch(int argc, char **argv)
         {"leave", ha_leave_main},
         {"stop-guests", guest_stop_all_main},
         {"may-start", ha_gate_main},
+        {"disks", storage_hook_main},
         {"let-start", ha_gate_open_main},
     };
     for (size_t i = 0; argc > 1 && i < G_N_ELEMENTS(commands); i++)
         if (strcmp(argv[1], commands[i].name) == 0) {
             name_process(commands[i].name);
+            storage_lock_connect(storage_locks_call);
             return commands[i].run(argc - 1, argv + 1);
         }
     return run_command(argc, argv);

@@ -8,6 +8,7 @@
 #include "agent/storage/catalog.h"
 #include "backend/guest/driver.h"
 #include "backend/peer/book.h"
+#include "backend/storage/device.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -222,12 +223,13 @@ static gboolean ask_store(const ClusterNeeds *self, const GuestNeedsQuestion *qu
 /* ---- other nodes ---- */
 
 /* A file to find the path by, in it or beside it. Where none can be made (a file system that is
- * read-only, or dead) both words are empty, and the other node takes the path for its own. */
+ * read-only, or dead; a shared device) both words are empty, and the other node takes the path
+ * for its own. */
 static void probe_make(const char *path, json_t *directories, json_t *probes)
 {
     g_autofree char *one = peer_id_new(), *two = peer_id_new();
     g_autofree char *probe = g_strconcat(PROBE, one, two, NULL);
-    gboolean avoided = guest_needs_avoids(path);
+    gboolean avoided = guest_needs_avoids(path) || storage_device_is_shared(path);
     g_autofree char *directory = !avoided && g_file_test(path, G_FILE_TEST_IS_DIR)
                                      ? g_strdup(path)
                                      : g_path_get_dirname(path);

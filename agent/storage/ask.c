@@ -312,6 +312,15 @@ static json_t *prepare(const json_t *catalog, const char *name, GError **error)
     return answer;
 }
 
+static json_t *add(const json_t *catalog, const char *name, GError **error)
+{
+    StoragePlace place = {0};
+    const StorageDriver *driver = storage_place_find(catalog, name, &place, error);
+    return driver && (!driver->set_up || driver->set_up(&place, error))
+               ? prepare(catalog, name, error)
+               : NULL;
+}
+
 json_t *storage_listing_json(const StorageListing *listing)
 {
     json_t *volumes = json_array();
@@ -367,7 +376,7 @@ static json_t *leave_storage(const json_t *catalog, const char *name, GError **e
 static const struct {
     const char *name;
     json_t *(*run)(const json_t *catalog, const char *name, GError **error);
-} acts[] = {{"leave", leave_storage}, {"measure", measure}, {"prepare", prepare},
+} acts[] = {{"leave", leave_storage}, {"measure", measure}, {"prepare", prepare}, {"add", add},
             {"list", list},           {"scan", scan},       {"media", list_media}};
 
 static char *answer_question(const json_t *question)

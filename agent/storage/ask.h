@@ -10,6 +10,7 @@
  *   measure  {filesystem, total, used, marker, fullness}: what is wrong with it is an error.
  *            fullness is 0 where a full one stops no guests
  *   prepare  the same for a storage that is new: its directory is made if it is missing
+ *   add      prepare, after what only the node that adds it does: see the driver's set_up()
  *   list     {volumes, more}
  *   scan     {offers}: what a storage of that kind could be made of
  *   leave    {}: the node does not have it any more

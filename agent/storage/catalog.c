@@ -60,9 +60,18 @@ void storage_catalog_avoid(const json_t *catalog)
     json_t *document;
     json_object_foreach((json_t *)(gintptr)catalog, name, document)
     {
-        const StoragePlace place = {name, json_object_get(document, "parameters")};
-        if (json_object_get(document, "trouble"))
-            g_ptr_array_add(directories, storage_files_path(&place));
+        StoragePlace place = {name, json_object_get(document, "parameters")};
+        if (!json_object_get(document, "trouble"))
+            continue;
+        g_ptr_array_add(directories, storage_files_path(&place));
+        const StorageDriver *driver = storage_place_name(catalog, name, &place, NULL);
+        if (!driver || (driver->contents & STORAGE_ISO) ||
+            !storage_place_is_shared(driver, &place))
+            continue;
+        /* Shared devices: the directory of their names. */
+        g_autofree char *any = driver->where(&place, "any", STORAGE_RAW);
+        if (g_str_has_prefix(any, "/dev/"))
+            g_ptr_array_add(directories, g_path_get_dirname(any));
     }
     g_ptr_array_add(directories, NULL);
     guest_needs_avoid((const char *const *)directories->pdata);

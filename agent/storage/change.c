@@ -14,6 +14,7 @@ typedef struct {
     const json_t *old, *new;
     const StorageDriver *driver;
     StoragePlace place;
+    const char *volume; /* the one that is asked about; NULL: all */
     gboolean moves;
     GString *names;
     guint count;
@@ -21,7 +22,8 @@ typedef struct {
 
 static gboolean moves(const json_t *old, const json_t *new)
 {
-    static const char *const keys[] = {"path", "server", "export", "group", "pool", "config"};
+    static const char *const keys[] = {"path",   "server", "export", "share", "subdirectory",
+                                       "target", "group",  "pool",   "config"};
     for (size_t i = 0; i < G_N_ELEMENTS(keys); i++) {
         g_autofree char *before = g_canonicalize_filename(
             wire_get_string(json_object_get(old, "parameters"), keys[i], ""), "/");
@@ -43,7 +45,7 @@ static gboolean names_volume(const Change *change, const StoreDocument *definiti
         g_auto(GStrv) words = g_strsplit_set(text, separators[i], -1);
         for (char **word = words; *word; word++) {
             g_autofree char *volume = change->driver->volume_at(&change->place, *word);
-            if (volume)
+            if (volume && (!change->volume || g_str_equal(volume, change->volume)))
                 return TRUE;
         }
     }
@@ -84,4 +86,48 @@ gboolean storage_change_check(const Store *store, const char *name, const json_t
                      "storage %s exists, and this change would take it from guests that have "
                      "disks on it: %s%s. Move their disks first, or say --replace",
                      name, names->str, change.count > NAMED_MAX ? " and more" : "");
+}
+
+gboolean storage_change_check_base(const Store *store, const json_t *document, GError **error)
+{
+    const char *base = wire_get_string(json_object_get(document, "parameters"), "base", "/");
+    g_auto(GStrv) parts = g_strsplit(base, ":", 2);
+    if (*base == '/' || g_strv_length(parts) != 2)
+        return TRUE;
+    g_autoptr(GString) names = g_string_new(NULL);
+    Change change = {.store = store,
+                     .driver = storage_driver_find("iscsi"),
+                     .place = {parts[0], NULL},
+                     .volume = parts[1],
+                     .moves = TRUE,
+                     .names = names};
+    store_each(store, GUEST_DOCUMENTS_FOLDER, check_guest, &change);
+    return !change.count ||
+           wire_fail_field(error, WIRE_ERROR_BUSY, "base",
+                           "%s is a disk of %s: choose another LUN", base, names->str);
+}
+
+typedef struct {
+    char *prefix, *found;
+} BaseSearch;
+
+static gboolean find_based(const StoreDocument *document, gpointer user)
+{
+    BaseSearch *search = user;
+    g_autoptr(json_t) storage = document_parse(document->content);
+    if (g_str_has_prefix(wire_get_string(json_object_get(storage, "parameters"), "base", ""),
+                         search->prefix))
+        search->found = g_path_get_basename(document->path);
+    return !search->found;
+}
+
+gboolean storage_change_check_removal(const Store *store, const char *name, GError **error)
+{
+    g_autofree char *prefix = g_strconcat(name, ":", NULL);
+    BaseSearch search = {prefix, NULL};
+    store_each(store, STORAGE_CATALOG_PATH, find_based, &search);
+    g_autofree char *based = search.found;
+    return !based ||
+           wire_fail(error, WIRE_ERROR_BUSY,
+                     "storage %s lies on a LUN of %s: remove that first", based, name);
 }

@@ -7,6 +7,7 @@
 #include "agent/storage/catalog.h"
 #include "agent/storage/change.h"
 #include "agent/storage/images.h"
+#include "agent/storage/locks.h"
 #include "agent/storage/secrets.h"
 #include "agent/storage/storages.h"
 #include "agent/storage/upload.h"
@@ -17,6 +18,8 @@
 #include "backend/wire/params/storage.h"
 
 enum { SCAN_SECONDS = 20, SCAN_DEADLINE = 25000 /* ms */ };
+/* For waiting for a lock and making a volume group. */
+enum { SET_UP_SECONDS = 50 };
 
 static const char *asked(const Request *request)
 {
@@ -82,10 +85,7 @@ static gboolean check_content(const StorageDriver *driver, const json_t *content
                               GError **error)
 {
     unsigned wanted = storage_content_from_names(content);
-    if (!content || (wanted && !(wanted & ~driver->contents)))
-        return TRUE;
-    return wire_fail_field(error, WIRE_ERROR_PARAMS, "content",
-                           "a storage of the kind %s can't hold all of that", driver->kind);
+    return storage_driver_holds(driver, wanted, "content", error);
 }
 
 /* A storage that no node has would be in no list. */
@@ -122,6 +122,8 @@ static json_t *read_document(const Request *request, GError **error)
     json_t *parameters = storage_driver_parameters(driver, request->params, error);
     if (parameters)
         storage_secrets_keep(request, parameters);
+    if (parameters && params.base && *params.base != '/' && !params.given.shared)
+        json_object_set_new(parameters, "shared", json_true());
     return parameters ? json_pack("{s:s,s:o,s:O*,s:O*}", "kind", driver->kind, "parameters",
                                   parameters, "content", content, "nodes", params.nodes.items)
                       : NULL;
@@ -145,8 +147,9 @@ static StoreTransaction *build_add(const Store *store, gpointer user, GError **e
     g_autoptr(json_t) own = storage_catalog_documents(request->agent);
     const json_t *old =
         json_object_size(stored) ? stored : json_object_get(own, asked(request));
-    if (!document || (old && !storage_add_params(request->params).replace &&
-                      !storage_change_check(store, asked(request), old, document, error)))
+    if (!document || !storage_change_check_base(store, document, error) ||
+        (old && !storage_add_params(request->params).replace &&
+         !storage_change_check(store, asked(request), old, document, error)))
         return NULL;
     gint64 added = g_get_real_time() / G_USEC_PER_SEC;
     store_each(store, STORAGE_CATALOG_PATH, find_newest, &added);
@@ -175,15 +178,22 @@ static StoreTransaction *build_remove(const Store *store, gpointer user, GError 
                              asked(request));
     else if (busy)
         wire_error_set(error, WIRE_ERROR_BUSY, "the storage %s", busy);
-    else
+    else if (storage_change_check_removal(store, asked(request), error))
         return document_replace(store, path, NULL);
     return NULL;
 }
 
+static guint seconds_to_add(const json_t *document)
+{
+    const StorageDriver *driver = storage_driver_find(wire_get_string(document, "kind", ""));
+    return driver->set_up ? SET_UP_SECONDS : SCAN_SECONDS;
+}
+
 static gpointer run_prepare(gpointer catalog, GError **error)
 {
-    return storage_ask("prepare", json_object_iter_key(json_object_iter(catalog)), catalog,
-                       SCAN_SECONDS, error);
+    void *only = json_object_iter(catalog);
+    return storage_ask("add", json_object_iter_key(only), catalog,
+                       seconds_to_add(json_object_iter_value(only)), error);
 }
 
 static void on_prepared(gpointer result, const GError *error, gpointer user)
@@ -221,7 +231,7 @@ static void add_sealed(Request *request)
     g_autofree char *key = g_strdup_printf("new storage %s", asked(request));
     worker_submit(request->agent->workers,
                   &(WorkerJob){.key = key,
-                               .deadline = SCAN_DEADLINE,
+                               .deadline = (seconds_to_add(document) + 5) * 1000,
                                .run = run_prepare,
                                .data = json_pack("{s:O}", asked(request), document),
                                .free_data = wire_json_free,
@@ -266,9 +276,16 @@ static void serve_remove(Request *request)
 }
 
 const HandlerRow handlers_storage[] = {
-    {"image.list", images_serve},         {"image.put", upload_serve},
-    {"storage.kinds", serve_kinds},       {"storage.list", serve_list},
-    {"storage.show", serve_show},         {"storage.scan", serve_scan},
-    {"storage.add", serve_add},           {"storage.remove", serve_remove},
-    {"storage.settings", serve_settings}, {NULL, NULL},
+    {"image.list", images_serve},
+    {"image.put", upload_serve},
+    {"storage.kinds", serve_kinds},
+    {"storage.list", serve_list},
+    {"storage.show", serve_show},
+    {"storage.scan", serve_scan},
+    {"storage.add", serve_add},
+    {"storage.remove", serve_remove},
+    {"storage.settings", serve_settings},
+    {"storage.lock", storage_locks_serve_lock},
+    {"storage.unlock", storage_locks_serve_unlock},
+    {NULL, NULL},
 };

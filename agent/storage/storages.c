@@ -6,6 +6,7 @@
 #include "agent/storage/ask.h"
 #include "agent/storage/catalog.h"
 #include "agent/storage/fill.h"
+#include "agent/storage/locks.h"
 #include "agent/storage/owner.h"
 #include "agent/storage/secrets.h"
 #include "agent/store/document.h"
@@ -41,6 +42,7 @@ typedef struct {
 struct StorageTable {
     Agent *agent;
     GHashTable *entries; /* name -> Entry */
+    StorageLocks *locks;
     guint timer, watch;
     guint round;
     gboolean pools_waiting;
@@ -542,6 +544,7 @@ void storage_table_free(StorageTable *table)
     g_source_remove(table->timer);
     if (table->watch)
         store_unwatch(table->agent->store, table->watch);
+    storage_locks_free(table->locks);
     g_hash_table_destroy(table->entries);
     g_free(table);
 }
@@ -558,6 +561,7 @@ void storage_table_follow(StorageTable *table)
 {
     table->watch =
         store_watch(table->agent->store, STORAGE_CATALOG_PATH, on_documents, table, NULL);
+    table->locks = storage_locks_new(table->agent->store);
     on_documents(NULL, NULL, 0, table);
 }
 

@@ -3,6 +3,7 @@
 #include "backend/guest/driver.h"
 #include "backend/guest/file.h"
 #include "backend/guest/kvm/image.h"
+#include "backend/storage/device.h"
 #include "backend/wire/error.h"
 
 #include <mntent.h>
@@ -105,7 +106,8 @@ gboolean guest_needs_avoids(const char *path)
 
 gboolean guest_needs_reaches(const GuestNeeds *others, const char *path)
 {
-    if (guest_needs_avoids(path) || access(path, F_OK) != 0)
+    if (guest_needs_avoids(path) ||
+        (access(path, F_OK) != 0 && !storage_device_is_reached(path)))
         return FALSE;
     g_autofree char *whom = others ? guest_needs_find(others, path) : NULL;
     return !whom;

@@ -63,13 +63,33 @@ static char *way_out(const StorageDriver *driver, const StorageAbility *ability,
     return g_string_free(text, FALSE);
 }
 
+gboolean storage_driver_holds(const StorageDriver *driver, unsigned contents, const char *field,
+                              GError **error)
+{
+    unsigned lacking = contents & ~driver->contents;
+    if (!lacking)
+        return TRUE;
+    return wire_fail_field(
+        error, WIRE_ERROR_PARAMS, field, "a storage of the kind %s can't hold %s: %s",
+        driver->kind, storage_content_name((StorageContent)(1U << g_bit_nth_lsf(lacking, -1))),
+        driver->contents & STORAGE_ISO ? "it does not keep the owners, permissions and special "
+                                         "files that a container needs"
+        : driver->contents & STORAGE_ROOTDIR ? "it has only guests' volumes"
+                                             : "it has only disks for VMs");
+}
+
 gboolean storage_driver_permits(const StorageDriver *driver, StorageFormat format,
                                 StorageAct act, gboolean running, GError **error)
 {
     const StorageAbility *ability = storage_driver_ability(driver, format);
     if (can(ability, act, running))
         return TRUE;
-    g_autofree char *instead = way_out(driver, ability, act, running);
+    if (format == STORAGE_TREE && (driver->contents & STORAGE_ISO) &&
+        !storage_driver_holds(driver, STORAGE_ROOTDIR, "storage", error))
+        return FALSE;
+    const char *why = driver->refusal ? driver->refusal(act) : NULL;
+    g_autofree char *instead =
+        why ? g_strconcat(": ", why, NULL) : way_out(driver, ability, act, running);
     return wire_fail(error, WIRE_ERROR_STATE,
                      "a storage of the kind %s can't %s a %s volume%s%s", driver->kind,
                      storage_act_name(act), storage_format_name(format),
@@ -196,7 +216,7 @@ const StorageDriver *storage_place_find(const json_t *catalog, const char *name,
 
 const char *storage_location(const json_t *parameters)
 {
-    static const char *const names[] = {"path", "pool", "group", "server"};
+    static const char *const names[] = {"path", "pool", "group", "server", "target"};
     const char *value = NULL;
     for (size_t i = 0; i < G_N_ELEMENTS(names) && !value; i++)
         value = wire_get_string(parameters, names[i], NULL);

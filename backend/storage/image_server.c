@@ -2,6 +2,7 @@
 
 #include "backend/proc/program.h"
 #include "backend/storage/credentials.h"
+#include "backend/storage/device.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -101,6 +102,8 @@ static gboolean start(ImageServer *server, const StorageAddress *image, const ch
                       gboolean read_only, const char *snapshot, GError **error)
 {
     g_autoptr(GError) failure = NULL;
+    if (!storage_device_hold(image->path, error))
+        return FALSE;
     server->place = g_strdup("/run/gantry-backup-XXXXXX");
     if (!g_mkdtemp(server->place)) {
         wire_error_set(error, WIRE_ERROR_FAILED, "%s can't be made: %s", server->place,

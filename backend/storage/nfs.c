@@ -1,24 +1,19 @@
 /* Storages of the kind `nfs`: a directory that a server exports, mounted on every node by the
- * kernel below STORAGE_MOUNTS. Its volumes are those of the kind dir.
- *
- * Whoever touches the mount of a dead server waits for it without end. So the server's port is
- * asked first, with a time limit, and whether it is mounted is read from the kernel's list.
+ * kernel (remote.h). Its volumes are those of the kind dir.
  *
  * By default a server maps root to nobody (root_squash). That does for backups and media, but
  * root can then give a disk neither to QEMU's user nor to a container's. Both are refused
  * before anything is made, with the remedy; VM disks do work where all users are one
  * (all_squash).
  */
-#include "backend/proc/directory.h"
 #include "backend/proc/program.h"
 #include "backend/storage/files.h"
+#include "backend/storage/remote.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <gio/gio.h>
-#include <mntent.h>
 #include <string.h>
 #include <sys/fsuid.h>
 #include <unistd.h>
@@ -28,7 +23,6 @@
 
 enum {
     PORT = 2049,
-    ANSWER_SECONDS = 3,
     MOUNT_SECONDS = 60,
     LOOK_SECONDS = 10,
     OFFERS_MAX = 100,
@@ -40,71 +34,24 @@ static const char *parameter(const StoragePlace *place, const char *name)
     return wire_get_string(place->parameters, name, "");
 }
 
-static gboolean server_answers(const StoragePlace *place, GError **error)
+static gboolean mount_export(const StoragePlace *place, const char *source, const char *path,
+                             GError **error)
 {
-    const char *server = parameter(place, "server");
-    g_autoptr(GError) problem = NULL;
-    g_autoptr(GSocketClient) client = g_socket_client_new();
-    g_socket_client_set_timeout(client, ANSWER_SECONDS);
-    g_autoptr(GSocketConnection) connection =
-        g_socket_client_connect_to_host(client, server, PORT, NULL, &problem);
-    if (!connection)
-        wire_error_set(
-            error, WIRE_ERROR_UNAVAILABLE,
-            "storage %s: port %d of %s does not answer (%s): check its NFS server, and "
-            "the network to it",
-            place->name, PORT, server, problem->message);
-    return connection != NULL;
-}
-
-static gboolean is_mounted(const char *path)
-{
-    FILE *mounts = setmntent("/proc/self/mounts", "re");
-    struct mntent mount;
-    char text[PATH_MAX * 2];
-    gboolean found = FALSE;
-    while (mounts && !found && getmntent_r(mounts, &mount, text, sizeof text))
-        found = strcmp(mount.mnt_dir, path) == 0;
-    if (mounts)
-        (void)endmntent(mounts);
-    return found;
-}
-
-static gboolean nfs_deactivate(const StoragePlace *place, GError **error)
-{
-    g_autofree char *path = storage_files_path(place);
-    const char *argv[] = {"umount", "--", path, NULL};
-    return !is_mounted(path) || program_run(argv, LOOK_SECONDS, NULL, error);
-}
-
-/* A mount may be left from an earlier storage of this name. The kernel's list spells the export
- * its own way, so a file beside the mount says what was asked for; without one it is trusted.
- */
-static gboolean nfs_activate(const StoragePlace *place, GError **error)
-{
-    g_autofree char *path = storage_files_path(place), *mounted = NULL;
-    g_autofree char *note = g_strdup_printf(STORAGE_MOUNTS "/.%s.source", place->name);
-    g_autofree char *source =
-        g_strdup_printf("%s:%s", parameter(place, "server"), parameter(place, "export"));
-    if (!server_answers(place, error))
-        return FALSE;
-    if (is_mounted(path) &&
-        (!g_file_get_contents(note, &mounted, NULL, NULL) || g_str_equal(mounted, source)))
-        return TRUE;
-    if (mounted && !nfs_deactivate(place, error)) {
-        g_prefix_error(error,
-                       "storage %s: its earlier export %s can't be unmounted: ", place->name,
-                       mounted);
-        return FALSE;
-    }
     const char *options = parameter(place, "options");
     const char *argv[] = {"mount", "-t",   "nfs", "-o", *options ? options : "rw",
                           "--",    source, path,  NULL};
-    if (directory_make(path, error) && g_file_set_contents(note, source, -1, error) &&
-        program_run(argv, MOUNT_SECONDS, NULL, error))
+    if (program_run(argv, MOUNT_SECONDS, NULL, error))
         return TRUE;
     g_prefix_error(error, "storage %s: its export can't be mounted: ", place->name);
     return FALSE;
+}
+
+static gboolean nfs_activate(const StoragePlace *place, GError **error)
+{
+    const char *server = parameter(place, "server");
+    g_autofree char *source = g_strdup_printf("%s:%s", server, parameter(place, "export"));
+    return remote_answers(place, server, PORT, "NFS server", NULL, error) &&
+           remote_mount(place, source, mount_export, error);
 }
 
 /* ---- what root may do ---- */
@@ -181,18 +128,12 @@ static gboolean nfs_clone(const StoragePlace *place, const StorageAddress *from,
 
 /* ---- looking ---- */
 
-/* A mount whose server is gone hangs whoever touches it. Reported as a timeout, the storage
- * counts as silent, and work on other storages keeps away from it. */
 static gboolean nfs_measure(const StoragePlace *place, StorageRoom *room, GError **error)
 {
-    g_autofree char *path = storage_files_path(place);
-    g_autoptr(GError) failure = NULL;
-    if (nfs_activate(place, &failure))
-        return check_of_use(place, error) && storage_dir_measure(place, room, error);
-    if (wire_error_code(failure) == WIRE_ERROR_UNAVAILABLE && is_mounted(path))
-        failure->code = WIRE_ERROR_TIMEOUT;
-    g_propagate_error(error, g_steal_pointer(&failure));
-    return FALSE;
+    GError *failure = NULL;
+    if (!nfs_activate(place, &failure))
+        return remote_fail_measure(place, failure, error);
+    return check_of_use(place, error) && storage_dir_measure(place, room, error);
 }
 
 static gboolean nfs_list(const StoragePlace *place, StorageListing *listing, GError **error)
@@ -229,7 +170,7 @@ const StorageDriver storage_driver_nfs = {
     .abilities = storage_dir_abilities,
     .ability_count = STORAGE_FORMATS,
     .activate = nfs_activate,
-    .deactivate = nfs_deactivate,
+    .deactivate = remote_unmount,
     .measure = nfs_measure,
     .marker = storage_files_marker,
     .offer = nfs_offer,

@@ -14,6 +14,9 @@
     KIND(dir, "a directory", "dir", WIRE_STORAGE_FILES)                                        \
     KIND(btrfs, "a btrfs directory", "btrfs", WIRE_STORAGE_FILES)                              \
     KIND(nfs, "an NFS export", "nfs", WIRE_STORAGE_FILES)                                      \
+    KIND(cifs, "an SMB share", "cifs", "images,iso,vztmpl,import,backup")                      \
+    KIND(iscsi, "the LUNs of an iSCSI target", "iscsi", "images")                              \
+    KIND(lvm, "an LVM volume group", "lvm", "images")                                          \
     KIND(lvmthin, "an LVM thin pool", "lvmthin", "images")                                     \
     KIND(zfs, "a ZFS pool", "zfspool", "images,rootdir")                                       \
     KIND(rbd, "a Ceph pool", "rbd", "images")

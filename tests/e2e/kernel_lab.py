@@ -18,7 +18,11 @@ import traceback
 import lib
 
 BOOT = os.path.join(lib.HERE, "../kernel-lab/boot")
-LOG = os.path.join(os.environ.get("LAB_LOGS", "/var/log"), "gantryd.log")
+LOG = os.path.join(os.environ.get("LAB_LOGS", "/var/log"), f"gantryd-{os.environ.get('KERNEL_LAB_NODE', 'node1')}.log")
+HOOK = "/etc/libvirt/hooks/qemu.d/gantry"
+TARGET = "iqn.2026-01.example.san:disks"
+# With what could end a word, an option or a line of a program's settings.
+SECRET = "s3cret, #1=of all"
 
 
 class KernelLab(lib.Lab):
@@ -35,6 +39,7 @@ class KernelLab(lib.Lab):
             if os.path.exists(f"{lib.BUILD}/{program}"):
                 shutil.copy(f"{lib.BUILD}/{program}", programs)
         os.chmod(programs, 0o755)
+        self.programs = programs
         os.environ["PATH"] = f"{programs}:{lib.BUILD}/agent:{lib.BUILD}/tui:{os.environ['PATH']}"
 
     def start_agent(self, config="{}"):
@@ -55,6 +60,12 @@ class KernelLab(lib.Lab):
         with open("/etc/libvirt/qemu.conf", "w") as file:
             file.write('security_driver = "none"\nnamespaces = []\ncgroup_controllers = []\nseccomp_sandbox = 0\n'
                        'stdio_handler = "file"\nuser = "root"\ngroup = "root"\n')
+        os.makedirs(os.path.dirname(HOOK), exist_ok=True)
+        with open(os.path.join(lib.HERE, "../../conf/before-start")) as source, open(HOOK, "w") as hook:
+            # libvirt passes no environment on.
+            udev = "export DM_DISABLE_UDEV=1\n" * ("DM_DISABLE_UDEV" in os.environ)
+            hook.write(source.read().replace("@bindir@", self.programs).replace("\n", "\n" + udev, 1))
+        os.chmod(HOOK, 0o755)
         # QEMU opens disks with O_DIRECT, which the root file system here does not have.
         self.sh('mkfs.ext4 -q "$1" && mount "$1" /var/lib/libvirt/images', self.disk("256M"))
         self.sh("rm -rf /etc/libvirt/qemu/*.xml /etc/libvirt/qemu/networks /etc/libvirt/nwfilter; libvirtd --daemon")
@@ -86,7 +97,45 @@ def serve_nfs(lab, exports):
             lab.sh('mkdir -p "$1" && mount -t tmpfs -o "mode=$2" export "$1"', f"/run/nfs/{name}", mode)
             file.write(f"/run/nfs/{name} 127.0.0.1(rw,fsid={number},no_subtree_check{options})\n")
     lab.sh("chmod 755 /run/nfs && exportfs -r && rpc.mountd -N 2 -N 3 && rpc.nfsd -N 3 --grace-time 10 2 && "
-           "echo Y >/proc/fs/nfsd/v4_end_grace")
+           "{ echo Y >/proc/fs/nfsd/v4_end_grace || :; }")  # it may be over already
+
+
+def serve_iscsi(lab, *sizes):
+    """TARGET with a LUN of each size, /run/lun1 and so on, for the CHAP user gantry with SECRET."""
+    lab.sh("""modprobe -a crc32c iscsi_tcp sd_mod dm-mod && tgtd || exit
+        until tgtadm --op show --mode system; do sleep 0.1; done
+        tgtadm --op new --mode target --tid 1 --targetname "$1" &&
+        tgtadm --op new --mode account --user gantry --password "$2" &&
+        tgtadm --op bind --mode account --tid 1 --user gantry &&
+        tgtadm --op bind --mode target --tid 1 --initiator-address ALL""", TARGET, SECRET)
+    for number, size in enumerate(sizes, 1):
+        add_lun(lab, number, size)
+
+
+def add_lun(lab, number, size):
+    lab.sh('truncate -s "$2" /run/lun$1 && tgtadm --op new --mode logicalunit --tid 1 --lun $1 -b /run/lun$1',
+           number, size)
+
+
+def lun(number):
+    """Its name as a volume, from the identifier that tgt gives it."""
+    return f"lun-60000000000000000e0000000001{number:04x}"
+
+
+def start_iscsid(lab, node="node1"):
+    lab.sh("""modprobe -a crc32c iscsi_tcp sd_mod dm-mod && rm -rf /etc/iscsi/nodes /var/lib/iscsi/nodes &&
+        echo "InitiatorName=iqn.2026-01.example:$1" >/etc/iscsi/initiatorname.iscsi && iscsid""", node)
+
+
+def serve_smb(lab):
+    """/run/smb as the share files, for the user root with SECRET."""
+    lab.sh("mkdir -p /run/smb /run/samba && modprobe cifs")
+    with open("/etc/samba/smb.conf", "w") as file:
+        file.write("[global]\nserver role = standalone\nworkgroup = LAB\nload printers = no\nsmb ports = 445\n"
+                   "server min protocol = SMB3\n[files]\npath = /run/smb\nread only = no\n")
+    lab.run("smbpasswd", "-s", "-a", "root", input=f"{SECRET}\n{SECRET}\n")
+    lab.sh("smbd </dev/null >/dev/null 2>&1")
+    lib.until(lambda: lab.run("ss", "-Hltn", "sport = 445"), "smbd listens")
 
 
 def run(test):

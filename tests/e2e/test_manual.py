@@ -23,7 +23,8 @@ NODES = ("node1", "node2", "node3")
 CLUSTER_PAGES = ("clusters", "command-line", "migration", "placement", "high-availability")
 
 NOT_RUN = {
-    r"storage add \w+ (btrfs|nfs|rbd) ": "needs that file system or server",
+    r"storage add \w+ (btrfs|nfs|rbd|cifs|iscsi|lvm) ": "needs that file system or server",
+    r"storage (scan iscsi|show san)|san:lun-": "needs a SAN",
     r"gantry notify |--ping ": "needs a mail server or the internet",
     r"cluster device add ": "needs a fourth machine, and a cluster of two",
     r"guest display ": "waits for a VNC viewer",

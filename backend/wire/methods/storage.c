@@ -32,25 +32,47 @@ static const WireParameter storage_add_parameters[] = {
      .label = "Is a mount point",
      .help = "the directory is a mount point; while nothing is mounted, the storage is offline "
              "and is not written to"},
-    {"shared", WIRE_TYPE_BOOLEAN, false, .when = "kind=dir", .label = "Is shared",
-     .help = "all nodes see the same directory, e.g. on a cluster file system; the storage is "
-             "offline on a node that sees a different marker file"},
-    {"server", WIRE_TYPE_STRING, false, 1, 255, .when = "kind=nfs", .label = "Server",
-     .help = "the name or address of the NFS server"},
+    {"shared", WIRE_TYPE_BOOLEAN, false, .when = "kind=dir|lvm", .label = "Is shared",
+     .help = "all nodes see the same directory or volume group; the storage is offline on a "
+             "node that sees another"},
+    {"server", WIRE_TYPE_STRING, false, 1, 255, .when = "kind=nfs|cifs", .label = "Server",
+     .help = "the name or address of the NFS or SMB server"},
     {"export", WIRE_TYPE_STRING, false, 1, 1024, .when = "kind=nfs", .label = "Export",
      .offers = "storage.scan", .help = "the directory that the server exports"},
-    {"options", WIRE_TYPE_STRING, false, 1, 1024, .when = "kind=nfs", .label = "Options",
-     .help = "mount options as in nfs(5), e.g. vers=4.2,nconnect=4"},
-    {"group", WIRE_TYPE_STRING, false, 1, 128, .when = "kind=lvmthin", .label = "Volume group",
-     .offers = "storage.scan", .help = "the volume group that has the pool"},
+    {"share", WIRE_TYPE_STRING, false, 1, 255, .when = "kind=cifs", .label = "Share",
+     .since = "0.2.0", .help = "the name of the share on the server"},
+    {"subdirectory", WIRE_TYPE_STRING, false, 1, 1024, .when = "kind=cifs",
+     .label = "Subdirectory", .since = "0.2.0",
+     .help = "the directory in the share that is the storage; default: the whole share"},
+    {"portals", WIRE_TYPE_STRINGS, false, 1, 4, .when = "kind=iscsi", .label = "Portals",
+     .since = "0.2.0", .help = "the SAN's addresses, each as HOST or HOST:PORT"},
+    {"target", WIRE_TYPE_STRING, false, 1, 223, .when = "kind=iscsi", .label = "Target",
+     .offers = "storage.scan", .since = "0.2.0", .help = "the iSCSI name of the target"},
+    {"group", WIRE_TYPE_STRING, false, 1, 128, .when = "kind=lvm|lvmthin",
+     .label = "Volume group", .offers = "storage.scan", .help = "the LVM volume group"},
+    {"base", WIRE_TYPE_STRING, false, 1, 255, .when = "kind=lvm", .label = "Base device",
+     .offers = "storage.scan", .since = "0.2.0",
+     .help = "the LUN (STORAGE:LUN) or device that the group is on; a missing group is created "
+             "on it if it is blank"},
     {"pool", WIRE_TYPE_STRING, false, 1, 128, .when = "kind=lvmthin|zfs|rbd", .label = "Pool",
      .offers = "storage.scan",
      .help = "the pool for the volumes; for ZFS also a dataset, e.g. tank/guests"},
     {"config", WIRE_TYPE_STRING, false, 2, 1024, .when = "kind=rbd", .label = "Configuration",
      .offers = "storage.scan",
      .help = "Ceph's configuration on the nodes; default: /etc/ceph/ceph.conf"},
-    {"user", WIRE_TYPE_STRING, false, 1, 64, .when = "kind=rbd", .label = "User",
-     .help = "the Ceph user; default: admin"},
+    {"user", WIRE_TYPE_STRING, false, 1, 64, .when = "kind=rbd|cifs|iscsi", .label = "User",
+     .help = "the Ceph, SMB or CHAP user; default: admin for Ceph, else none"},
+    {"password", WIRE_TYPE_STRING, false, 0, 255, .when = "kind=cifs|iscsi",
+     .label = "Password", .secret = true, .since = "0.2.0",
+     .help =
+         "the user's password, kept encrypted for all nodes; default: the one given before"},
+    {"domain", WIRE_TYPE_STRING, false, 1, 255, .when = "kind=cifs", .label = "Domain",
+     .since = "0.2.0", .help = "the user's domain or workgroup"},
+    {"smb_version", WIRE_TYPE_STRING, false, .choices = "2.0|2.1|3|3.0|3.1.1",
+     .when = "kind=cifs", .label = "SMB version", .since = "0.2.0",
+     .help = "the version of the protocol; default: the newest that the server has"},
+    {"options", WIRE_TYPE_STRING, false, 1, 1024, .when = "kind=nfs|cifs", .label = "Options",
+     .help = "mount options as in nfs(5) or mount.cifs(8), e.g. vers=4.2,nconnect=4"},
     {"key", WIRE_TYPE_STRING, false, 0, 256, .when = "kind=rbd", .label = "Key", .secret = true,
      .help = "the user's key, kept encrypted for all nodes; default: the one given before, or "
              "each node's keyring"},
@@ -72,6 +94,12 @@ static const WireParameter storage_add_parameters[] = {
 static const WireParameter storage_remove_parameters[] = {
     STORAGE,
     {"confirm", WIRE_TYPE_STRING, true, 1, 64, .help = "the storage's name, to be sure"},
+    END_OF_PARAMETERS};
+
+static const WireParameter storage_lock_parameters[] = {
+    {"name", WIRE_TYPE_STRING, true, 1, 200, .help = "the lock's name"},
+    {"token", WIRE_TYPE_STRING, true, 1, 64,
+     .help = "a random word that stands for the holder"},
     END_OF_PARAMETERS};
 
 static const WireParameter image_get_parameters[] = {
@@ -131,5 +159,10 @@ const WireMethod wire_methods_storage[] = {
     STORED_COMMAND("storage.remove", ADMIN, storage_remove_parameters,
                    "removes a storage from the configuration; its data is kept",
                    "an empty object"),
+    {"storage.lock", ADMIN, false, false, storage_lock_parameters,
+     "takes a lock of the cluster for a task of this node, for a minute at most",
+     "an empty object"},
+    {"storage.unlock", ADMIN, false, false, storage_lock_parameters,
+     "gives back a lock of the cluster", "an empty object"},
     {.name = NULL},
 };

@@ -1,0 +1,116 @@
+#include "agent/storage/locks.h"
+
+#include "agent/store/document.h"
+#include "agent/task/ask.h"
+#include "backend/storage/lock.h"
+#include "backend/wire/params/storage.h"
+#include "conf/agent.h"
+
+#define FOLDER "lock"
+
+#define HOLDER(X) X(STRING, node) X(STRING, token)
+WIRE_STRUCT(Holder, holder_of, HOLDER)
+
+/* ---- taking and giving back ---- */
+
+static char *path_of(const Request *request)
+{
+    return g_strconcat(FOLDER "/", storage_lock_params(request->params).name, NULL);
+}
+
+/* Only one process of a node asks at a time: a lock of this node is that of a killed one. */
+static StoreTransaction *build_lock(const Store *store, gpointer user, GError **error)
+{
+    const Request *request = user;
+    g_autofree char *path = path_of(request);
+    g_autoptr(json_t) present = document_read(store, path, NULL);
+    const char *node = holder_of(present).node;
+    StoreStatus status;
+    store_status(store, &status);
+    if (status.state == STORE_NO_MAJORITY)
+        return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE,
+                              "%s has no quorum; see 'gantry cluster status'",
+                              request->agent->node);
+    if (node && !g_str_equal(node, request->agent->node))
+        return wire_fail_null(error, WIRE_ERROR_BUSY, "%s holds it", node);
+    g_autoptr(json_t) own = holder_of_json(&(Holder){
+        .node = request->agent->node, .token = storage_lock_params(request->params).token});
+    return document_replace(store, path, own);
+}
+
+static StoreTransaction *build_unlock(const Store *store, gpointer user, GError **error)
+{
+    const Request *request = user;
+    g_autofree char *path = path_of(request);
+    g_autoptr(json_t) present = document_read(store, path, NULL);
+    if (g_strcmp0(holder_of(present).token, storage_lock_params(request->params).token) != 0)
+        return wire_fail_null(error, WIRE_ERROR_STATE, "the lock has expired");
+    return document_replace(store, path, NULL);
+}
+
+void storage_locks_serve_lock(Request *request)
+{
+    document_change(request->agent->store, NULL, build_lock, request_on_stored, request);
+}
+
+void storage_locks_serve_unlock(Request *request)
+{
+    document_change(request->agent->store, NULL, build_unlock, request_on_stored, request);
+}
+
+json_t *storage_locks_call(const char *method, json_t *params, GError **error)
+{
+    g_autoptr(AgentConfig) config = conf_agent_load(NULL, NULL);
+    return agent_ask(config ? config->socket : "/run/gantry.sock", method, params, error);
+}
+
+/* ---- expiry ---- */
+
+enum { EVERY_SECONDS = 5 };
+
+struct StorageLocks {
+    Store *store;
+    json_t *seen, *next; /* when each lock was first seen, by its path and revision */
+    guint timer;
+};
+
+static gboolean check_age(const StoreDocument *document, gpointer user)
+{
+    StorageLocks *locks = user;
+    g_autofree char *key =
+        g_strdup_printf("%s %" G_GUINT64_FORMAT, document->path, document->revision);
+    gint64 now = g_get_monotonic_time() / G_USEC_PER_SEC;
+    gint64 since = wire_get_integer(locks->seen, key, now);
+    json_object_set_new(locks->next, key, json_integer(since));
+    if (now - since > STORAGE_LOCK_EXPIRY)
+        store_commit(locks->store, document_replace(locks->store, document->path, NULL), NULL,
+                     NULL);
+    return TRUE;
+}
+
+static gboolean on_timer(gpointer user)
+{
+    StorageLocks *locks = user;
+    locks->next = json_object();
+    store_each(locks->store, FOLDER, check_age, locks);
+    json_decref(locks->seen);
+    locks->seen = g_steal_pointer(&locks->next);
+    return G_SOURCE_CONTINUE;
+}
+
+StorageLocks *storage_locks_new(Store *store)
+{
+    StorageLocks *locks = g_new0(StorageLocks, 1);
+    locks->store = store;
+    locks->timer = g_timeout_add_seconds(EVERY_SECONDS, on_timer, locks);
+    return locks;
+}
+
+void storage_locks_free(StorageLocks *locks)
+{
+    if (!locks)
+        return;
+    g_source_remove(locks->timer);
+    json_decref(locks->seen);
+    g_free(locks);
+}

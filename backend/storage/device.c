@@ -1,0 +1,62 @@
+#include "backend/storage/device.h"
+
+#include "backend/storage/lock.h"
+#include "backend/storage/lun.h"
+#include "backend/storage/lvm_active.h"
+#include "backend/wire/error.h"
+
+#include <unistd.h>
+
+gboolean storage_device_hold(const char *path, GError **error)
+{
+    return lun_is_path(path) ? lun_check_link(path, error) : lvm_active_hold(path, error);
+}
+
+gboolean storage_device_hold_for_start(const char *path, GError **error)
+{
+    if (!storage_device_hold(path, error))
+        return FALSE;
+    lvm_active_set_starting(path, TRUE);
+    return TRUE;
+}
+
+void storage_device_release(const char *path)
+{
+    lvm_active_set_starting(path, FALSE);
+    lvm_active_release(path);
+}
+
+gboolean storage_device_take(const char *path, GError **error)
+{
+    if (!lun_is_path(path))
+        return lvm_active_hold(path, error);
+    g_autofree char *name = g_path_get_basename(path);
+    if (!lun_check_link(path, error) || !storage_lock_keep(name, error))
+        return FALSE;
+    g_autofree char *group = lvm_active_group_on(path);
+    if (group)
+        return wire_fail_field(error, WIRE_ERROR_BUSY, "volume",
+                               "%s holds the volume group %s of an lvm storage: add a disk on "
+                               "that storage instead",
+                               name, group);
+    return !lun_is_claimed(path) ||
+           wire_fail_field(error, WIRE_ERROR_BUSY, "volume",
+                           "%s is mounted on this node, or part of a volume group or RAID "
+                           "here: 'lsblk %s' shows what uses it",
+                           name, path);
+}
+
+gboolean storage_device_is_shared(const char *path)
+{
+    return lun_is_path(path) || lvm_active_is_shared(path);
+}
+
+gboolean storage_device_is_reached(const char *path)
+{
+    return lun_is_path(path) ? access(path, F_OK) == 0 : lvm_active_is_reached(path);
+}
+
+GPtrArray *storage_device_snapshots(const StorageHandle *volume, GError **error)
+{
+    return g_ptr_array_new_with_free_func(g_free);
+}

@@ -1,0 +1,111 @@
+#include "backend/storage/lock.h"
+
+#include "backend/wire/error.h"
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define DIRECTORY "/run/gantry-locks"
+
+enum { WAIT_SECONDS = 2 * STORAGE_LOCK_EXPIRY, PAUSE_MS = 100 };
+
+struct StorageLock {
+    char *name, *token;
+    int file;
+    gint64 end; /* of the lease, monotonic; 0: the cluster has not given it */
+};
+
+static StorageLockCall call_agent;
+
+void storage_lock_connect(StorageLockCall call)
+{
+    call_agent = call;
+}
+
+static gboolean ask(const StorageLock *lock, const char *method, GError **error)
+{
+    if (!call_agent)
+        return wire_fail(error, WIRE_ERROR_INTERNAL, "this process has no agent to ask");
+    g_autoptr(json_t) answer = call_agent(
+        method, json_pack("{s:s,s:s}", "name", lock->name, "token", lock->token), error);
+    return answer != NULL;
+}
+
+static gboolean try_once(StorageLock *lock, gboolean cluster, GError **error)
+{
+    gint64 asked = g_get_monotonic_time();
+    if (flock(lock->file, LOCK_EX | LOCK_NB) < 0)
+        return wire_fail(error, WIRE_ERROR_BUSY, "another task of this node holds it");
+    if (!cluster)
+        return TRUE;
+    if (!ask(lock, "storage.lock", error))
+        return FALSE;
+    lock->end = asked + (gint64)STORAGE_LOCK_SECONDS * G_USEC_PER_SEC;
+    return TRUE;
+}
+
+StorageLock *storage_lock_take(const char *name, gboolean cluster, GError **error)
+{
+    g_autofree char *path = g_build_filename(DIRECTORY, name, NULL);
+    gint64 end = g_get_monotonic_time() + (gint64)WAIT_SECONDS * G_USEC_PER_SEC;
+    (void)mkdir(DIRECTORY, 0700);
+    int file = open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
+    if (file < 0)
+        return wire_fail_null(error, WIRE_ERROR_FAILED, "%s can't be opened: %s", path,
+                              g_strerror(errno));
+    g_autoptr(StorageLock) lock = g_new(StorageLock, 1);
+    *lock = (StorageLock){g_strdup(name), g_uuid_string_random(), file, 0};
+    for (;;) {
+        g_autoptr(GError) failure = NULL;
+        if (try_once(lock, cluster, &failure))
+            return g_steal_pointer(&lock);
+        if (wire_error_code(failure) != WIRE_ERROR_BUSY || g_get_monotonic_time() > end)
+            return wire_fail_null(error, wire_error_code(failure),
+                                  "the lock %s can't be taken: %s", name, failure->message);
+        /* At random, so that no node always asks just after another. */
+        g_usleep((gulong)g_random_int_range(PAUSE_MS, 4 * PAUSE_MS) * 1000);
+    }
+}
+
+guint storage_lock_seconds_left(const StorageLock *lock)
+{
+    return (guint)MAX((lock->end - g_get_monotonic_time()) / G_USEC_PER_SEC, 0);
+}
+
+/* One that can't be given back expires. */
+void storage_lock_release(StorageLock *lock)
+{
+    if (!lock)
+        return;
+    if (lock->end)
+        (void)ask(lock, "storage.unlock", NULL);
+    (void)close(lock->file);
+    g_free(lock->name);
+    g_free(lock->token);
+    g_free(lock);
+}
+
+static GSList *kept; /* of StorageLock */
+
+static void release_kept(void)
+{
+    g_slist_free_full(g_steal_pointer(&kept), (GDestroyNotify)storage_lock_release);
+}
+
+gboolean storage_lock_keep(const char *name, GError **error)
+{
+    for (const GSList *one = kept; one; one = one->next)
+        if (g_str_equal(((const StorageLock *)one->data)->name, name))
+            return TRUE;
+    StorageLock *lock = storage_lock_take(name, TRUE, error);
+    if (lock && !kept)
+        (void)atexit(release_kept);
+    if (lock)
+        kept = g_slist_prepend(kept, lock);
+    return lock != NULL;
+}
