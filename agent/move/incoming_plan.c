@@ -2,6 +2,8 @@
 
 #include "agent/guest/volumes.h"
 #include "agent/storage/ask.h"
+#include "agent/storage/catalog.h"
+#include "backend/storage/device.h"
 #include "backend/storage/files.h"
 #include "backend/storage/handle.h"
 #include "backend/wire/message.h"
@@ -329,9 +331,22 @@ static void check_medium(const Planner *planner, const MigrationDisk *disk)
                               there ? "another one" : "not");
 }
 
+/* The source may have a volume group of its own by the name of a shared one. */
+static gboolean is_shared_device(const Planner *planner, const MigrationDisk *disk)
+{
+    g_autofree char *volume = NULL;
+    const char *storage = storage_name_at(planner->catalog, disk->path, &volume);
+    const json_t *document = storage ? json_object_get(planner->catalog, storage) : NULL;
+    return document && !json_object_get(document, "trouble") &&
+           storage_catalog_has_node(document, planner->offer->from) &&
+           storage_device_is_reached(disk->path);
+}
+
 /* An image of Ceph is copied only to get it to a node that lacks its storage. */
 static gboolean is_shared(const Planner *planner, const MigrationDisk *disk)
 {
+    if (disk->address.kind == STORAGE_AT_BLOCK)
+        return is_shared_device(planner, disk);
     if (disk->address.kind != STORAGE_AT_NETWORK)
         return migration_disk_is_shared(disk);
     return !planner->offer->storage || !disk->storage ||

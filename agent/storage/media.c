@@ -1,5 +1,6 @@
 #include "agent/storage/media.h"
 
+#include "backend/storage/device.h"
 #include "backend/storage/handle.h"
 #include "backend/storage/image.h"
 #include "backend/wire/error.h"
@@ -14,13 +15,22 @@
 
 enum { LAYERS_MAX = 64 };
 
+static gboolean takes_new(const StorageDriver *driver, GError **error)
+{
+    return storage_driver_permits(driver, driver->abilities[0].format, STORAGE_CAN_CREATE,
+                                  FALSE, error);
+}
+
 const StorageDriver *guest_volumes_place(const json_t *catalog, const char *name,
                                          StorageContent content, StoragePlace *place,
                                          GError **error)
 {
     if (name) {
         const StorageDriver *driver = storage_place_find(catalog, name, place, error);
-        if (!driver || storage_holds(json_object_get(catalog, name), driver, content))
+        if (!driver || !storage_driver_holds(driver, content, "storage", error) ||
+            !takes_new(driver, error))
+            return NULL;
+        if (storage_holds(json_object_get(catalog, name), driver, content))
             return driver;
         return wire_fail_field_null(
             error, WIRE_ERROR_PARAMS, "storage",
@@ -31,7 +41,7 @@ const StorageDriver *guest_volumes_place(const json_t *catalog, const char *name
     g_autoptr(GPtrArray) names = storage_names(catalog);
     for (guint i = 0; i < names->len; i++) {
         const StorageDriver *driver = storage_place_find(catalog, names->pdata[i], place, NULL);
-        if (driver &&
+        if (driver && takes_new(driver, NULL) &&
             storage_holds(json_object_get(catalog, names->pdata[i]), driver, content) &&
             driver->activate(place, NULL))
             return driver;
@@ -268,6 +278,7 @@ gboolean guest_volumes_find_disk(const json_t *catalog, const char *text,
     const StorageDriver *driver = storage_place_find(catalog, storage, &place, error);
     if (!driver || !driver->activate(&place, error) ||
         !driver->locate(&place, colon + 1, &found, error) ||
+        !storage_device_take(found.path, error) ||
         (found.kind == STORAGE_AT_FILE && found.format != STORAGE_TREE &&
          !check_layers(catalog, found.path, error)))
         return FALSE;

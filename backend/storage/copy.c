@@ -2,6 +2,7 @@
 
 #include "backend/proc/program.h"
 #include "backend/storage/credentials.h"
+#include "backend/storage/device.h"
 #include "backend/storage/subvolume.h"
 #include "backend/storage/tree_extras.h"
 #include "backend/wire/error.h"
@@ -18,6 +19,8 @@ enum { QUICK = 60 /* seconds for a program that only reads or writes headers */ 
 
 char *storage_address_name(const StorageAddress *address)
 {
+    /* If that fails, qemu-img says that the device is not there. */
+    (void)storage_device_hold(address->path, NULL);
     if (address->kind != STORAGE_AT_NETWORK)
         return g_strdup(address->path);
     GString *name = g_string_new(NULL);

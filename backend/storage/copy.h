@@ -10,7 +10,8 @@
 
 #include "backend/storage/driver.h"
 
-/* What qemu-img calls an address: a path, or rbd:pool/image:id=admin:conf=... Caller frees. */
+/* What qemu-img calls an address: a path, or rbd:pool/image:id=admin:conf=... Caller frees.
+ * It holds the device for qemu-img (device.h), and so may block. */
 char *storage_address_name(const StorageAddress *address);
 
 typedef enum {

@@ -135,6 +135,13 @@ typedef struct StorageDriver {
     const StorageAbility *abilities; /* one a format; the one to take comes first */
     size_t ability_count;
 
+    /* Why the kind can't do that, and what to do instead. NULL, or a NULL result: its abilities
+     * say enough. */
+    const char *(*refusal)(StorageAct act);
+
+    /* What storage.add does once, on its own node, before the storage is first measured. May be
+     * NULL. */
+    gboolean (*set_up)(const StoragePlace *place, GError **error);
     /* Makes it reachable on this node (mounts, logs in), and proves that it is: a mount point
      * with nothing mounted on it fails. May be called when it is active. */
     gboolean (*activate)(const StoragePlace *place, GError **error);
@@ -253,6 +260,11 @@ const StorageDriver *storage_place_name(const json_t *catalog, const char *name,
                                         StoragePlace *place, GError **error);
 /* Where it lies, in a word for people; borrowed from the parameters, or NULL. */
 const char *storage_location(const json_t *parameters);
+/* Whether the kind can hold all these bits of StorageContent; WIRE_ERROR_PARAMS with the
+ * reason.
+ */
+gboolean storage_driver_holds(const StorageDriver *driver, unsigned contents, const char *field,
+                              GError **error);
 /* The row of a format, or NULL: the kind does not have it. */
 const StorageAbility *storage_driver_ability(const StorageDriver *driver, StorageFormat format);
 /* Whether it can do that with a volume of that format, in the state that its guest is in.

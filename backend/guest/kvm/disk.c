@@ -3,6 +3,7 @@
 #include "backend/guest/kvm/needs.h"
 #include "backend/storage/copy.h"
 #include "backend/storage/credentials.h"
+#include "backend/storage/device.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
@@ -69,6 +70,11 @@ void kvm_disk_put_source(xmlNode *disk, const StorageAddress *address)
     case STORAGE_AT_BLOCK:
         kvm_edit_attribute(disk, "type", "block");
         (void)kvm_edit_add(disk, "source", "dev", address->path, NULL);
+        /* What a failed node still has in its cache must not reach a disk that another node's
+         * QEMU has by then. */
+        if (storage_device_is_shared(address->path) &&
+            !kvm_xml_attribute(kvm_xml_child(disk, "driver"), "cache"))
+            kvm_edit_attribute(kvm_edit_element(disk, "driver"), "cache", "none");
         break;
     case STORAGE_AT_NETWORK:
         kvm_edit_attribute(disk, "type", "network");
