@@ -11,6 +11,7 @@ from table import Row
 from terminal import Terminal
 
 GUEST = rb'(web|db|cache|mail|build|proxy)\d{3}'
+DETAIL = rb'Addresses'
 
 
 def htop_first():
@@ -103,7 +104,7 @@ def watching(place):
                 Row(f'{what}: output', 'B/s', ours[1], 2000, 'htop', theirs[1]),
                 Row(f'{what}: writes a frame', '', per_frame, 1, note=f'{frames} frames'),
                 Row(f'{what}: processor', 'ms/s', ours[0] * 1000, None, 'htop',
-                    theirs[0] * 1000, 1),
+                    theirs[0] * 1000, 0.25),
             ]
     return rows
 
@@ -120,6 +121,7 @@ KEYS = {
     'page': [b'\x1b[6~'] * 6 + [b'G', b'\x1b[5~', b'\x1b[5~', b'g', b'j', b'j', b'k'],
     'mark': [b' ', b'j', b' ', b'v', b'\x1b[6~', b'\x1b[6~', b'v', b'v', b'G', b'v', b'*', b'U',
              b'g'],
+    'tree': [b'\t', b'g', b'\r', b'\r', b'j', b'j', b'\t', b'\t', b'G', b'\t'],
 }
 
 
@@ -162,11 +164,12 @@ def within(measured, what=0):
 def many(place):
     """10,000 guests"""
     generator, targets = place.loadgen('--nodes', '3', '--guests', '10000', '--share', '10')
-    size = {'rows': 60, 'columns': 200}
+    size = {'rows': 60, 'columns': 200}  # wide enough for the detail beside the list
     with generator, Terminal([place.gantry, *targets], **size) as ours, \
             Terminal(['htop'], **size) as theirs, Terminal(ECHO) as echo:
         ours.wait_for(GUEST, 20)
         ours.write(b'2')
+        ours.wait_for(DETAIL, 10)
         ours.drain(4)
         times, peer, echoes = press_all(ours, theirs, echo, max(place.rounds // 2, 2))
         memory = resident(ours.process.pid)
@@ -174,7 +177,7 @@ def many(place):
     slowest = [max(every, key=lambda each, i=i: each[i]) for i in (0, 1)]
     name = 'htop, an arrow'
     rows = [
-        Row('10,000 guests, 99 of 100 keys within', 'ms', within(every), 10, name, within(peer),
+        Row('10,000 guests, detail open, 99 of 100 keys within', 'ms', within(every), 10, name, within(peer),
             note=f'{len(every)} keys; 10% of the guests change each second; the slowest: '
                  f'{slowest[0][2]!a} {slowest[0][0] * 1000:.1f}'),
         Row('  of that the machine: an echo', 'ms', within(echoes),

@@ -21,7 +21,8 @@ WIDTH, HEIGHT, MARGIN = 9, 18, 12  # of a cell and around them all, in pixels
 BACKGROUND, FOREGROUND = "#14171d", "#d0d4dc"
 PALETTE = ["#14171d", "#f07178", "#8cc265", "#e5b567", "#6cb6eb", "#c792ea", "#56b6c2", "#d0d4dc"]
 SECTIONS = {"home": "1", "guests": "2", "nodes": "3", "storage": "4", "network": "5", "tasks": "6", "backup": "b",
-            "cluster": "C", "guest": "2 g Enter", "node": "3 g Enter", "tree": "2 Tab", "actions": "2 g a", "help": "2 ?"}
+            "cluster": "C", "guest": "2 g Enter", "node": "3 g Enter", "tree": "2 Tab",
+            "actions": "2 g a", "help": "2 ?"}
 # Drawn rather than written, so that they join in every font. From the middle of the cell.
 LINES = {"─": "m-4.5 0h9", "│": "m0-9v18", "┤": "m0-9v18m0-9h-4", "╭": "m4.5 0q-4.5 0-4.5 4.5v4.5",
          "╮": "m-4.5 0q4.5 0 4.5 4.5v4.5", "╰": "m4.5 0q-4.5 0-4.5-4.5v-4.5", "╯": "m-4.5 0q4.5 0 4.5-4.5v-4.5"}
@@ -48,7 +49,7 @@ def apply_codes(style, codes):
 def runs(screen):
     """Row, column, text and style of each stretch of text, of blocks of one height, or of one line sign."""
     style = {}
-    special = "".join(LINES) + BLOCKS[1:] + "░▌"
+    special = "".join(LINES) + BLOCKS[1:] + "▌■·"
     for row, line in enumerate(screen.split("\n")):
         column = 0
         for found in re.finditer(rf"\033\[([\d;]*)m|([{special}])\2*|[ -~]+|.", line):
@@ -68,24 +69,27 @@ def shape(x, y, text, style):
     faint = ' opacity=".5"' if style.get(2) else ""
     below = f'<path d="M{x} {y}h{width}v{HEIGHT}h-{width}z" fill="{back}"/>' if back else ""
     if sign in LINES:
-        path = f"m-4.5 0h{width}" if sign == "─" else f"{LINES[sign]}"
+        path = f"m-4.5 0h{width}" if sign == "─" else LINES[sign]
         starts = [x] if sign == "─" else range(x, x + width, WIDTH)
         path = "".join(f"M{start + WIDTH / 2} {y + HEIGHT // 2}{path}" for start in starts)
         return below, f'<path d="{path}" fill="none" stroke="{front}"{faint}/>'
-    if sign in BLOCKS[1:] + "░▌":
+    if sign in BLOCKS[1:] + "▌":
         height = HEIGHT * BLOCKS.index(sign) / 8 if sign in BLOCKS else HEIGHT
         width = WIDTH / 2 if sign == "▌" else width
-        faint = ' opacity=".15"' if sign == "░" else faint
         return below, f'<path d="M{x} {y + HEIGHT}h{width}v-{height:g}h-{width}z" fill="{front}"{faint} class="b"/>'
+    if sign == "■":
+        path = "".join(f"M{start + 1} {y + 5}h7v8h-7z" for start in range(x, x + width, WIDTH))
+        return below, f'<path d="{path}" fill="{front}"/>'
     bold = ' font-weight="bold"' if style.get(1) else ""
     return below, "".join(
-        f'<text x="{x + word.start() * WIDTH}" y="{y + 14}" textLength="{len(word[0]) * WIDTH}" fill="{front}"{bold}{faint}>'
-        f"{html.escape(word[0])}</text>" for word in re.finditer(r"\S+(?: \S+)*", text))
+        f'<text x="{x + word.start() * WIDTH}" y="{y + 14}" textLength="{len(word[0]) * WIDTH}" '
+        f'fill="{front}"{bold}{faint}>{html.escape(word[0])}</text>' for word in re.finditer(r"\S+(?: \S+)*", text))
 
 
 def to_svg(screen, size):
     width, height = size[0] * WIDTH + 2 * MARGIN, size[1] * HEIGHT + 2 * MARGIN
-    shapes = [shape(MARGIN + column * WIDTH, MARGIN + row * HEIGHT, text, style) for row, column, text, style in runs(screen)]
+    shapes = [shape(MARGIN + column * WIDTH, MARGIN + row * HEIGHT, text, style)
+              for row, column, text, style in runs(screen)]
     return "\n".join([
         f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {width} {height}" width="{width}" height="{height}" '
         'font-family="DejaVu Sans Mono,Menlo,Consolas,monospace" font-size="15">',
@@ -119,7 +123,8 @@ def populate(lab):
            'gzip -1 <"$1/rootfs.tar" >template/cache/busybox.tar.gz', built)
     gantry("node1", "storage", "add", "shared", "dir", "--path", "/srv/shared", "--shared")
     network = lab("addr", "node1").rsplit(".", 1)[0]
-    containers = [("node1", "web1"), ("node2", "web2"), ("node3", "proxy"), ("node1", "dns"), ("node2", "mail"), ("node3", "git")]
+    containers = [("node1", "web1"), ("node2", "web2"), ("node3", "proxy"), ("node1", "dns"),
+                  ("node2", "mail"), ("node3", "git")]
     for number, (node, name) in enumerate(containers):
         gantry(node, "guest", "create", "ct", name, "--template", "busybox", "--storage", "local", "--memory", "64M",
                "--address", f"{network}.{11 + number}/24", "--start")

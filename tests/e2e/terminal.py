@@ -138,10 +138,27 @@ class Terminal:
         until(lambda: self.place() != before, lambda: "Esc did nothing:\n" + self.screen())
 
     def place(self):
-        """Which view, what filter and marks, and whether a box is above it."""
+        """Which view, what filter and marks, and which dialogs are above it; nothing that moves by itself."""
         lines = self.lines()
-        corners = sum(line.count("╭") + line.count("┌") for line in lines)
-        return corners, lines[1], re.sub(r"line \d.*|─+", "", lines[2][:60]), lines[-2][:20]
+        border = "" if "[1 Home]" in lines[1] else re.sub(r"line \d.*|[●○◐◌] .*|[╮┐].*|─+", "", lines[2])
+        return sum(line.count("╭") + line.count("┌") for line in lines), lines[1], border, lines[-2][:20]
+
+    def has_dialog(self):
+        """Under a dialog the section bar is dim, and has no chosen entry in reverse."""
+        return not re.search(r"\033\[(\d+;)*7[;m]", self.colours().split("\n")[1])
+
+    def no_dialog(self):
+        until(lambda: not self.has_dialog(), lambda: "a dialog is open:\n" + self.screen())
+
+    def selected(self):
+        """The row under the cursor, without the panel beside it; or ''."""
+        return self.line("▌").partition("▌")[2].split("│")[0]
+
+    def click(self, text, times=1):
+        """Clicks on the first place of the screen that has the text."""
+        row, line = next((row, line) for row, line in enumerate(self.lines()) if text in line)
+        place = f"0;{line.index(text) + 1};{row + 1}"
+        self.tmux("send-keys", "-l", "-t", "a", f"{ESC}[<{place}M{ESC}[<{place}m" * times)
 
     def dead(self):
         """The status it ended with, or None. The shell around it writes it down: tmux loses it
@@ -186,8 +203,7 @@ def find_program(pid, name):
 NUMBER = r"-?\d+(?:\.\d+)?"
 UNIT = r"(?: ?(?:B|KiB|MiB|GiB|TiB)(?:/s)?|/s|%|[smhd])?"
 MASKS = [
-    (r"[⠀-⣿]+", " "),  # charts
-    (r"[█▏▎▍▌▋▊▉▁▂▃▄▅▆▇▐░](?=[█▏▎▍▋▊▉▁▂▃▄▅▆▇░])[█▏▎▍▌▋▊▉▁▂▃▄▅▆▇░ ]*(\d+%)?", "BAR "),
+    (r"[■·]{10}", "BAR"),
     (r"\b\d{8}T\d{6}\.\d+", "TASK"),
     (r"type='(qemu|kvm)'", "type='TYPE'"),
     (r"\b(ext4|xfs|btrfs|overlay|tmpfs)\b", "FS"),
@@ -205,7 +221,8 @@ MASKS = [
     (rf"(?<![\w/.#])(?:{NUMBER}{UNIT})(?![\w/.:])", "#"),
     (r"(?<=[ │])-(?=[ │]|$)", "#"),  # not known
     (r"[ \t]*#[ \t]*(?:#[ \t]*)*", " # "),
-    (r"(?<=│) ?[^ │┐┘┤] ?$", ""),  # the end of a figure beside a box
+    (r"─+", "─"),
+    (r" +│", " │"),
     (r"[ \t]+$", ""),
 ]
 

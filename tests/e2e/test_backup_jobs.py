@@ -142,7 +142,7 @@ def nearly_full(lab, rpc):
 def in_console():
     with Terminal("node1", size=(120, 60)) as console:
         console.shows("2/2 nodes")
-        console.go("b", "^ Backup jobs", "nightly +03:30 +all but tmp", "No job saves this guest", "tmp")
+        console.go("b", "^╭─ Backup jobs ", "nightly +03:30 +all but tmp", "No job saves this guest", "tmp")
         console.go("n", "Add a backup job")
         console.type("weekly", "Tab", "sun 04:00", "PageDown", "PageDown")
         console.shows("backup job-add weekly 'sun 04:00'")
@@ -156,7 +156,7 @@ def in_console():
         console.escape()
         console.go("R", "Run a backup job: nightly")
         console.escape()
-        console.go("2", "^ Guests")
+        console.go("2", "^╭─ Guests ")
         console.type("Home")
         console.go("a", "F  restore from a backup")
         console.go("F", "ct/100/20")

@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 """The console as an administrator uses it: acts, refusals, marks, filters, columns,
 what is kept, roles, key bindings; on real guests, compared with virsh and lxc-info."""
+import re
+
 import lib
 from lib import Failed, proves, until
 from terminal import Terminal
@@ -17,18 +19,18 @@ def set_up(lab):
 def open_guests(console):
     console.shows("2/2 nodes", r"[34] guests")
     console.type("2")
-    console.shows("^ Guests", "web1", "cache", "mail")
+    console.shows("^╭─ Guests ", "web1", "cache", "mail")
 
 
 def to_row(console, name):
     """Puts the cursor on the guest of that name, whatever is open."""
-    while "┌" in console.screen():
+    while console.has_dialog():
         console.escape()
     order = names(console)
     if name not in order:
         raise Failed(f"no row {name}:\n{console.screen()}")
     console.type("g", *["j"] * order.index(name))
-    until(lambda: f" {name} " in console.line("▌"), console.screen)
+    until(lambda: f" {name} " in console.selected(), console.screen)
 
 
 def state_is(lab, node, kind, name, wanted):
@@ -39,54 +41,60 @@ def state_is(lab, node, kind, name, wanted):
 def acts(lab, console):
     with proves("a key of the menu starts a container, as lxc-info says"):
         to_row(console, "cache")
-        console.go("a", r"│ s  start ")
+        console.go("a", r"s  start ")
         console.type("s")
         state_is(lab, "node1", "ct", "cache", "RUNNING")
         console.shows(r"cache +node1 +● ")
     with proves("pausing asks first, n does nothing"):
         to_row(console, "web1")
-        console.go("a", "│ p  pause")
+        console.go("a", "p  pause")
         console.go("p", "Applies to 1", "vm/100 web1 on node1")
         console.type("n")
         console.lacks("Applies to 1")
         if lab.domstate("web1") != "running":
             raise Failed("it was paused")
     with proves("y pauses the VM, as virsh says"):
-        console.go("a", "│ p  pause")
+        console.go("a", "p  pause")
         console.go("p", "Applies to 1")
         console.type("y")
         state_is(lab, "node1", "vm", "web1", "paused")
         console.shows(r"web1 +node1 +◐ paused")
     with proves("the palette resumes it"):
         console.go(":", "Command")
-        console.go("resume", r"│ resume")
+        console.go("resume", r"▌resume")
         console.type("Enter")
         state_is(lab, "node1", "vm", "web1", "running")
         console.shows(r"web1 +node1 +● ")
     with proves("a greyed act says why and does nothing"):
-        screen = console.go("a", r"│ s  start +it is running")
-        console.type("s")
-        console.shows("it is running")
-        console.escape()
-        if "start paused" not in screen or lab.domstate("web1") != "running":
+        console.go("a", "s  start ")
+        console.go("s", "▌s  start ", "not now: it is running", "Can.t start")
+        if lab.domstate("web1") != "running":
             raise Failed("it was not refused")
+    with proves("the menu has headings, and the rare actions are found from it by their name"):
+        console.shows("Power", "Connect", "Protect", "Change", r"/  \d+ more actions")
+        console.lacks("send an NMI")
+        console.go("/", "start paused")
+        console.go("nmi", "▌send an NMI")
+        console.lacks("start paused")
+        console.escape()
+        console.no_dialog()
     with proves("hard stop through the palette, as virsh says"):
         console.go(":", "Command")
-        console.go("stop", r"│ stop ")
+        console.go("stop", r"▌stop ")
         console.go("Enter", "Applies to 1", "vm/100 web1")
         console.type("y")
         state_is(lab, "node1", "vm", "web1", "shut off")
         console.shows(r"web1 +node1 +○ stopped")
     with proves("what was done is in the list of tasks"):
-        console.go("6", "^ Tasks", r"stop vm/100 web1 +root +● done", r"pause vm/100 web1 +root +● done")
+        console.go("6", "^╭─ Tasks ", r"Stop web1 +root +● done", r"Pause web1 +root +● done")
     with proves("and started again from the guest's own view"):
-        console.go("2", "^ Guests")
+        console.go("2", "^╭─ Guests ")
         to_row(console, "web1")
-        console.go("Enter", "^ vm/100 web1 on node1  ○ stopped")
-        console.go("a", "│ s  start ")
+        console.go("Enter", "^╭─ vm/100 web1 on node1 ─+ ○ stopped")
+        console.go("a", "s  start ")
         console.type("s")
         state_is(lab, "node1", "vm", "web1", "running")
-        console.shows("vm/100 web1 on node1  ● running")
+        console.shows("vm/100 web1 on node1 ─+ ● running")
         console.escape()
 
 
@@ -94,9 +102,9 @@ def deletion(lab, console):
     with proves("deleting asks for the name and refuses another"):
         to_row(console, "proxy")
         console.go(":", "Command")
-        console.go("delete, keep", "│ delete, keep its disks")
-        console.go("Enter", "Type proxy to confirm")
-        console.go("proxi", "Confirm +proxi")
+        console.go("delete, keep", "▌delete, keep its disks")
+        console.go("Enter", "Type proxy to")
+        console.go("proxi", r"\[ proxi ")
         console.type("Enter")
         console.go("x", "proxix")
         if "proxy" not in lab.run("lxc-ls", "-1", node="node2"):
@@ -108,9 +116,9 @@ def deletion(lab, console):
             raise Failed("it is gone")
     with proves("its name deletes it"):
         console.go(":", "Command")
-        console.go("delete, keep", "│ delete, keep its disks")
-        console.go("Enter", "Type proxy to confirm")
-        console.go("proxy", "Confirm +proxy")
+        console.go("delete, keep", "▌delete, keep its disks")
+        console.go("Enter", "Type proxy to")
+        console.go("proxy", r"\[ proxy ")
         console.type("Enter")
         until(lambda: "proxy" not in lab.run("lxc-ls", "-1", node="node2"), "lxc-ls has it still")
         console.lacks(" proxy ")
@@ -125,7 +133,7 @@ def marks(lab, console):
         console.type("/")
         console.type("name:mail", "Enter")
         console.shows(r"1 of 3", r"marked 2 \(1 hidden")
-        console.go("a", "│ t  stop |│ s  start")
+        console.go("a", "s  start")
         console.go("s", "Applies to 1", "mail", "Left out", "it is running")
         console.lacks("hidden by the filter\\.")  # what is hidden is left out
     with proves("a bulk act does what was said and no more"):
@@ -147,8 +155,8 @@ def marks(lab, console):
         console.escape()
         console.lacks("marked")
         console.escape()
-        console.lacks("^ Guests")
-        console.go("2", "^ Guests")
+        console.lacks("^╭─ Guests ")
+        console.go("2", "^╭─ Guests ")
     with proves("a range marks all between"):
         console.type("g")
         console.go("v", "range|marked 1|Range")
@@ -168,9 +176,7 @@ def marks(lab, console):
 
 def names(console):
     """The guests in the order shown."""
-    return [line.split()[1] for line in (row.replace("▌", " ").replace("√", " ")
-                                         for row in console.lines())
-            if line.strip().startswith(("vm/", "ct/"))]
+    return re.findall(r"^│[▌√ ]+(?:vm|ct)/\d+ +(\S+)", console.screen(), re.M)
 
 
 def filters(console):
@@ -179,7 +185,7 @@ def filters(console):
                          ("mem_max>10M", ["web1"]), ("nothing-like-this", [])]:
         with proves(f"filter {text}"):
             console.type("/")
-            console.shows("[/f]ilter")
+            console.shows("^ / .*Enter keep")
             console.type(text, "Enter")
             until(lambda: sorted(names(console)) == sorted(wanted),
                   lambda: f"{names(console)}\n{console.screen()}")
@@ -193,11 +199,11 @@ def filters(console):
 
 
 def sorting(console):
-    for column in ["Name", "Node", "State", "mem", "cpu%"]:
+    for column in ["Name", "Node", "State", "Memory", "CPU%"]:
         with proves(f"sorted by {column}, and the other way"):
             console.go("s", "Sort by")
-            choices = [line for line in console.lines() if "│" in line]
-            row = next(i for i, line in enumerate(choices) if f"│    {column} " in line)
+            choices = console.screen().partition("Sort by")[2].split("\n")[1:]
+            row = next(i for i, line in enumerate(choices) if re.search(f"│[▌ ]   {column} ", line))
             console.type("Home", *["Down"] * row, "Enter")
             console.shows(rf"{column}[↑↓]")
             before = names(console)
@@ -215,29 +221,91 @@ def movement(console):
         for key, wanted in [("g", 0), ("j", 1), ("Down", 2), ("k", 1), ("Up", 0), ("G", -1),
                             ("g", 0), ("PageDown", -1), ("PageUp", 0), ("End", -1), ("Home", 0)]:
             console.type(key)
-            until(lambda: f" {order[wanted]} " in console.line("▌"),
+            until(lambda: f" {order[wanted]} " in console.selected(),
                   lambda: f"after {key}:\n{console.screen()}")
     with proves("Esc always leads out, to the dashboard"):
         for way in [("Enter",), ("?",), ("a",), (":",), ("s",), ("o",), ("/",)]:
             console.type("2")
-            console.shows("^ Guests")
+            console.shows("^╭─ Guests ")
             before = console.place()
             console.type(*way)
             until(lambda: console.place() != before, console.screen)
             console.escape()
-            console.shows("^ Guests")
+            console.shows("^╭─ Guests ")
+
+
+def tree(lab, console):
+    with proves("Tab makes a tree by node, and the cursor stays with its guest"):
+        to_row(console, "mail")
+        console.go("Tab", r"\[By node\]", r"▾ node1 +● up +1 of 2 running", r"▾ node2 +● up +0 of 1 running", "▌.* mail ")
+    with proves("Enter folds a group, and Space marks its guests"):
+        console.go("g", "▌ ▾ node1")
+        console.go("Enter", "▌ ▸ node1", " mail ")
+        console.lacks(" web1 ", " cache ")
+        console.go("Space", "marked 2")
+        console.go(["U", "Enter"], " web1 ", " cache ")
+    with proves("a guest stands under each of its tags, as soon as it has them"):
+        console.go(["Tab", "Tab"], r"\[By tag\]", "▾ no tags +1 of 3")
+        lab("gantry", "-H", "node1", "guest", "set", "cache", "tags=blue,green")
+        console.shows(r"▾ blue .*\n.* cache .*\n.*▾ green .*\n.* cache .*\n.*▾ no tags +1 of 2")
+        console.go("Tab", r"\[All\]")
+        console.lacks("▾")
+
+
+def beside():
+    with Terminal("--mouse", "node1", "node2", size=(160, 50)) as console:
+        with proves("a large dashboard has charts with scale and span, storage and backups"):
+            console.shows(r"╭─ CPU \d.* last \d+[sm] ─╮", "100%┤", "╭─ Disk I/O ", r"local +node2 +[■·]{10} +[\d.]+%",
+                          "╭─ Backups ", "No backup job yet", "╭─ Busiest guests ", "╭─ Tasks ")
+        with proves("the mouse chooses a section and a row, whose detail stands beside the list"):
+            console.click("2 Guests")
+            console.shows("^╭─ Guests ", " mail ", " web1 ")
+            console.click(" mail ")
+            console.shows("▌.* mail ", r"╮╭─ ct/\d+ mail on node2 ─+ ○ stopped")
+        with proves("a double click opens the row, and a click one of its tabs"):
+            console.click(" cache ", times=2)
+            console.shows(r"^╭─ ct/\d+ cache on node1 ", r"\[Summary\]")
+            console.click("Definition")
+            console.shows(r"\[Definition\]", r"lxc\.uts\.name")
+        with proves("Esc leaves a section whichever of its tabs is shown"):
+            console.go("6", r"\[Tasks\]")
+            console.go(["Tab", "Tab"], r"\[Events\]")
+            console.escape()
+            console.shows(r"\[Definition\]")
+
+
+def first_steps():
+    with Terminal("node1") as console:
+        with proves("without guests, Home begins with the next step to take, and empty lists say what fills them"):
+            console.shows("╭─ Get started ─+ 2 of 7 done", "● Network .*vmbr0", "▌ ○ Image ")
+            console.go("2", r"No guests yet\. Press \+")
+            console.go("1", "▌ ○ Image ")
+        with proves("Enter takes a step"):
+            console.go("j", "▌ ○ Guest ")
+            console.go("Enter", "Create a guest")
+            console.escape()
+            console.no_dialog()
+        with proves("x hides the list, also from the next console"):
+            console.type("x")
+            console.lacks("Get started")
+            console.type("q")
+            console.ends()
+            with Terminal("node1", home=console.home) as again:
+                again.shows("No backup job yet", "▌  node1 ")
+                again.lacks("Get started")
 
 
 def kept():
     with Terminal("node1", "node2") as console:
         with proves("columns are chosen and ordered"):
             open_guests(console)
-            console.go("o", r"│ \[x\] Id")
+            console.go("o", r"▌\[x\] Id")
             console.type("Down", "Down")  # Node
             console.type("Space")
             console.shows(r"\[ \] Node")
             console.type("Enter")
-            console.lacks("│ ", r"^ +Id.* Node ")
+            console.no_dialog()
+            console.lacks(r"^│ +Id.* Node ")
         with proves("and kept over a restart, in XDG_STATE_HOME, until the usual ones are asked for"):
             console.type("q")
             if console.ends() != 0:
@@ -246,27 +314,26 @@ def kept():
                 open_guests(again)
                 if " Node " in again.line("Name"):
                     raise Failed(again.screen())
-                again.go("o", r"│ \[x\] Id")
+                again.go("o", r"▌\[x\] Id")
                 again.go("End", "the usual columns")
                 again.type("Enter")
-                again.lacks("│ ")
-                again.shows(r"^ +Id.* Node ")
+                again.no_dialog()
+                again.shows(r"^│ +Id.* Node ")
 
 
 def roles():
     with Terminal("--readonly", "node1", "node2") as console:
         with proves("--readonly greys every act with the reason"):
             open_guests(console)
-            console.go("a", r"t  stop  +the console was started with --readonly",
-                       "c  console +the console was")
-            console.type("t")
-            console.shows("readonly")
+            console.go("a", "t  stop ")
+            console.go("c", "▌c  console", "not now: the console was started with --readonly")
+            console.go("t", "▌t  stop", "Can.t stop: the console was started with --readonly")
             console.lacks("Applies to")
     with Terminal("viewer@node1") as console:
         with proves("a viewer sees why an act is not theirs"):
             console.shows("1/1 node", "2 guests")
-            console.go("2", "^ Guests", "web1")
-            console.go("a", "needs the role operator, here you are viewer")
+            console.go("2", "^╭─ Guests ", "web1")
+            console.go(["a", "t"], "needs the role operator, here you are viewer")
 
 
 CONFIG = """keys:
@@ -283,8 +350,8 @@ def configuration():
         with proves("config.yaml: columns and keys of one's own"):
             console.shows("2/2 nodes")
             console.type("2")
-            console.shows("^ Guests", r"^ +Name[↑↓]? +State[↑↓]? *$|^ +Name +State")
-            console.go("f", "f")
+            console.shows("^╭─ Guests ", r"^│ +Name[↑↓]? +State[↑↓]? *│$")
+            console.go("f", "^ / ")
             console.type("web", "Enter")
             console.shows("filter: web", "1 of 3")
             console.go("F9", "Shut down", "Applies to 1")
@@ -299,11 +366,12 @@ def configuration():
             console.shows("config.yaml:2:3", "gest.start", "it is ignored")
         with proves("the preview's names of keys and columns work"):
             console.type("F7")
-            console.shows("Nodes", "State")
-            console.lacks("cpu%")
+            console.shows("^╭─ Nodes ", "State")
+            console.lacks("CPU%")
 
 
 def test(lab):
+    first_steps()
     set_up(lab)
     with Terminal("node1", "node2") as console:
         with proves("the console shows nodes and guests"):
@@ -314,11 +382,13 @@ def test(lab):
         filters(console)
         sorting(console)
         movement(console)
+        tree(lab, console)
         with proves("q ends it with status 0"):
             console.type("q")
             status = console.ends()
             if status != 0:
                 raise Failed(f"it ended with status {status}; the screen:\n{console.screen()}")
+    beside()
     kept()
     roles()
     configuration()

@@ -32,15 +32,9 @@ def power(lab, node, state):
 
 
 def to_row(console, text):
-    console.type("Home")
-    until(lambda: "▌" in console.screen(), console.screen)
-    for _ in range(30):
-        if re.search(rf"^ ?▌.*{text}", console.screen(), re.M):
-            return
-        before = console.screen()
-        console.type("Down")
-        until(lambda: console.screen() != before, console.screen)
-    raise Failed(f"no row {text}:\n{console.screen()}")
+    rows = [line.split("│")[1] for line in console.lines() if re.match(r"│[▌ ] +(ct/|vm/|node\d)", line)]
+    console.type("Home", *["Down"] * next(i for i, row in enumerate(rows) if f" {text} " in row))
+    until(lambda: f" {text} " in console.selected(), console.screen)
 
 
 def state_is(lab, node, name, state):
@@ -61,12 +55,12 @@ def joining(lab):
         with proves("and the events say who let it in"):
             console.go("7", r"node3 joined the cluster +root|root.*node3 joined the cluster")
         with proves("the cluster's own page shows votes, nodes and links"):
-            console.go("C", "^ Cluster", r"Votes +3 of 3, 2 are needed", r"node2 +2 +member", r"node3 +1 connected|node3 +\d +connected")
+            console.go("C", "^╭─ Cluster ", r"Votes +3 of 3, 2 are needed", r"node2 +2 +member", r"node3 +1 connected|node3 +\d +connected")
         with proves("a member that leaves goes from the console"):
-            console.go("7", "^ Events")
+            console.go("7", "^╭─ Events ")
             gantry("-H", "node3", "cluster", "leave", "--confirm", "node3")
             console.shows(r"quorate 2/2", r"2/2 nodes", r"node3 left the cluster", patience=CLUSTER)
-            console.go("3", "^ Nodes")
+            console.go("3", "^╭─ Nodes ")
             console.lacks("node3 +●")
             until(lambda: "is in no cluster" in gantry("-H", "node3", "cluster", "status").stdout,
                   "node3 has not left")
@@ -82,14 +76,14 @@ def doubles():
 
 def owner(lab, console):
     with proves("an act goes to the node that owns the guest"):
-        console.go("2", "^ Guests", r"web3 +node3 +● ")
+        console.go("2", "^╭─ Guests ", r"web3 +node3 +● ")
         to_row(console, "web3")
-        console.go("a", r"│ t  stop ")
+        console.go("a", r"t  stop ")
         console.go("t", "Applies to 1", "web3 on node3")
         console.type("y")
         state_is(lab, "node3", "web3", "STOPPED")
         console.shows(r"web3 +node3 +○ stopped")
-        console.go("a", r"│ s  start")
+        console.go("a", r"s  start")
         console.type("s")
         state_is(lab, "node3", "web3", "RUNNING")
         console.shows(r"web3 +node3 +● ")
@@ -108,20 +102,20 @@ def commands(lab):
 
 
 def noting():
-    """Notes are changed in the person's own editor, in a pane."""
+    """Notes are changed in the person's own editor."""
     editor = "/tmp/gantry-editor"
     with open(editor, "w", encoding="utf-8") as file:
-        file.write("#!/bin/sh\nprintf 'noted in a pane\\n' >>\"$1\"\n")
+        file.write("#!/bin/sh\nprintf 'noted in an editor\\n' >>\"$1\"\n")
     os.chmod(editor, 0o755)
     with proves("a guest's notes are edited from the console"):
         with Terminal("node1", size=(200, 60), env={"EDITOR": editor}) as console:
             console.shows(r"3/3 nodes", patience=CLUSTER)
-            console.go("2", "^ Guests", r"web3 +node3")
+            console.go("2", "^╭─ Guests ", r"web3 +node3")
             to_row(console, "web3")
-            console.go("a", r"│ N  edit the notes")
-            console.go("N", r"edit the notes: done   any key leaves")
-            console.go("Space", "^ Guests")
-            console.go("Enter", "web3 on node3", r"noted in a pane")
+            console.go("a", "t  stop ")
+            console.go("N", "(?i)notes.* web3|web3 .*notes")
+            console.shows("^╭─ Guests ")
+            console.go("Enter", "web3 on node3", r"noted in an editor")
     os.unlink(editor)
 
 
@@ -136,14 +130,14 @@ def unreached(lab):
     with proves("a node that only the console can't reach has its guests, as the cluster knows them"):
         with Terminal("node1", size=(200, 60)) as console:
             console.shows(r"quorate 3/3", r"2/3 nodes", patience=CLUSTER)
-            console.go("2", "^ Guests", r"web1 +node1 +● ", r"web3 +node3 +◌ running")
+            console.go("2", "^╭─ Guests ", r"web1 +node1 +● ", r"web3 +node3 +◌ running")
             to_row(console, "web3")
             console.go("Enter", "web3 on node3", "the node is not reached: this is what the cluster knows")
             console.escape()
             lab.run("iptables", "-D", *rule, node="node3")
             console.type("C-r")
             console.shows(r"3/3 nodes", r"web3 +node3 +● ", patience=CLUSTER)
-            if len(re.findall(r"ct/\d+ +web3", console.screen())) != 1:
+            if len(re.findall(r"^│[▌ ] +ct/\d+ +web3", console.screen(), re.M)) != 1:
                 raise Failed(console.screen())
 
 
@@ -157,7 +151,7 @@ def rows_of(lab, *words):
 
 
 def dying(lab, console):
-    console.go("2", "^ Guests", r"web3 +node3 +● ")
+    console.go("2", "^╭─ Guests ", r"web3 +node3 +● ")
     power(lab, "node3", "down")
     with proves("a dead node is shown as soon as corosync knows"):
         until(lambda: "node3" not in seen_by_corosync(lab), "corosync sees it still", CLUSTER)
@@ -168,12 +162,12 @@ def dying(lab, console):
     with proves("its guest keeps its row, with the age of what is known"):
         console.go("3", r"node3 +◌ lost \d+s|node3 +\S* ?lost \d+")
     with proves("the alarm is there once, though two nodes raise it"):
-        console.go("8", "^ Needs attention", "node3 is not seen in the cluster")
-        if console.screen().count("is not seen in the cluster") != 1:
+        console.go("8", "^╭─ Needs attention ", "node3 is not seen in the cluster")
+        if len(re.findall("^│[^│]*is not seen in the cluster", console.screen(), re.M)) != 1:
             raise Failed(console.screen())
     with proves("and so is the event"):
-        console.go("7", "^ Events", "error +.*node3 is lost from the cluster")
-        if len(re.findall("error.*node3 is lost from the cluster", console.screen())) != 1:
+        console.go("7", "^╭─ Events ", "error +.*node3 is lost from the cluster")
+        if len(re.findall("^│[^│]*error[^│]*node3 is lost from the cluster", console.screen(), re.M)) != 1:
             raise Failed(console.screen())
     with proves("a command lists the others, and says which node is missing"):
         done = gantry("-H", "node1", "guest", "ls", check=False)
@@ -184,55 +178,55 @@ def dying(lab, console):
 def starting_without(console):
     with proves("a console that starts now shows the lost node as well"):
         console.shows(r"quorate 2/3", r"2/3 nodes", patience=CLUSTER)
-        console.go("3", "^ Nodes", r"node3 +\S+ lost \d")
+        console.go("3", "^╭─ Nodes ", r"node3 +\S+ lost \d")
     with proves("and its guests, as the cluster's store knew them last"):
-        console.go("2", "^ Guests", r"web1 +node1 +● ", r"web3 +node3 +◌ running")
+        console.go("2", "^╭─ Guests ", r"web1 +node1 +● ", r"web3 +node3 +◌ running")
     with proves("with their definition"):
         to_row(console, "web3")
         console.go("Enter", r"web3 on node3", r"are \d+\w+ old: the node is not reached")
-        console.go(["BTab", "BTab"], r"lxc\.uts\.name")
+        console.go("BTab", r"lxc\.uts\.name")
         console.escape()
         to_row(console, "web3")
         console.go("x", r"lxc\.uts\.name")
         console.escape()
     with proves("who takes it over hears that its disks are not there"):
         to_row(console, "web3")
-        console.go(":", "┌ Command")
+        console.go(":", "╭─ Command")
         console.go("take it over", "take it over")
-        console.go("Enter", "Its node's name")
+        console.go("Enter", "Type node3 to take over")
         console.type("node3", "Enter")
-        console.shows("was not taken, as its disks are not", "any other key leaves")
-        console.go("Space", "^ Guests")
+        console.shows("was not taken")
+        console.no_dialog()
 
 
 def making(lab, console):
     with proves("a form goes on to the next node with what was typed, and makes the guest there"):
-        console.go("3", "^ Nodes")
+        console.go("3", "^╭─ Nodes ", "node1 +● up")
         to_row(console, "node1")
-        console.go(["+", "Tab", "made"], "Create a guest: node1", "Ctrl-N another node")
+        console.go(["+", "Tab", "made"], "Create a guest on node1", "Ctrl-N another node")
         lab.fault("stop", "gantryd", "node2")
         console.go("C-n", "The form waits for node2")
-        console.go("Escape", "Create a guest: node1", "Name +made", "The form stays here")
+        console.go("Escape", "Create a guest on node1", r"Name +\[ made ", "The form stays here")
         lab.fault("cont", "gantryd", "node2")
         console.shows("3/3 nodes")
-        console.go(["BSpace", "C-n", "e"], "Create a guest: node2", "Name +made")
+        console.go(["BSpace", "C-n", "e"], "Create a guest on node2", r"Name +\[ made ")
         console.go(["PageDown", "Tab", "Tab", "Tab", "8M"] + ["PageDown"] * 6, "gantry -H node2 guest create vm made")
         console.go("Enter", "made created")
-        console.go("2", "^ Guests", "made +node2")
+        console.go("2", "^╭─ Guests ", "made +node2")
 
 
 def returning(lab, console, late):
     with proves("it is back as soon as the cluster sees it"):
         power(lab, "node3", "up")
         console.shows(r"quorate 3/3", r"3/3 nodes", patience=CLUSTER)
-        console.go("7", "^ Events", "node3 is back in the cluster")
+        console.go("7", "^╭─ Events ", "node3 is back in the cluster")
         console.go("3", r"node3 +● up")
     with proves("and a guest that was known from the store is itself again, once"):
-        late.go("2", "^ Guests", r"web3 +node3 +● ")
-        if late.screen().count("web3") != 1:
+        late.go("2", "^╭─ Guests ", r"web3 +node3 +● ")
+        if len(re.findall(r"ct/\d+ +web3", late.screen())) != 1:
             raise Failed(late.screen())
     with proves("and its alarm is over"):
-        console.go("8", "^ Needs attention")
+        console.go("8", "^╭─ Needs attention ")
         console.lacks("node3 is not seen")
 
 

@@ -78,13 +78,13 @@ def typing(lab):
     with Terminal("-F", path, "node1", "node2", size=(120, 30)) as console:
         with proves("a question that comes while somebody types into a filter takes no key"):
             console.shows("1/2 nodes", "web1")
-            console.go("2", "^ Guests", "web1")
-            console.go("/", "Guests +/")
+            console.go("2", "^╭─ Guests ", "web1")
+            console.go("/", "^ / ")
             console.type("y")
             lab("fault", "cont", "node2", "sshd")
             console.shows("waits for an answer: node2: unknown host key")
             console.type("es")
-            console.shows("Guests +/yes")
+            console.shows("^ /yes")
             console.type("Enter")
             console.shows("filter: yes", "SHA256:", "yes/no/fingerprint")
             not_trusted()
@@ -92,7 +92,7 @@ def typing(lab):
     with Terminal("-F", path, "node1", "node2", size=(120, 30)) as console:
         with proves("nor while somebody types into a guest"):
             console.shows("1/2 nodes", "web1")
-            console.go("2", "^ Guests", "web1")
+            console.go("2", "^╭─ Guests ", "web1")
             console.go("c", "web1 on node1")
             console.wake_shell()
             lab("fault", "cont", "node2", "sshd")
@@ -127,8 +127,8 @@ def passwords(lab):
         with proves("a password is asked in a dialog, unseen"):
             console.shows("(?i)password.*│")
             console.type("viewer")
-            console.shows(r"(?i)password:? +\S{6} ")
-            console.lacks(r"(?i)password:? +viewer")
+            console.shows(r"\[ \*{6} ")
+            console.lacks(r"\[ viewer")
             console.type("Enter")
             console.shows("1/1 node", "web1")
     with Terminal("-F", path, "node1") as console:
@@ -137,7 +137,7 @@ def passwords(lab):
             console.type("wrong", "Enter")
             console.shows(r"(?i)once more|again|wrong|denied")
             console.escape()
-            console.lacks("┌")
+            console.no_dialog()
             console.shows("(?i)refused|cancelled")
     subprocess.run(["ssh-keygen", "-qt", "ed25519", "-N", "open sesame", "-f", path + ".locked"], check=True,
                    stdin=subprocess.DEVNULL)
@@ -145,7 +145,7 @@ def passwords(lab):
     locked = config(lab, "locked", "User root", f"IdentityFile {path}.locked", "StrictHostKeyChecking no")
     with Terminal("-F", locked, "node1") as console:
         with proves("a key's passphrase is asked in a dialog"):
-            console.shows("(?i)passphrase", "┌")
+            console.shows("(?i)passphrase.*│")
             console.type("open sesame", "Enter")
             console.shows("1/1 node", "web1")
 
@@ -154,28 +154,28 @@ def losses(lab):
     with Terminal("node1", "node2") as console:
         console.shows("2/2 nodes", "web1", "cache|far")
         with proves("a node whose agent hangs or ends is shown as lost, its rows stay"):
-            console.go("2", "^ Guests", "far", "web1")
+            console.go("2", "^╭─ Guests ", "far", "web1")
             # The sessions end, and the one that would take new ones does nothing. The
             # interface stays until the console has seen it: a process that is killed
             # says goodbye only when it is scheduled for the last time.
-            console.go("3", "^ Nodes")
+            console.go("3", "^╭─ Nodes ")
             lab("fault", "stop", "node2", "sshd")
             lab.run("sh", "-c", "pkill -9 -x -P $(pgrep -ox sshd) sshd", node="node2")
             console.shows("1/2 nodes", r"node2 .*(?i:lost|waiting|not reached|again|no answer)")
             lab.run("ip", "link", "set", "eth0", "down", node="node2")
-            console.go("2", "^ Guests", r" far ", " web1 ")
+            console.go("2", "^╭─ Guests ", r" far ", " web1 ")
             console.shows(r"far +node2 +[◌?]")
         with proves("acts there are greyed with the reason"):
             console.type("/")
             console.type("name:far", "Enter")
             console.shows("1 of 2")
-            console.go("a", "node2 is not reached")
+            console.go(["a", "t"], "node2 is not reached")
             console.escape()
             console.escape()
             console.lacks("filter:")
         with proves("for how long is counted there"):
-            console.go("3", "^ Nodes")
-            until(lambda: (found := re.search(r"lost (\d+)s ", console.line("node2"))) and int(found.group(1)) >= 4,
+            console.go("3", "^╭─ Nodes ")
+            until(lambda: (found := re.search(r"lost (\d+)s ", console.line("lost "))) and int(found.group(1)) >= 4,
                   lambda: console.line("node2"))
         with proves("and it recovers, by itself or at once with Ctrl-R"):
             lab.run("ip", "link", "set", "eth0", "up", node="node2")
@@ -206,9 +206,9 @@ CLUSTERS = """clusters:
 
 def to_cluster(console, name):
     """By the list of clusters, with the keys that move in it."""
-    console.go("0", "^ Clusters", *[f" {line} " for line in ("east", "west", "all")])
-    rows = [line.replace("▌", " ").split()[0] for line in console.lines()[3:6]]
-    here = next(i for i, line in enumerate(console.lines()[3:6]) if "▌" in line)
+    console.go("0", "^╭─ Clusters ", *[f" {line} " for line in ("east", "west", "all")])
+    rows = [line[2:].split()[0] for line in console.lines()[4:7]]
+    here = next(i for i, line in enumerate(console.lines()[4:7]) if "▌" in line)
     steps = rows.index(name) - here
     console.type(*["j" if steps > 0 else "k"] * abs(steps), "Enter")
 
@@ -217,7 +217,7 @@ def clusters():
     with Terminal().config("clusters.yaml", CLUSTERS) as console:
         with proves("the first cluster of clusters.yaml is shown, no other is connected to"):
             console.shows("^ east ● 1/1 node", "web1")
-            console.go("0", "^ Clusters", "east .*1 of 1 nodes answer, 1 guests +.here", "west .*not connected",
+            console.go("0", "^╭─ Clusters ", "east .*1 of 1 nodes answer, 1 guests +.here", "west .*not connected",
                        "all .*not connected")
             console.escape()
         with proves("another is gone to by key, and shows its own alone"):
@@ -228,22 +228,22 @@ def clusters():
             to_cluster(console, "all")
             console.shows("^ all ● 2/2 nodes", " far ", " web1 ")
         with proves("a shell that is left open there stays there"):
-            console.go("3", "^ Nodes", "node1 ", "node2 ")
+            console.go("3", "^╭─ Nodes ", "node1 ", "node2 ")
             console.type("g")
-            until(lambda: " node1 " in console.line("▌"), console.screen)
+            until(lambda: " node1 " in console.selected(), console.screen)
             console.go("S", "all › node1 › shell", r"root@node1:~#")
             console.type("C-]")
-            console.shows("^ Nodes")
+            console.shows("^╭─ Nodes ")
             to_cluster(console, "east")
             console.shows("^ east ● 1/1 node", "web1")
-            console.go("9", "^ Consoles", "None is open")
+            console.go("9", "^╭─ Consoles ", "None is open")
         with proves("all of them are kept, and come back as they were"):
             console.go("0", "east .*1 of 1 nodes answer.*here", "west .*1 of 1 nodes answer",
                        "all .*2 of 2 nodes answer")
             console.escape()
             to_cluster(console, "all")
             console.shows("^ all ● 2/2 nodes")
-            console.go("9", "^ Consoles", "node1 shell")
+            console.go("9", "^╭─ Consoles ", "node1 shell")
             console.go("Enter", "all › node1 › shell", r"root@node1:~#")
             console.type("echo still$((1+1))here", "Enter")
             console.shows("still2here")

@@ -27,21 +27,21 @@ def all_are_on(lab, node):
 
 def choosing(lab, console):
     console.shows("quorate 2/2", "2/2 nodes", patience=MOVE)
-    console.go("2", "^ Guests", *[rf" {name} +node1" for name in ALL])
+    console.go("2", "^╭─ Guests ", *[rf" {name} +node1" for name in ALL])
     with proves("the nodes are offered with what they have, and why one does not do"):
         console.type("Home")
-        console.go("m", r"┌ Where shall \S+ \S+ go", r"node2 +\S+ GiB of \S+ GiB free +\d guests",
+        console.go("m", r"╭─ Where shall \S+ \S+ go", r"node2 +\S+ GiB of \S+ GiB free +\d guests",
                    r"node1 +it is there")
         console.go(["Down", "Enter"], "not to node1: it is there")
         console.escape()
-        console.lacks("┌")
+        console.no_dialog()
 
 
 def planning(lab, console):
     with proves("a plan shows for each marked guest where it would go, how, and what is in the way"):
         console.go("*", "marked 3")
-        console.go("m", "┌ Where shall 3 guests go")
-        console.go("Enter", "┌ Migrate to node2: 3 guests", "Enter migrate 2 of 3",
+        console.go("m", "╭─ Where shall 3 guests go")
+        console.go("Enter", "╭─ Migrate to node2: 3 guests", "Enter migrate 2 of 3",
                    r"web1 +node1 +node2 +restart .*can go", r"db1 +node1 +node2 +offline .*stays",
                    "only +│?", "fix: copy it, with d", r"node2 has \d+% of its memory")
     with proves("with disks nothing is in the way"):
@@ -59,7 +59,7 @@ def planning(lab, console):
 def moving(lab, console):
     with proves("Enter moves those that can go, and leaves the others"):
         console.shows("marked 3")
-        console.go("m", "┌ Where shall 3 guests go")
+        console.go("m", "╭─ Where shall 3 guests go")
         console.go("Enter", "Enter migrate 2 of 3")
         console.type("Enter")
         console.shows(r"web1 +node2 +● ", r"web2 +node2 +● ", r"db1 +node1 ", patience=MOVE)
@@ -67,14 +67,14 @@ def moving(lab, console):
               lambda: where(lab), MOVE)
     with proves("those that are there already stay out of it"):
         console.go("*", "marked 3")
-        console.go("m", "┌ Where shall 3 guests go")
+        console.go("m", "╭─ Where shall 3 guests go")
         console.type("Home")
         # Most free memory comes first, and that may be either.
         lines = console.lines()
-        top = next(i for i, line in enumerate(lines) if "┌" in line)
+        top = next(i for i, line in enumerate(lines) if "╭─ Where" in line)
         at = next(i for i, line in enumerate(lines) if i > top and " node2 " in line)
         console.type(*["Down"] * (at - top - 1), "Enter")
-        console.shows("┌ Migrate to node2", "already", "none can go")
+        console.shows("╭─ Migrate to node2", "already", "none can go")
         console.go("Enter", "none can go; see what stands in the way")
         console.go("d", "disks: yes", "Enter migrate 1 of 3")
         console.type("Enter")
@@ -83,36 +83,36 @@ def moving(lab, console):
 
 
 def draining(lab, console):
-    console.go("3", "^ Nodes", "node2 +● up")
+    console.go("3", "^╭─ Nodes ", "node2 +● up")
     console.type("End")
-    until(lambda: "node2" in console.line("▌"), console.screen)
+    until(lambda: "node2" in console.selected(), console.screen)
     with proves("the plan of a node that is emptied shows where each guest goes, and why one stays"):
-        console.go("a", "┌ node2", "d  drain", "u  undrain")
-        console.go("d", "┌ Drain node2: 3 guests", "Enter migrate 2 of 3", r"web1 +node2 +node1 +restart .*can go",
+        console.go("a", "╭─ node2", "d  drain", "u  undrain")
+        console.go("d", "╭─ Drain node2: 3 guests", "Enter migrate 2 of 3", r"web1 +node2 +node1 +restart .*can go",
                    r"db1 +node2 +node1 .*stays", "fix: copy it")
         console.escape()
         console.shows("drain: nothing was done")
         all_are_on(lab, "node2")
     with proves("a node is emptied, by a task of its own"):
-        console.go("a", "┌ node2")
-        console.go("d", "┌ Drain node2: 3 guests", "Enter migrate 2 of 3")
+        console.go("a", "╭─ node2")
+        console.go("d", "╭─ Drain node2: 3 guests", "Enter migrate 2 of 3")
         console.go("d", "disks: yes", "Enter migrate 3 guests")
         console.type("Enter")
-        console.lacks("┌ Drain")
+        console.lacks("╭─ Drain")
         all_are_on(lab, "node1")
-        console.shows(r"node2 +● up .* 0 +0 ", patience=MOVE)
+        console.shows(r"node2 +● up .*% +0 ", patience=MOVE)
     with proves("and its guests come back"):
         until(lambda: "running" not in lab.run("gantry", "task", "ls", node="node2"), "a task is left", MOVE)
-        console.go("a", "┌ node2")
-        console.go("u", "┌ Undrain node2: 3 guests", "Enter migrate 2 of 3")
+        console.go("a", "╭─ node2")
+        console.go("u", "╭─ Undrain node2: 3 guests", "Enter migrate 2 of 3")
         console.go("d", "disks: yes", "Enter migrate 3 guests")
         console.type("Enter")
         all_are_on(lab, "node2")
     with proves("a node without guests has nothing to give"):
         console.type("Home")
-        until(lambda: "node1" in console.line("▌"), console.screen)
-        console.go("a", "┌ node1")
-        console.go("d", "┌ Drain node1: 0 guests", "There is no guest to move|no guest", "Enter go on")
+        until(lambda: "node1" in console.selected(), console.screen)
+        console.go("a", "╭─ node1")
+        console.go("d", "╭─ Drain node1: 0 guests", "There is no guest to move|no guest", "Enter go on")
         console.escape()
 
 
@@ -120,14 +120,14 @@ def plainly():
     with Terminal("--ascii", "node1") as console:
         with proves("in ASCII, without colours, on a small screen"):
             console.shows("quorate 2/2", "2/2 nodes", patience=MOVE)
-            console.go("2", "^ Guests", "web1 +node2")
+            console.go("2", r"^\+- Guests ", "web1 +node2")
             console.go("*", "marked 3")
-            console.go("m", r"\+ Where shall 3 guests go")
+            console.go("m", r"\+- Where shall 3 guests go")
             console.go("Enter", r"Migrate to node1: 3 guests", "Enter migrate 2 of 3", "Esc")
     with Terminal("--readonly", "node1") as console:
         with proves("a console that changes nothing moves nothing"):
             console.shows("quorate 2/2", "2/2 nodes", patience=MOVE)
-            console.go("2", "^ Guests", "web1 +node2")
+            console.go("2", "^╭─ Guests ", "web1 +node2")
             console.go("m", "Can.t migrate: the console was started with --readonly")
 
 

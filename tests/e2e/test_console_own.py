@@ -33,38 +33,37 @@ def did(console):
 
 def to_guests(console):
     console.shows("1/1 node", "2 guests")
-    console.go("2", "^ Guests", " cache ", " mail ")
+    console.go("2", "^╭─ Guests ", " cache ", " mail ")
     console.type("g")
-    until(lambda: " cache " in console.line("▌"), console.screen)
+    until(lambda: " cache " in console.selected(), console.screen)
 
 
 def back(console):
     console.escape()
-    console.shows("^ Guests")
+    console.shows("^╭─ Guests ")
 
 
 def runs(console):
     with proves("a key runs it on this machine, without a shell"):
-        console.go("M-t", r"^ Command Tell +has ended", r"^ <ct/100\|cache\|node1> \$HOME; \* *$")
+        console.go("M-t", r"^╭─ Command .*Tell +has ended", r"^│ <ct/100\|cache\|node1> \$HOME; \* *│$")
         back(console)
     with proves("its errors and its exit status are told"):
-        console.go("M-f", "^ Command Fail +has ended", "^ sighs", "^ exit status 3")
+        console.go("M-f", "^╭─ Command .*Fail +has ended", "^│ sighs", "^│ exit status 3")
         back(console)
     with proves("a program that is not there is told"):
-        console.go("M-a", "^ Command Absent +has ended", "no-such-program cache", "No such file")
+        console.go("M-a", "^╭─ Command .*Absent +has ended", "no-such-program cache", "No such file")
         back(console)
     with proves("the menu and the palette offer it, each where it fits"):
-        console.go("a", "Esc leave")
-        screen = console.go("End", "│ Alt-t +Tell +echo", "Alt-d +Touch")  # they come last
+        screen = console.go("a", "Your own", "Alt-t Tell", "Alt-d Touch")
         if "Look" in screen:
             raise Failed(screen)
         console.escape()
         console.go(":", "Command")
-        console.go("Tell", "│ Tell +echo")
-        console.go("Enter", r"^ <ct/100\|cache\|node1>")
+        console.go("Tell", "▌Tell +echo")
+        console.go("Enter", r"^│ <ct/100\|cache\|node1>")
         back(console)
     with proves("leaving its page ends it and what it began"):
-        console.go("M-l", r"^ Command Last +1 of 1 runs \(Esc ends it\)", "^ begun")
+        console.go("M-l", r"^╭─ Command .*Last +1 of 1 runs \(Esc ends it\)", "^│ begun")
         until(lambda: sleeping(LONG), "it does not sleep")
         back(console)
         until(lambda: not sleeping(LONG), "it sleeps on")
@@ -76,31 +75,31 @@ def sleeping(seconds):
 
 def asked(console):
     with proves("what is dangerous is asked about with its words, n does nothing"):
-        console.go("M-d", "┌ Touch", "This runs on this machine", r"touch .*/did-cache")
+        console.go("M-d", "╭─ Touch", "This runs on this machine", r"touch .*/did-cache")
         console.type("n")
-        console.lacks("┌ ")
+        console.no_dialog()
         console.shows("Touch: nothing was done")
         if did(console):
             raise Failed(f"{did(console)}")
     with proves("y does it, on that object only"):
-        console.go("M-d", "┌ Touch", r"did-cache")
-        console.go("y", "^ Command Touch +has ended")
+        console.go("M-d", "╭─ Touch", r"did-cache")
+        console.go("y", "^╭─ Command .*Touch +has ended")
         if did(console) != ["did-cache"]:
             raise Failed(f"{did(console)}")
         back(console)
     with proves("on several it is always asked, and runs on one after the other"):
         console.go("*", "marked 2")
-        console.go("M-t", "┌ Tell", r"<ct/100\|cache\|node1>", r"<ct/101\|mail\|node1>", "run it 2 times")
-        console.go("y", "^ Command Tell +has ended", r"^ <ct/100\|cache\|node1>", r"^ <ct/101\|mail\|node1>")
+        console.go("M-t", "╭─ Tell", r"<ct/100\|cache\|node1>", r"<ct/101\|mail\|node1>", "run it 2 times")
+        console.go("y", "^╭─ Command .*Tell +has ended", r"^│ <ct/100\|cache\|node1>", r"^│ <ct/101\|mail\|node1>")
         back(console)
     with proves("one for nodes has its key on nodes, and on nodes only"):
         console.type("U")
         console.lacks("marked")
         # A key that did something would open a page where the next one does nothing.
-        console.go(["M-n", "M-t"], "^ Command Tell +has ended")
+        console.go(["M-n", "M-t"], "^╭─ Command .*Tell +has ended")
         back(console)
-        console.go("3", "^ Nodes", "node1 ")
-        console.go(["M-t", "M-n"], "^ Command Look +has ended", "^ node=node1 ")
+        console.go("3", "^╭─ Nodes ", "node1 ")
+        console.go(["M-t", "M-n"], "^╭─ Command .*Look +has ended", "^│ node=node1 ")
 
 
 def edited(console):
@@ -109,20 +108,20 @@ def edited(console):
     def edit(change):
         with open(script, "w", encoding="utf-8") as file:
             file.write(change)
-        console.go(",", "^ Settings", "Keys and commands")
+        console.go(",", "^╭─ Settings ", "Keys and commands")
         console.type("G")
-        until(lambda: "Keys and commands" in console.line("▌"), console.screen)
+        until(lambda: "Keys and commands" in console.selected(), console.screen)
         console.type("Enter")
 
     with proves("they are edited from the settings, and in force at once"):
         edit("s/name: Tell, key: Alt-t/name: Say, key: Alt-s/\n")
-        console.shows("Your settings are in force", r"^ +Say +echo")
-        console.go("2", "^ Guests")
-        console.go("M-s", "^ Command Say +has ended")
+        console.shows("Your settings are in force", r"^│ +Say +echo")
+        console.go("2", "^╭─ Guests ")
+        console.go("M-s", "^╭─ Command .*Say +has ended")
         back(console)
     with proves("a mistake is told with its line, and changes nothing"):
         edit("s/key: Alt-s/key: Alt-nothing/\n")
-        console.shows(r"config\.yaml:2:", r"^ +Say +echo")
+        console.shows(r"config\.yaml:2:", r"^│ +Say +echo")
         edit("s/key: Alt-nothing/key: Alt-s/\n")
         console.shows("Your settings are in force")
 
@@ -132,8 +131,8 @@ def refused():
         with proves("--readonly refuses them, on the key and in the menu"):
             to_guests(console)
             console.go("M-d", "Can.t run Touch: the console was started with --readonly")
-            console.go("a", "Esc leave")
-            console.go("End", "Touch +the console was started with --readonly")
+            console.go("a", "Alt-d Touch")
+            console.go("M-d", "▌Alt-d Touch", "not now: the console was started with --readonly")
             console.type("M-t")
             console.shows("Can.t run Tell: the console was started with --readonly")
             if did(console):

@@ -9,15 +9,15 @@ SILENT = "press Enter if nothing appears"
 
 def to_row(console, name):
     console.type("2")
-    console.shows("^ Guests", f" {name} ")
+    console.shows("^╭─ Guests ", f" {name} ")
     rows = [line for line in console.lines() if " vm/" in line or " ct/" in line]
     console.type("g", *["j"] * next(i for i, row in enumerate(rows) if f" {name} " in row))
-    until(lambda: f" {name} " in console.line("▌"), console.screen)
+    until(lambda: f" {name} " in console.selected(), console.screen)
 
 
 def leave(console):
     console.type("C-]")
-    console.shows("^ (Guests|Nodes|Dashboard|Consoles)")
+    console.shows(r"^╭─ (Guests|Nodes|Consoles) |\[1 Home\]")
 
 
 def streams_end(lab):
@@ -61,7 +61,7 @@ def serial(lab, console):
             console.shows("vm/100 serial has ended", "root has taken this console over")
             other.go("q", "^│(/ # )?q ")
             other.go(["C-]", "C-]", "k"], "its program is still running")
-            other.go("y", "^ Guests")
+            other.go("y", "^╭─ Guests ")
         streams_end(lab)
         console.type("r")
         opened(console, "vm/100 serial")
@@ -90,16 +90,16 @@ def container(console):
         sized(console, 19, 78)
     with proves("another size of the terminal is seen inside"):
         console.resize(120, 40)
-        console.shows(r"─{118}┘")
+        console.shows(r"─{118}╯")
         sized(console, 35, 118)
         console.resize(80, 24)
         sized(console, 19, 78)
     with proves("the full screen too, without frame"):
         console.type("C-]", "C-]", "f")
-        console.lacks("┌")
+        console.lacks("╭")
         sized(console, 24, 80)
         console.type("C-]", "C-]", "f")
-        console.shows("┌ ")
+        console.shows("╭─ ")
         sized(console, 19, 78)
 
 
@@ -141,16 +141,16 @@ def text(console):
 def node_shell(console):
     with proves("a shell on a node, over SSH"):
         console.type("3")
-        console.go("g", "^ Nodes")
+        console.go("g", "^╭─ Nodes ")
         console.go("S", "node1 › shell", r"root@node1:~#")
         console.type("clear; stty size; echo $SSH_CONNECTION | wc -w", "Enter")
         console.shows(r"^│19 78 ", r"^│4 ")
     with proves("9 lists them; keys go to no program until Enter"):
         console.type("C-]")
-        console.shows("^ Nodes")
-        console.go("9", "^ Consoles", "vm/100 serial", "ct/101 console", "ct/101 shell", "▌  node1 shell")
+        console.shows("^╭─ Nodes ")
+        console.go("9", "^╭─ Consoles ", "vm/100 serial", "ct/101 console", "ct/101 shell", "▌ node1 shell")
         console.type("Up", "Up", "Up")
-        console.shows("▌  vm/100 serial")
+        console.shows("▌ vm/100 serial")
         console.go("Enter", "web1 on node1 › serial")
         console.type("C-]", "C-]", "4")
         console.shows("node1 › shell")
@@ -183,8 +183,8 @@ def ends(lab, console):
     with proves("leaving with programs open asks first"):
         console.go("q", "Leave", "shells? will be closed")
         console.type("n")
-        console.lacks("┌ Leave")
-        console.go("q", "┌ Leave")
+        console.lacks("╭─ Leave")
+        console.go("q", "╭─ Leave")
         console.type("y")
         if console.ends() != 0:
             raise Failed(console.screen())

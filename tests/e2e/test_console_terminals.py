@@ -62,9 +62,9 @@ class Line:
 def types():
     for term in ["xterm-256color", "screen", "tmux", "tmux-256color", "linux", "vt100"]:
         with proves(f"TERM={term}"), Terminal("node1", term=term) as console:
-            console.shows("^ node1", "1/1 node", "^ Dashboard")
-            console.go("2", "^ Guests", "web1")
-            console.go("a", "send an NMI")
+            console.shows("^ node1", "1/1 node", r"\[1 Home\]")
+            console.go("2", r"\[2 Guests\]", "web1")
+            console.go("a", "t  stop ")
             console.escape()
             console.shows("q quit")
             console.type("q")
@@ -83,16 +83,16 @@ def sets():
     for what, words, env in [("--ascii", ["--ascii"], {}), ("LC_ALL=C", [], {"LC_ALL": "C"})]:
         with proves(f"{what} draws with ASCII only"), Terminal(*words, "node1", env=env) as console:
             console.shows("1/1 node", "web1")
-            for key in ["1", "2", "3", "5", "?"]:
-                console.type(key)
-                console.shows(r"\S")
+            for key, shown in [("1", "CPU"), ("2", "By node"), ("Tab", "v node1"), ("3", "- Nodes "), ("5", r"\[5 Net"),
+                               ("?", "- Help ")]:
+                console.go(key, shown)
                 if strange := re.findall(r"[^\x00-\x7f]", console.screen()):
                     raise Failed(f"{strange}\n{console.screen()}")
     with proves("NO_COLOR: no colour, but what is chosen stands out"):
         with Terminal("node1", env={"NO_COLOR": "1"}) as console:
             console.shows("1/1 node", "web1")
-            console.go("2", "^ Guests")
-            console.go("a", "send an NMI")
+            console.go("2", "^╭─ Guests ")
+            console.go("a", "t  stop ")
             text = console.colours()
             if re.search(r"\033\[[0-9;]*(3[0-8]|4[0-8]|9[0-7]|10[0-7])[;m]", text):
                 raise Failed(repr(text))
@@ -105,15 +105,15 @@ def sizes():
         with proves("too small a terminal says so, and back again"):
             console.shows("1/1 node", "web1")
             console.resize(20, 5)
-            console.lacks("Dashboard")
+            console.lacks("1 Home")
             console.shows(r"(?i)small|larger|at least|needs")
             console.resize(100, 30)
-            console.shows("^ Dashboard", "web1")
+            console.shows(r"\[1 Home\]", "web1")
         with proves("every size draws to its edges"):
             console.type("2")
             for columns, rows in [(80, 24), (133, 50), (60, 16), (300, 100), (80, 24)]:
                 console.resize(columns, rows)
-                console.shows(r"^ Guests")
+                console.shows("^╭─ Guests ")
                 until(lambda: console.lines()[rows - 1].strip(), console.screen)
                 until(lambda: re.search(r":\d\d *$", console.lines()[0]), console.screen)
 
@@ -152,7 +152,7 @@ def stalls(lab):
     with proves("and all is drawn anew when it reads again"):
         line.until(b"cache")
         line.type(b"\x0c")
-        line.until(b"Guests")
+        line.until(b"By node")
         line.type(b"q")
         line.until(b"\033[?1049l")
         if line.ended() != 0:
@@ -175,10 +175,10 @@ def stalls(lab):
             time.sleep(0.1)
         line.type(b"2")
         mark = len(line.output)
-        while b"Guests" not in line.output[mark:] and time.monotonic() < begin + 60:
+        while b"By node" not in line.output[mark:] and time.monotonic() < begin + 60:
             line.read(96)
             time.sleep(0.1)
-        if b"Guests" not in line.output[mark:]:
+        if b"By node" not in line.output[mark:]:
             raise Failed(repr(line.output[-2000:]))
         line.type(b"q")
         until(lambda: not line.read() or os.waitpid(line.pid, os.WNOHANG)[0], "it runs on")

@@ -27,14 +27,14 @@ def sshd_peers(lab, node):
 
 def works_on_node2(lab, console):
     console.shows("quorate 2/2", "2/2 nodes", patience=CLUSTER)
-    console.go("2", "^ Guests", r"far +node2 +● ")
+    console.go("2", "^╭─ Guests ", r"far +node2 +● ")
     console.type("Home")
-    until(lambda: " far " in console.line("▌"), console.screen)
+    until(lambda: " far " in console.selected(), console.screen)
     console.go("S", "far on node2 › shell", "~ #|/ #")
     console.type("echo over$((6*7))", "Enter")
     console.shows("over42")
     console.type("C-]", "C-]", "k", "y")
-    console.shows("^ Guests")
+    console.shows("^╭─ Guests ")
 
 
 def straight(lab, path):
@@ -65,14 +65,11 @@ def through(lab, path):
             console.type("y")
             until(lambda: lab.lxc_state("far", node="node2") == "STOPPED", console.screen)
         with proves("a command that can't go there says so"):
-            console.go("3", "^ Nodes", "node2 +● up")
+            console.go("3", "^╭─ Nodes ", "node2 +● up")
             console.type("End")
-            until(lambda: "node2" in console.line("▌"), console.screen)
-            console.go("a", "┌ node2", "leave the cluster")
-            lines = console.lines()
-            top = next(i for i, line in enumerate(lines) if "┌" in line)
-            at = next(i for i, line in enumerate(lines) if i > top and "│    leave the cluster" in line)
-            console.type("Home", *["Down"] * (at - top - 1))
+            until(lambda: "node2" in console.selected(), console.screen)
+            console.go("a", "╭─ node2", "leave the cluster")
+            console.go(["/", "leave"], "▌leave the cluster")
             console.go("Enter", "it is reached only through another node")
 
 

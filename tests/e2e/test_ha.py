@@ -33,10 +33,10 @@ def in_console():
         console.type(":", "end high", "Enter")
         console.shows("no longer fails over")
         console.go("y", "No guest is under high availability")
-        console.go("2", "^ Guests")
+        console.go("2", "^╭─ Guests ")
         console.go("H", "Priority")
-        console.type("5", "Enter")
-        console.shows("make highly available: done")
+        console.type("5", "F10")
+        console.go("V", r"db +node1 .* 5 ")
 
 
 def add(lab, rpc):

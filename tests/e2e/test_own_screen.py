@@ -53,15 +53,15 @@ def set_up(lab, screen):
         into = ["run", "node1", "ssh", "-oBatchMode=yes", "-oIdentitiesOnly=yes", "-i/tmp/anna", "root@node1", "echo in"]
         if "in" in lab.command(*into).stdout:
             raise Failed("it is in before the key is known")
-        screen.go(["Down", "Down", "Down", "Down", "Enter"], "┌ Add an SSH key")
+        screen.go(["Down", "Down", "Down", "Down", "Enter"], "╭─ Add an SSH key")
         screen.type(lab.run("cat", "/tmp/anna.pub"), "Enter")
         screen.go("Enter", "SSH keys +lab.*, anna")
         if lab(*into) != "in":
             raise Failed("the key opens nothing")
-        screen.go(["Down", "Enter"], "┌ Remove an SSH key", "SHA256:.* anna")
+        screen.go(["Down", "Enter"], "╭─ Remove an SSH key", "SHA256:.* anna")
         screen.type(lab.run("ssh-keygen", "-lf", "/tmp/anna").split()[1], "Enter")
         screen.type("Enter")
-        screen.lacks("SSH keys .*anna", "┌")
+        screen.lacks("SSH keys .*anna", "╭─ Remove")
         if "in" in lab.command(*into).stdout:
             raise Failed("the key still opens it")
     with proves("so do the keys at a web address"):
@@ -69,18 +69,18 @@ def set_up(lab, screen):
         lab.run("gantry", "node", "key-add", "https://localhost:8443/bert.keys")
         screen.shows("SSH keys +lab.*, bert")
     with proves("the time zone and the host name are changed by their forms"):
-        screen.go(["Up", "Up", "Enter"], "┌ Set the time", "Choices: .*Africa/Abidjan")
+        screen.go(["Up", "Up", "Enter"], "╭─ Set the time", "Choices: .*Africa/Abidjan")
         screen.go(["Europe/Berlin", "Tab", "Tab", "Enter"], "Time zone +Europe/Berlin")
-        screen.go(["Up", "Up", "Enter"], "┌ Change the network: vmbr0 of node1", "Ports +eth0")
+        screen.go(["Up", "Up", "Enter"], "╭─ Change the network: vmbr0 of node1", "Ports +eth0")
         screen.go("PageDown", "Configured +< static >", r"Addresses +10\.77\.")
         screen.escape()
     with proves("a bridge is made by a form, and stays when it is confirmed"):
-        screen.go([":", "add a network", "Enter"], "┌ Add a network: node1", "Type +bridge")
+        screen.go([":", "add a network", "Enter"], "╭─ Add a network: node1", "Type +bridge")
         screen.go(["vmbr1", "PageDown", "Tab", "10.9.9.1/24", "PageDown"],
                   "network add vmbr1 bridge-ports=none method=static", r"address=10\.9\.9\.1/24")
         screen.go("Enter", r"\+iface vmbr1 inet static", "Go on")
         screen.go(["n", "Enter"], "any other key")
-        screen.go(["Space"], "^ Set up node1")
+        screen.go(["Space"], "^╭─ Set up .*node1")
         screen.go([":", "add a network", "Enter"], "what you typed last time", "Name +vmbr1")
         screen.go(["PageDown", "PageDown"], r"address=10\.9\.9\.1/24")
         screen.go("Enter", r"\+iface vmbr1 inet static", "Go on")
@@ -88,10 +88,10 @@ def set_up(lab, screen):
         screen.go(["y", "Enter"], "vmbr1 is changed, and stays so")
         if "10.9.9.1/24" not in lab.run("ip", "address", "show", "dev", "vmbr1"):
             raise Failed("it has no address")
-        screen.go(["C-]"], "^ Set up node1")
-        screen.go(["Up", "Enter"], "┌ Change the host name")
+        screen.go(["C-]"], "^╭─ Set up .*node1")
+        screen.go(["Up", "Enter"], "╭─ Change the host name")
         screen.type("alpha", "Enter")
-        screen.go("Enter", "^ Set up alpha", "Host name +alpha")
+        screen.go("Enter", "^╭─ Set up .*alpha", "Host name +alpha")
 
 
 def agent_down(lab, screen):
@@ -118,11 +118,11 @@ def test(lab):
         with proves("root finds the console after the log-in, and in it what sets the machine up"):
             screen.go(["root", "Enter"], "Password:")
             screen.type("secret", "Enter")
-            screen.shows("^ Set up node1", "Host name +node1", "Network .*vmbr0 10.77.", "Cluster +none")
+            screen.shows("^╭─ Set up .*node1", "Host name +node1", "Network .*vmbr0 10.77.", "Cluster +none")
         set_up(lab, screen)
         with proves("leaving the console leads back to the first page, which knows the new name"):
             screen.escape()
-            screen.shows("^ Dashboard", "alpha ", "1 guest")
+            screen.shows(r"\[1 Home\]", "alpha ", "1 guest")
             screen.type("q")
             screen.shows("^ alpha .* Gantry ", "^ Enter log in")
             lab.run("gantry", "node", "rename", "node1")

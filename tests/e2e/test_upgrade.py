@@ -147,7 +147,7 @@ def consoles(site):
         terminal.command[-2] = program
         with terminal as console, proves(f"{site.name}: {which}: all nodes are shown, and a guest's console opens"):
             console.shows("3/3 nodes")
-            console.go("2", "^ Guests", "stay1", "stay2", "stay3")
+            console.go("2", "^(╭─)? Guests ", "stay1", "stay2", "stay3")
             console.type("/", guest, "Enter")
             console.lacks("stay2")
             console.type("c")

@@ -128,7 +128,7 @@ static void test_small_font(void)
     chart_draw(screen, (Box){4, 0, 1, 4}, ROLE_TEXT, CHART_BRAILLE, values, 8, 8);
     screen_end(screen);
     test_terminal_read(terminal);
-    check_row(terminal, 2, "•·=→X?!@•>+…↑↓>─│┌┐└┘█░▼►┤→");
+    check_row(terminal, 2, "•·=→X?!@•>+…↑↓>─│┌┐└┘■·v>┤→");
     check_row(terminal, 3, "grüße,…");
     check_row(terminal, 4, "####");
     screen_close(screen);
@@ -316,10 +316,10 @@ static void test_table(void)
     table_draw(table, screen, (Box){0, 0, 16, 60});
     screen_end(screen);
     test_terminal_read(terminal);
-    check_row(terminal, 0, "   Id↑       Name         State      cpu%       of");
-    check_row(terminal, 1, "   vm/100    alpha        ○ stopped     -        -");
-    check_row(terminal, 2, " √ vm/101    beta         ◐ paused     12        -");
-    check_row(terminal, 3, "▌  vm/102    gam\uFFFDma       ○ stopped     -        -");
+    check_row(terminal, 0, "   Id↑     Name         State      CPU%     Limit");
+    check_row(terminal, 1, "   vm/100  alpha        ○ stopped     -         -");
+    check_row(terminal, 2, " √ vm/101  beta         ◐ paused     12         -");
+    check_row(terminal, 3, "▌  vm/102  gam\uFFFDma       ○ stopped     -         -");
 
     /* Rows come and go before it: the cursor and the mark stay where they were. */
     apply(model,

@@ -82,12 +82,14 @@ static void add_own(const Console *console, GPtrArray *items, const GPtrArray *t
 {
     const ConsoleCommand *all = console->options->commands;
     const ModelObject *object = targets->len ? targets->pdata[0] : NULL;
+    guint shown = 0;
     for (int i = 0; object && all && all[i].name; i++) {
         if (!console_user_command_fits(&all[i], 1u << object->kind))
             continue;
         g_autofree char *words = g_strjoinv(" ", all[i].command);
         PickerItem *item = picker_add(items, ID_OWN + i, all[i].name, words);
         item->refusal = console->options->readonly ? g_strdup(CONSOLE_READONLY) : NULL;
+        item->group = shown++ < ACTION_GROUP_MAX ? "Your own" : NULL;
         if (!all[i].key || !key_parse(all[i].key, &item->key))
             item->key = 0;
     }
@@ -101,7 +103,7 @@ static bool has_action(const GPtrArray *items, guint index)
     return false;
 }
 
-/* Those of the groups, then the rare ones and the person's own, which have no group. */
+/* Those of the groups, the rare ones, which have no group, and the person's own. */
 static GPtrArray *all_items(const Menu *menu)
 {
     Console *console = menu->console;

@@ -17,21 +17,21 @@ static void piece(Console *console, int row, int *column, Role role, const char 
 /* What the line offers after a view's own keys, while there is room; the rest is in the help.
  */
 static const struct {
-    const char *action, *label;
+    const char *label, *action;
     unsigned needs; /* one of these places, if any */
 } hints[] = {
-    {"open", "open", IN_TABLE},
-    {"menu", "actions", 0},
-    {"guest.create", "new guest", IN_DASHBOARD | IN_CHARTS},
-    {NULL, "", 0}, /* Tab */
-    {"filter", "filter", 0},
-    {"console", "console", 0},
-    {"shell", "shell", 0},
-    {"guest.migrate", "migrate", 0},
-    {"guest.backup", "back up", 0},
-    {"mark", "mark", 0},
-    {"sort", "sort", 0},
-    {"span", "time span", 0},
+    {.label = "open", .action = "open", .needs = IN_TABLE},
+    {.label = "actions", .action = "menu"},
+    {.label = "new guest", .action = "guest.create", .needs = IN_CHARTS},
+    {.label = "tabs"}, /* Tab, which is no action */
+    {.label = "filter", .action = "filter"},
+    {.label = "console", .action = "console"},
+    {.label = "shell", .action = "shell"},
+    {.label = "migrate", .action = "guest.migrate"},
+    {.label = "back up", .action = "guest.backup"},
+    {.label = "mark", .action = "mark"},
+    {.label = "sort", .action = "sort"},
+    {.label = "time span", .action = "span"},
 };
 
 static void key_hint(Console *console, int row, int *column, int end, const char *key,
@@ -43,7 +43,7 @@ static void key_hint(Console *console, int row, int *column, int end, const char
     piece(console, row, column, ROLE_ACCENT, key);
     piece(console, row, column, ROLE_KEYS, " ");
     piece(console, row, column, ROLE_KEYS, label);
-    piece(console, row, column, ROLE_KEYS, "  ");
+    *column += 2;
 }
 
 static bool is_own(const char *const *own, const char *key)
@@ -67,7 +67,7 @@ static void draw_hints(Console *console, int row, int *column, int end)
         if (!action) {
             if (where & IN_DASHBOARD || frame_has_tabs(console))
                 key_hint(console, row, column, end, "Tab",
-                         where & IN_DASHBOARD ? "panels" : "tabs");
+                         where & IN_DASHBOARD ? "panels" : hints[i].label);
             continue;
         }
         action_key_text(console->keys, action, key, sizeof key);

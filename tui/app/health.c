@@ -56,9 +56,12 @@ static void draw_guests_part(Console *console, int *column, const ModelCounts *c
     }
     for (guint i = 0; counts->other && i < guests->len; i++)
         templates += ((const ModelGuest *)guests->pdata[i])->state == GUEST_STATE_TEMPLATE;
-    g_snprintf(text, sizeof text, "   %u guest%s: %u %s %u %s", counts->guests,
-               counts->guests == 1 ? "" : "s", counts->running, sign(console, GLYPH_RUNNING),
-               counts->stopped + templates, sign(console, GLYPH_STOPPED));
+    g_snprintf(text, sizeof text, "   %u guest%s: %u ", counts->guests,
+               counts->guests == 1 ? "" : "s", counts->running);
+    piece(console, 0, column, ROLE_STATUS, text);
+    piece(console, 0, column, ROLE_RUNNING, sign(console, GLYPH_RUNNING));
+    g_snprintf(text, sizeof text, " %u %s", counts->stopped + templates,
+               sign(console, GLYPH_STOPPED));
     piece(console, 0, column, ROLE_STATUS, text);
     if (counts->other > templates) {
         g_snprintf(text, sizeof text, " %u %s", counts->other - templates,

@@ -13,8 +13,8 @@ static const struct {
     [GLYPH_INTO] = {"›", NULL, ">"},        [GLYPH_HORIZONTAL] = {"─", NULL, "-"},
     [GLYPH_VERTICAL] = {"│", NULL, "|"},    [GLYPH_TOP_LEFT] = {"╭", "┌", "+"},
     [GLYPH_TOP_RIGHT] = {"╮", "┐", "+"},    [GLYPH_BOTTOM_LEFT] = {"╰", "└", "+"},
-    [GLYPH_BOTTOM_RIGHT] = {"╯", "┘", "+"}, [GLYPH_BAR_FULL] = {"█", NULL, "#"},
-    [GLYPH_BAR_EMPTY] = {"░", NULL, "."},   [GLYPH_UNFOLDED] = {"▾", "▼", "v"},
+    [GLYPH_BOTTOM_RIGHT] = {"╯", "┘", "+"}, [GLYPH_BAR_FULL] = {"■", "█", "#"},
+    [GLYPH_BAR_EMPTY] = {"·", NULL, "."},   [GLYPH_UNFOLDED] = {"▾", "▼", "v"},
     [GLYPH_FOLDED] = {"▸", "►", ">"},       [GLYPH_AXIS] = {"┤", NULL, "|"},
     [GLYPH_BECOMES] = {"→", NULL, ">"},
 };

@@ -33,7 +33,7 @@ static const struct {
       [ROLE_INPUT] = "bold default",
       [ROLE_SELECTED] = "reverse cyan",
       [ROLE_MATCH] = "reverse yellow",
-      [ROLE_CHART] = "cyan",
+      [ROLE_CHART] = "dim cyan",
       [ROLE_BORDER] = "dim default"}},
     {"dusk",
      {[ROLE_TEXT] = "#c8ccd4 on #1c1f26",

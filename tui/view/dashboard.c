@@ -29,16 +29,30 @@ typedef struct {
     Box boxes[HOME_PANELS]; /* as last drawn */
 } Dashboard;
 
+/* A shared storage has one row, unless it fares differently on some nodes. */
+static bool is_worth_a_row(const ModelObject *object, gpointer model)
+{
+    const ModelStorage *storage = (const ModelStorage *)object;
+    for (guint node = 0; storage->shared == TRUE && node < object->node; node++) {
+        const ModelObject *other = model_find(model, node, OBJECT_STORAGE, object->id);
+        if (other && !model_is_stale(model, other, NULL) &&
+            g_strcmp0(((const ModelStorage *)other)->state, storage->state) == 0)
+            return false;
+    }
+    return true;
+}
+
 static gpointer dashboard_open(Console *console, const Subject *subject)
 {
     Model *model = console_model(console);
     const TableSetup setups[HOME_CURSORS] = {
         [HOME_NODES] = {OBJECT_NODE, "name state cpu mem guests load boot", "name",
                         .gauges = "cpu mem"},
-        [HOME_GUESTS] = {OBJECT_GUEST, "id name node state cpu mem_used disk net", "-cpu",
+        [HOME_GUESTS] = {OBJECT_GUEST, "id name node state cpu mem_used addresses", "-cpu",
                          .empty = "No guests yet. Press + to create one."},
         [HOME_STORAGE] = {OBJECT_STORAGE, "id node full used total state", "-full",
-                          .gauges = "full", .empty = "No storage yet. 4 shows how to add one."},
+                          is_worth_a_row, model, .gauges = "full",
+                          .empty = "No storage yet. 4 shows how to add one."},
         [HOME_TASKS] = {OBJECT_TASK, "created what how", "-created", task_is_whole, model,
                         .empty = "No task has run yet."},
     };
@@ -186,7 +200,7 @@ static void lay_out(Dashboard *view, Box box, int trouble_lines)
     HomeNeeds needs = {.trouble_lines = trouble_lines,
                        .nodes = (int)model_objects(model, OBJECT_NODE)->len,
                        .guests = (int)model_objects(model, OBJECT_GUEST)->len,
-                       .storages = (int)model_objects(model, OBJECT_STORAGE)->len,
+                       .storages = (int)table_total(view->tables[HOME_STORAGE]),
                        .jobs = (int)json_array_size(view->facts.jobs),
                        .started_rows = wanted ? get_started_rows() : 0};
     if (!view->chosen)

@@ -376,6 +376,9 @@ void describe_guest_facts(Page *page, const ModelGuest *guest, const json_t *sho
     if (guest->reason)
         page_fact(page, "Reason", guest->reason);
     put_addresses(page, guest, detail);
+    if (guest->ha)
+        page_fact_in(page, strcmp(guest->ha, "protected") == 0 ? ROLE_TEXT : ROLE_WARNING, "HA",
+                     guest->ha);
     if (guest->kind == GUEST_KIND_VM) {
         page_fact(page, "Agent",
                   guest->agent == TRUE    ? "answers"
@@ -393,7 +396,8 @@ void describe_guest_facts(Page *page, const ModelGuest *guest, const json_t *sho
         put_known(page, "Processes", page_word(detail, "processes_count"));
     }
     units_bytes(guest->mem_rss, rss, sizeof rss);
-    page_fact(page, "On the node", isnan(guest->mem_rss) ? NULL : rss);
+    if (!isnan(guest->mem_rss))
+        page_factf(page, "On the node", "takes %s of memory", rss);
     put_autostart(page, guest, detail);
     put_short_list(page, json_object_get(detail, "disks"), "Disks", short_disk);
     put_short_list(page, json_object_get(detail, "nics"), "Network", short_nic);
@@ -403,8 +407,6 @@ void describe_guest_facts(Page *page, const ModelGuest *guest, const json_t *sho
                    json_array_size(json_object_get(detail, "snapshots")));
     if (guest->tags && *guest->tags)
         page_fact(page, "Tags", guest->tags);
-    if (guest->ha)
-        page_fact(page, "HA", guest->ha);
     if (guest->pool)
         page_fact(page, "Pool", guest->pool);
     put_known(page, "Description",

@@ -1,9 +1,7 @@
 /* All guests: flat, or as a tree by node, pool or tag. */
 #include "tui/view/table_view.h"
 
-#include <string.h>
-
-#define GROUP_STATE "guest.group"
+#define GROUP_STATE "guests.tree"
 
 static const char *const tabs[] = {"All", "By node", "By pool", "By tag", NULL};
 static const char *const group_fields[] = {"", "node", "pool", "tags"};

@@ -98,7 +98,7 @@ static GArray *key_lines(Console *console)
     add_heading(lines, "In lists");
     add_part(console, lines, PART_LISTS);
     add_heading(lines, "Everywhere");
-    add_line(lines, "Tab", "next tab or panel", "Shift-Tab goes to the one before");
+    add_line(lines, "Tab", "next tab", "or the next panel of Home; Shift-Tab goes back");
     add_part(console, lines, PART_EVERYWHERE);
     add_heading(lines, "Go to");
     add_part(console, lines, PART_PLACES);
@@ -122,7 +122,7 @@ static void draw_line(Screen *screen, Box place, const KeyLine *line)
 /* The lines flow through as few columns as hold them, which leaves the most room to explain. */
 static void draw_keys(HelpView *view, Screen *screen, Box box)
 {
-    enum { BLANKS = 4 };
+    enum { BLANKS = 4, WIDER = 4 /* the first column, which has the long names */ };
     int wanted = (int)view->lines->len + BLANKS, most = MAX(box.columns / COLUMNS_BRIEF, 1);
     int across = CLAMP((wanted + box.rows - 1) / MAX(box.rows, 1), 1, most);
     across = MAX(across, box.columns / COLUMNS_EXPLAINED);
@@ -137,9 +137,10 @@ static void draw_keys(HelpView *view, Screen *screen, Box box)
         }
         if (column == across)
             break;
+        int width = (box.columns - WIDER) / across;
         draw_line(screen,
-                  (Box){box.row + row, box.column + column * (box.columns / across), 1,
-                        box.columns / across},
+                  (Box){box.row + row, box.column + column * width + (column ? WIDER : 0), 1,
+                        width + (column ? 0 : WIDER)},
                   line);
     }
     view->hidden = view->lines->len - i;

@@ -9,10 +9,11 @@ enum {
     CHARTS_MIN = 4,
     CHARTS_GOOD = 5,
     BOTTOM_MIN = 5,
+    LISTS_MIN = 12,
     NODES_SURE = 5,
     WIDE = 140,
     TALL = 30,
-    STORAGE_COLUMNS = 36,
+    STORAGE_COLUMNS = 34,
 };
 
 /* Takes as many of the rows that are left as are wanted, or none if they are less than least.
@@ -89,8 +90,9 @@ static void spread(Box box, const HomeNeeds *needs, Box *out)
     out[HOME_TROUBLES] = cut_top(&box, take_troubles(&left, needs));
     out[HOME_STARTED] = cut_top(&box, MIN(started, left / 3));
     /* Few guests leave more to the charts. */
-    int lists = MAX(needs->nodes + needs->guests + 2 * TABLE, box.rows * 11 / 20);
-    out[HOME_CHARTS] = cut_top(&box, MAX(box.rows - lists, box.rows / 4));
+    int lists = MAX(needs->nodes + needs->guests + 2 * TABLE, box.rows / 2);
+    int charts = MIN(MAX(box.rows - lists, box.rows / 4), box.rows - LISTS_MIN);
+    out[HOME_CHARTS] = cut_top(&box, charts >= CHARTS_MIN ? charts : 0);
     Box first = cut_left(&box, box.columns / 2);
     out[HOME_NODES] = cut_top(&first, MIN(MAX(needs->nodes, 1) + TABLE, first.rows / 2));
     out[HOME_GUESTS] = first;

@@ -194,7 +194,7 @@ void object_summary_draw_detail(ObjectSummary *summary, const ModelObject *objec
         summary->resting = g_timeout_add(REST, on_rest, summary);
     }
     refresh(summary);
-    int charts = box.rows >= ROOMY_ROWS ? box.rows * 3 / 5 : box.rows >= 20 ? 10 : 5;
+    int charts = box.rows >= ROOMY_ROWS ? box.rows * 2 / 3 : box.rows >= 20 ? 10 : 5;
     box.rows -= charts;
     draw_charts(summary, object, (Box){box.row + box.rows, box.column, charts, box.columns},
                 USUAL_CHARTS);
@@ -247,7 +247,7 @@ static void tab_draw(gpointer data, Screen *screen, Box box)
     const ModelObject *object = find(summary);
     if (!object)
         return;
-    int charts = box.rows >= ROOMY_ROWS ? box.rows * 3 / 5 : MAX(box.rows - FACT_ROWS, 5);
+    int charts = box.rows >= ROOMY_ROWS ? box.rows * 2 / 3 : MAX(box.rows - FACT_ROWS, 5);
     Box rest = {box.row + charts, box.column, box.rows - charts, box.columns};
     draw_charts(summary, object, (Box){box.row, box.column, charts, box.columns},
                 is_roomy(box) ? CHARTS_MAX : USUAL_CHARTS);

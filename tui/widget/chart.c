@@ -116,7 +116,7 @@ void chart_draw(Screen *screen, Box box, Role role, ChartStyle style, const floa
 void gauge_draw(Screen *screen, int row, int column, int columns, double percent)
 {
     int full = isnan(percent) ? 0 : (int)lround(CLAMP(percent, 0, 100) / 100 * columns);
-    Role role = percent >= 97 ? ROLE_ERROR : percent >= 90 ? ROLE_WARNING : ROLE_CHART;
+    Role role = percent >= 97 ? ROLE_ERROR : percent >= 90 ? ROLE_WARNING : ROLE_ACCENT;
     for (int i = 0; i < columns; i++)
         draw_glyph(screen, row, column + i, i < full ? role : ROLE_DIM,
                    i < full ? GLYPH_BAR_FULL : GLYPH_BAR_EMPTY);

@@ -210,7 +210,8 @@ Overlay *menu_new(const PickerSetup *setup)
     menu->title = g_strdup(setup->title);
     menu->items = setup->items("", setup->user);
     menu->places = g_new0(Box, menu->items->len);
-    if (!item_at(menu, 0)->group)
-        step(menu, 1);
+    for (guint i = menu->items->len; i-- > 0;)
+        if (item_at(menu, i)->group && !item_at(menu, i)->refusal)
+            menu->at = i;
     return &menu->overlay;
 }

@@ -7,5 +7,5 @@
 
 #include "tui/widget/picker.h"
 
-/* At least one item must have a group. */
+/* At least one item must have a group and no refusal; the cursor begins on the first such. */
 Overlay *menu_new(const PickerSetup *setup);

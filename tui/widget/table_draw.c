@@ -8,13 +8,28 @@
 
 #include <string.h>
 
-enum { GUTTER = 3, GAP = 1, FIXED = 2, TEXT_MAX = 40, INDENT = 2, GAUGE = 10 };
+enum {
+    GUTTER = 3,
+    GAP = 1,
+    FIXED = 2,
+    TEXT_MAX = 40,
+    INDENT = 2,
+    GAUGE = 10,
+    PERCENT = 4 /* columns of "100%" */
+};
 
 typedef struct {
     const ModelField *field;
     int column, columns;
     int gauge; /* of the columns, those before the figure */
 } Place;
+
+/* Its column is as wide as what is in it. A state's is not, lest the row jump when it changes.
+ */
+static bool is_measured(const ModelField *field)
+{
+    return !model_field_is_number(field) && field->meaning != MEANS_STATE;
+}
 
 /* How much room the texts of the rows in sight want. */
 static void measure(Table *table, const Screen *screen, guint lines)
@@ -25,7 +40,7 @@ static void measure(Table *table, const Screen *screen, guint lines)
         for (guint row = table->top; row < MIN(table->top + lines, table->lines->len); row++) {
             Cell cell;
             const ModelObject *object = table_line(table, row).object;
-            if (!model_field_is_text(&fields[column]))
+            if (!is_measured(&fields[column]))
                 break;
             if (!object)
                 continue;
@@ -43,13 +58,10 @@ static int gauge_of(const Table *table, const ModelField *field)
     return names && g_strv_contains((const char *const *)names, field->name) ? GAUGE + 1 : 0;
 }
 
-/* A figure stands at the right of its column, and must not run into a text. */
-static int gap_before(const Place *places, int at, const ModelField *field)
+/* A figure stands at the right of its column, and must not run into what follows. */
+static int gap_before(const Place *places, int at)
 {
-    if (at == 0)
-        return 0;
-    bool after_figure = model_field_is_number(places[at - 1].field);
-    return GAP + (after_figure && (!model_field_is_number(field) || places[at].gauge));
+    return at == 0 ? 0 : GAP + model_field_is_number(places[at - 1].field);
 }
 
 /* What space is left goes to texts as they like it, and all of it to a text at the end. */
@@ -78,11 +90,11 @@ static int lay_out(Table *table, Box box, int gutter, Place *places)
             (index == table->group && field->storage != STORE_WORDS))
             continue;
         bool is_text = model_field_is_text(field);
-        int liked = is_text ? table->widest[index] : field->width;
+        int liked = is_measured(field) ? table->widest[index] + !is_text : field->width;
         int width = MAX(liked, (int)strlen(field->title) + (table->sort == index));
         int gauge = gauge_of(table, field);
-        places[count] = (Place){field, 0, width + gauge, gauge};
-        int left = room - gap_before(places, count, field);
+        places[count] = (Place){field, 0, gauge ? gauge + PERCENT : width, gauge};
+        int left = room - gap_before(places, count);
         /* A text may be cut to what there is. */
         if (places[count].columns > left && (!is_text || left < 6))
             break;
@@ -93,7 +105,7 @@ static int lay_out(Table *table, Box box, int gutter, Place *places)
     share_room(places, count, room);
     int column = box.column + gutter;
     for (i = 0; i < count; i++) {
-        places[i].column = column + gap_before(places, i, places[i].field);
+        places[i].column = column + gap_before(places, i);
         column = places[i].column + places[i].columns;
     }
     return count;
@@ -119,17 +131,21 @@ static void draw_headings(const Table *table, Screen *screen, Box box, const Pla
     }
 }
 
-static void draw_row(const Table *table, Screen *screen, int row, const Place *places,
-                     int count, const ModelObject *object, int left)
+static void draw_row(const Table *table, Screen *screen, const Place *places, int count,
+                     const ModelObject *object, Box line, bool brief)
 {
+    int row = line.row;
     bool marked = g_hash_table_contains(table->marks, object);
     bool stale = model_is_stale(table->model, object, NULL);
     if (marked)
-        draw_glyph(screen, row, left + 1, ROLE_MARK, GLYPH_MARK);
+        draw_glyph(screen, row, line.column + 1, ROLE_MARK, GLYPH_MARK);
     for (int i = 0; i < count; i++) {
         Cell cell;
         cell_fill(&cell, table->model, places[i].field, object);
         int column = places[i].column, columns = places[i].columns;
+        if ((brief || places[i].gauge) && places[i].field->meaning == MEANS_PERCENT &&
+            cell.role != ROLE_DIM)
+            g_strlcat(cell.text, "%", sizeof cell.text);
         if (places[i].gauge) {
             gauge_draw(screen, row, column, GAUGE,
                        model_field_number(table->model, places[i].field, object));
@@ -234,7 +250,7 @@ void table_draw_as(Table *table, Screen *screen, Box box, unsigned look)
         TableLine line = table_line(table, table->top + i);
         Box row = {table->rows.row + (int)i, box.column, 1, box.columns};
         if (line.object)
-            draw_row(table, screen, row.row, places, count, line.object, box.column);
+            draw_row(table, screen, places, count, line.object, row, !heading);
         else
             draw_group(table, screen, row, line.group);
         if (table->top + i == table->at && !(look & TABLE_NO_CURSOR))
