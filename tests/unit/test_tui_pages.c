@@ -1,9 +1,12 @@
 #include "backend/wire/message.h"
 #include "tests/unit/terminal.h"
+#include "tui/app/action_menu.h"
 #include "tui/view/describe_guest.h"
 #include "tui/view/describe_node.h"
 #include "tui/view/history.h"
+#include "tui/view/home_layout.h"
 #include "tui/view/page.h"
+#include "tui/view/tabs.h"
 
 #include <locale.h>
 #include <math.h>
@@ -171,6 +174,92 @@ static void test_means(void)
     g_assert_cmpuint(chart_history_means(points, 0, 9, 8, 4, out), ==, 0);
 }
 
+/* Two points fill the whole width, and the span is theirs. */
+static void test_curve(void)
+{
+    ChartCurve curve = {.count = 4, .newest = 100, .step = 5};
+    float out[40];
+    memcpy(curve.points + CHART_POINTS - 4, (float[]){NAN, NAN, 2, 6}, 4 * sizeof(float));
+    g_assert_cmpint(chart_curve_fit(&curve, 40, out), ==, 10);
+    for (guint i = 0; i < 40; i++)
+        g_assert_cmpfloat((double)out[i], ==, i < 20 ? 2 : 6);
+    for (curve.count = 0; curve.count < CHART_POINTS; curve.count++)
+        curve.points[curve.count] = 3;
+    g_assert_cmpint(chart_curve_fit(&curve, 40, out), ==, 3600);
+    g_assert_cmpfloat((double)(out[0] + out[39]), ==, 6);
+    curve.count = 0;
+    g_assert_cmpint(chart_curve_fit(&curve, 40, out), ==, 0);
+    g_assert_true(isnan(out[0]) && isnan(out[39]));
+}
+
+static void check_layout(Box box, const HomeNeeds *needs)
+{
+    Box panels[HOME_PANELS];
+    int area = 0;
+    home_lay_out(box, needs, panels);
+    for (int i = 0; i < HOME_PANELS; i++) {
+        Box a = panels[i];
+        if (a.rows == 0)
+            continue;
+        area += a.rows * a.columns;
+        g_assert_cmpint(a.rows, >=, 3);
+        g_assert_true(box_contains(box, a.row, a.column));
+        g_assert_true(box_contains(box, a.row + a.rows - 1, a.column + a.columns - 1));
+        for (int k = 0; k < i; k++) {
+            Box b = panels[k];
+            int row = MAX(a.row, b.row), column = MAX(a.column, b.column);
+            g_assert_false(box_contains(a, row, column) && box_contains(b, row, column));
+        }
+    }
+    g_assert_cmpint(area, ==, box.rows * box.columns);
+    g_assert_cmpint(panels[HOME_NODES].rows, >=, 4);
+    g_assert_cmpint(panels[HOME_TROUBLES].rows > 0, ==, needs->trouble_lines > 0);
+}
+
+/* At every size the panels leave no void, and what is wrong and the nodes are there. */
+static void test_home_layout(void)
+{
+    static const int counts[] = {0, 1, 3, 32, 10000};
+    for (int rows = SCREEN_ROWS_MIN - 3; rows < 100; rows++)
+        for (int i = 0; i < 5 * 5 * 5 * 3 * 2; i++) {
+            HomeNeeds needs = {.trouble_lines = counts[i % 5],
+                               .nodes = MIN(counts[i / 5 % 5], 256),
+                               .guests = counts[i / 25 % 5],
+                               .storages = counts[i / 5 % 5],
+                               .jobs = counts[i % 5],
+                               .started_rows = i / 125 % 3 ? 9 : 0,
+                               .started_first = i / 125 % 3 == 2};
+            check_layout((Box){2, 0, rows, i / 375 ? 160 : 80}, &needs);
+        }
+}
+
+static void test_tabs(void)
+{
+    static const char *const names[] = {"One", "Two", "Three", "Four", NULL};
+    TestTerminal *terminal = test_terminal_new(16, 60);
+    Screen *screen = test_terminal_screen(terminal, NULL, NULL);
+    Box narrow = {1, 0, 1, 16};
+    g_assert_true(screen_begin(screen));
+    tabs_draw_in(screen, (Box){0, 0, 1, 60}, names, 1);
+    tabs_draw_in(screen, narrow, names, 2);
+    screen_end(screen);
+    test_terminal_read(terminal);
+    check_row(terminal, 0, " One [Two] Three  Four");
+    check_row(terminal, 1, "…Two [Three]…");
+    g_assert_cmpint(tabs_at(narrow, names, 2, 1), ==, 1);
+    g_assert_cmpint(tabs_at(narrow, names, 2, 5), ==, 2);
+    g_assert_cmpint(tabs_at(narrow, names, 2, 16), ==, -1);
+    screen_close(screen);
+    test_terminal_free(terminal);
+}
+
+static void test_menu_groups(void)
+{
+    for (const ActionGroup *group = action_groups(); group->title; group++)
+        for (guint i = 0; i < ACTION_GROUP_MAX && group->actions[i]; i++)
+            g_assert_nonnull(action_find(group->actions[i]));
+}
+
 int main(int argc, char **argv)
 {
     g_setenv("LC_ALL", "C.UTF-8", TRUE);
@@ -181,5 +270,9 @@ int main(int argc, char **argv)
     g_test_add_func("/tui-pages/vm", test_vm);
     g_test_add_func("/tui-pages/strange", test_strange);
     g_test_add_func("/tui-pages/means", test_means);
+    g_test_add_func("/tui-pages/curve", test_curve);
+    g_test_add_func("/tui-pages/home-layout", test_home_layout);
+    g_test_add_func("/tui-pages/tabs", test_tabs);
+    g_test_add_func("/tui-pages/menu-groups", test_menu_groups);
     return g_test_run();
 }

@@ -169,7 +169,7 @@ static void own_close(gpointer data)
 static void own_draw(gpointer data, Screen *screen, Box box)
 {
     const OwnView *view = data;
-    pager_draw(view->pager, screen, (Box){box.row, 1, box.rows, box.columns - 2});
+    pager_draw(view->pager, screen, (Box){box.row, box.column + 1, box.rows, box.columns - 2});
 }
 
 static bool own_key(gpointer data, Key key)

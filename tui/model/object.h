@@ -80,6 +80,7 @@ typedef struct {
     ModelObject base;
     char *type, *path, *filesystem, *state, *reason;
     float total, used;
+    gint8 shared;
     gint64 stale_since;
 } ModelStorage;
 
