@@ -77,6 +77,7 @@ def migration(lab, rpc):
     vm.migrate("it migrates live")
     becomes("its disk is active on the target only", ["node2"], lambda: active(lab))
     same("with its data", "7", read(lab, "node2", MIB))
+    vm.task("it goes on", "guest.resume")
     vm.task("the disk grows there", "guest.disk_resize", disk="sda", size=16 * MIB)
     qemu_io(lab, "node2", "write -P 8 12M 4k")
     qemu_io(lab, "node2", "flush")

@@ -150,8 +150,7 @@ def reboot(site):
     """What a reboot does to the agent, the sessions and /run."""
     lab = site.lab
     make_vm(site, "web", "lvm")
-    lib.until(lambda: not os.path.exists("/dev/big/vm-100-disk-0") and not os.listdir("/run/gantry-devices/big")[1:],
-              "nothing is active")
+    lib.until(lambda: os.listdir("/run/gantry-devices/big") == ["+shared"], "nothing is active")
     lab.stop_agent()
     lab.sh("multipath -F && iscsiadm -m node --logoutall=all && rm -rf /run/gantry-devices /dev/gantry-iscsi")
     site.rpc = lab.start_agent()
@@ -163,6 +162,10 @@ def reboot(site):
     lib.succeeds("virsh starts the VM", lab.try_run("virsh", "start", "web"))
     lab.run("virsh", "destroy", "web")
     delete(site, "web")
+
+
+def removal(site):
+    lab = site.lab
     for name in ("lvm", "iscsi", "cifs"):
         site.rpc.call("storage.remove", storage=name, confirm=name)
     becomes("storages that are removed leave no session, record or mount", "", lambda: lab.sh(
@@ -179,11 +182,10 @@ def test(lab):
     kernel_lab.serve_smb(lab)
     lab.start_libvirt()
     site = SanSite(lab, lab.start_agent())
-    for part in (backups, plain_lun, killed_resize):
+    for part in (backups, plain_lun, killed_resize, new_password, reboot):
         part(site)
     volume_matrix.walk(site, ("lvm", "cifs"))
-    new_password(site)
-    reboot(site)
+    removal(site)
 
 
 os.environ.setdefault("KERNEL_LAB_MEMORY", "2G")
