@@ -185,6 +185,8 @@
 {"storage.show", "Show storage[ {storage}]"},
 {"storage.settings", "Read the settings of storage[ {storage}]"},
 {"storage.scan", "Search for storage"},
+{"storage.lock", "Take the lock[ {name}]"},
+{"storage.unlock", "Give back the lock[ {name}]"},
 {"storage.add", "Set up storage[ {storage}]", "Storage[ {storage}] is set up"},
 {"storage.remove", "Remove storage[ {storage}]", "Storage[ {storage}] removed; its data is kept"},
 {"image.list", "List the images that can be downloaded"},

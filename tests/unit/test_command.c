@@ -397,6 +397,7 @@ static void test_methods_have_commands(void)
         "ha.start",                       /* the manager calls it */
         "guest.place", "guest.place_new", /* node drain, guest recover and guest create */
         "storage.settings",               /* storage set */
+        "storage.lock", "storage.unlock", /* tasks call them */
         "guest.unused",                   /* guest disks */
         "network.plan",                   /* network set, add and remove */
         "guest.configure", "guest.set",   /* guest set */
