@@ -83,6 +83,14 @@ static Space *storage_space(const Planner *planner, const char *storage, GError 
     return space;
 }
 
+/* What QEMU mirrors shares no blocks with the snapshots that went ahead. */
+static guint64 space_needed(const Planner *planner, const MigrationDisk *disk)
+{
+    gboolean twice =
+        disk->snapshots->len && migration_is_mirrored(planner->offer, planner->verdict, disk);
+    return disk->allocation * (twice ? 2 : 1);
+}
+
 static void reserve_in_directory(const Planner *planner, const char *directory, guint64 bytes)
 {
     struct statvfs status;
@@ -153,7 +161,7 @@ static void place_at_path(const Planner *planner, const MigrationDisk *disk,
     else if (!g_file_test(home, G_FILE_TEST_IS_DIR))
         refuse(planner, disk, "make the directory, or choose a storage with --storage", why);
     else
-        reserve_in_directory(planner, home, disk->allocation);
+        reserve_in_directory(planner, home, space_needed(planner, disk));
 }
 
 /* A plain file in a storage's directory, for what cannot become a volume. */
@@ -243,7 +251,7 @@ static void place_in_storage(const Planner *planner, const MigrationDisk *disk,
     }
     if (!g_hash_table_add(space->volumes, volume))
         refuse_taken(planner, disk, to->path);
-    space->needed += disk->allocation;
+    space->needed += space_needed(planner, disk);
 }
 
 /* The storage here that would have a volume at the disk's very path, and its *name. */

@@ -182,7 +182,8 @@ gboolean incoming_receive_volume(Incoming *incoming, const MigrationDisk *disk, 
     if (!copy_end(&copy, failure, error))
         return FALSE;
     incoming_limit_tree(incoming, disk, disk->limit, job);
-    return TRUE;
+    return !migration_is_mirrored(incoming->offer, incoming->verdict, disk) ||
+           storage_image_size(&copy.to->address, &copy.to->size, error);
 }
 
 static gboolean fill_file(const Copy *copy, const StorageHandle *part, int stream,

@@ -1,6 +1,6 @@
 /* How a guest's data gets to the target. Each disk that is copied goes in one of four ways:
  *
- *   QEMU's mirror    a disk of a live migration (mirror.h)
+ *   QEMU's mirror    a disk of a live migration (mirror.h); its snapshots go ahead of it
  *   rsync            a tree without snapshots, so that most of it goes while it runs (tree.h)
  *   byte for byte    what is no raw or qcow2 disk, and any disk for 0.1.0 (file.h)
  *   storage_send()   all others, with their snapshots
@@ -162,7 +162,7 @@ static gboolean send_disk(Transfer *transfer, const MigrationDestination *to, GE
     return transfer->pass.early || send_stream(transfer, !to->format, error);
 }
 
-/* All that are copied, but for those that QEMU mirrors. */
+/* All that are copied; of those that QEMU mirrors, only the snapshots. */
 static gboolean send_disks(Outgoing *outgoing, Pass pass, GError **error)
 {
     const MigrationOffer *offer = outgoing->offer;
@@ -172,8 +172,14 @@ static gboolean send_disks(Outgoing *outgoing, Pass pass, GError **error)
         const MigrationDisk *disk = offer->disks->pdata[i];
         const MigrationDestination *to =
             migration_verdict_copy(outgoing->verdict, disk->target);
-        if (!to || migration_is_mirrored(offer, outgoing->verdict, disk))
+        gboolean mirrored = migration_is_mirrored(offer, outgoing->verdict, disk);
+        if (!to || (mirrored && !disk->snapshots->len))
             continue;
+        if (mirrored)
+            job_warn(outgoing->job,
+                     "disk %s takes more space on %s: after a live migration it shares no "
+                     "blocks with its snapshots",
+                     disk->target, outgoing->route.node);
         g_auto(Transfer) transfer = {outgoing, i, disk, pass};
         transfer.pass.from = at;
         transfer.pass.to = at += (pass.to - pass.from) * (double)disk->allocation / total;

@@ -70,25 +70,28 @@ gboolean outgoing_find_volumes(Outgoing *outgoing, GError **error)
 /* ---- sending ---- */
 
 /* Without its history a linked clone is made whole. */
-static StorageSendOptions send_options(const MigrationDisk *disk,
+static StorageSendOptions send_options(const Outgoing *outgoing, const MigrationDisk *disk,
                                        const MigrationDestination *to)
 {
     return (StorageSendOptions){
-        .kind = to->kind, .format = to->address.format, .history = !disk->linked};
+        .kind = to->kind,
+        .format = to->address.format,
+        .history = !disk->linked,
+        .in_use = migration_is_mirrored(outgoing->offer, outgoing->verdict, disk)};
 }
 
 static void check_volume(const Outgoing *outgoing, const MigrationDisk *disk,
                          const StorageHandle *volume, const MigrationDestination *to)
 {
     MigrationVerdict *verdict = outgoing->verdict;
-    const StorageSendOptions options = send_options(disk, to);
+    const StorageSendOptions options = send_options(outgoing, disk, to);
     g_autoptr(GError) failure = NULL;
     guint count = disk->snapshots->len;
     if (outgoing->offer->with_disks && volume->adhoc && disk->address.kind != STORAGE_AT_FILE)
         migration_verdict_add(verdict, "move it into a storage with 'gantry guest disk-move'",
                               "disk %s (%s) is a device of this node that is in no storage",
                               disk->target, disk->path);
-    else if (count && migration_is_mirrored(outgoing->offer, verdict, disk))
+    else if (count && options.in_use && (!verdict->streams || !volume->driver->snapshot_locate))
         migration_verdict_add(verdict, "migrate it with --restart or shut down, or delete them",
                               "disk %s has %u snapshot%s, which a live migration would lose",
                               disk->target, count, count == 1 ? "" : "s");
@@ -117,7 +120,7 @@ gboolean outgoing_send_volume(Outgoing *outgoing, guint index, StorageChannel *c
 {
     const MigrationDisk *disk = outgoing->offer->disks->pdata[index];
     const StorageSendOptions options =
-        send_options(disk, migration_verdict_copy(outgoing->verdict, disk->target));
+        send_options(outgoing, disk, migration_verdict_copy(outgoing->verdict, disk->target));
     return storage_send(handle_of(outgoing, index), &options, channel, error);
 }
 

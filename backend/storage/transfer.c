@@ -116,9 +116,10 @@ static gboolean make_plan(const StorageHandle *volume, const StorageSendOptions 
         return FALSE;
     gboolean present = plan->snapshots->len == 1 && !options->snapshot && !options->base;
     const char *why = NULL;
-    if (is_native(volume, to, plan->snapshots)) {
+    if (!options->in_use && is_native(volume, to, plan->snapshots)) {
         plan->encoding = to->stream;
-    } else if (options->history && volume->address.kind == STORAGE_AT_FILE &&
+    } else if (options->history && !options->in_use &&
+               volume->address.kind == STORAGE_AT_FILE &&
                volume->address.format == STORAGE_QCOW2 && options->format == STORAGE_QCOW2) {
         plan->encoding = QCOW2;
         g_ptr_array_remove_range(plan->snapshots, 0, plan->snapshots->len - 1);
@@ -165,10 +166,10 @@ static gboolean send_tree(const char *path, StorageStream *stream, GError **erro
            storage_stream_from_program(stream, argv, TRUE, error);
 }
 
-static gboolean send_generic(const StorageHandle *volume, const Step *step,
+static gboolean send_generic(const StorageHandle *volume, const Step *step, gboolean in_use,
                              StorageStream *stream, GError **error)
 {
-    StorageBlocksSource source = {0}, base = {0};
+    StorageBlocksSource source = {.blank = in_use && !step->snapshot}, base = {0};
     gboolean good = locate(volume, step->snapshot, &source, error);
     if (g_str_equal(step->encoding, QCOW2))
         source.address.format = STORAGE_RAW;
@@ -182,8 +183,8 @@ static gboolean send_generic(const StorageHandle *volume, const Step *step,
     return good;
 }
 
-static gboolean send_step(const StorageHandle *volume, Step step, StorageStream *stream,
-                          GError **error)
+static gboolean send_step(const StorageHandle *volume, Step step, gboolean in_use,
+                          StorageStream *stream, GError **error)
 {
     const StorageDriver *driver = volume->driver;
     gboolean native = g_strcmp0(step.encoding, driver->stream) == 0;
@@ -197,7 +198,7 @@ static gboolean send_step(const StorageHandle *volume, Step step, StorageStream 
     g_autoptr(json_t) header = step_from_json(&step);
     gboolean good = storage_stream_put_json(stream, header, error) &&
                     (native ? driver->send(volume, step.snapshot, step.base, stream, error)
-                            : send_generic(volume, &step, stream, error));
+                            : send_generic(volume, &step, in_use, stream, error));
     return (!temporary ||
             driver->snapshot_release(volume, step.snapshot, good ? error : NULL)) &&
            good;
@@ -217,7 +218,7 @@ gboolean storage_send(const StorageHandle *volume, const StorageSendOptions *opt
         step.base = step.snapshot;
         step.snapshot = plan.snapshots->pdata[i];
         step.more = i + 1 < plan.snapshots->len;
-        if (!send_step(volume, step, &stream, error))
+        if (!send_step(volume, step, options->in_use, &stream, error))
             return FALSE;
     }
     return TRUE;

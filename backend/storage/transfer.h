@@ -37,6 +37,8 @@ typedef struct {
     const char *snapshot; /* the state to send, which becomes a snapshot there; NULL: now */
     const char *base;     /* only what differs from this snapshot, which both have; or NULL */
     gboolean history;     /* with all its snapshots; then snapshot and base are NULL */
+    gboolean in_use; /* with history, of a disk that a VM writes to: after its snapshots it is
+                        sent as zeros, for QEMU's mirror to fill */
 } StorageSendOptions;
 
 /* Whether storage_send() can do that. WIRE_ERROR_STATE with the reason: ask it with `history`

@@ -193,6 +193,8 @@ class Guest:
                                              **params)
             if ended["state"] != "done":
                 note(ended["error"])
+                eventually(lambda: all(one["state"] not in ("queued", "running")
+                                       for one in self.rpc[other(self.node)].call("task.list")["tasks"]))
             return ended
         task = migrated()
         for _ in range(self.retries):

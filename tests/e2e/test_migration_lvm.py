@@ -1,33 +1,14 @@
 #!/usr/bin/env python3
 # long: a cluster of two nodes runs inside the kernel lab, where every program is slow to start
 # plain: AddressSanitizer does not run under User-mode Linux
-"""test_migration_lvm.py - a VM migrates to, between and from real LVM thin pools, and to the kernel's NFS server.
-
-Both nodes share one device mapper, so each has a volume group of its own name, and sees only its own disk.
-It needs a processor to itself: a node must answer another within ten seconds."""
-import os
-import subprocess
-import sys
-
-import kernel_lab
+"""test_migration_lvm.py - guests migrate to, between and from real LVM thin pools, and to the kernel's NFS server."""
 import lib
-from lib import becomes, check, holds, same
+import migration_lvm
+from lib import check, done, holds, same
 from making import MIB
-from migration import NODES, Guest
+from migration import Guest
+from migration_lvm import VOLUMES, add_storage
 
-FOR_THE_LAB = """
-modprobe -a veth bridge loop tun dm-thin-pool nfsd nfsv4
-mount -t cgroup2 none /sys/fs/cgroup
-mkdir -p /var/tmp/gantry-lab && mount -t tmpfs labs /var/tmp/gantry-lab
-"""
-POOL = """
-truncate -s 300M /run/pool.img
-disk=$(losetup --find --show /run/pool.img)
-echo "activation { udev_sync = 0 udev_rules = 0 monitoring = 0 }
-devices { obtain_device_list_from_udev = 0 global_filter = [ \\"a|^$disk$|\\", \\"r|.*|\\" ] }" >/etc/lvm/lvmlocal.conf
-vgcreate -q "$1" "$disk"
-lvcreate -q --size 256M --thinpool pool "$1"
-"""
 EXPORT = """
 mkdir /run/nfs && mount -t tmpfs -o mode=755 export /run/nfs && mount -t nfsd nfsd /proc/fs/nfsd
 rm -rf /etc/exports.d
@@ -35,13 +16,6 @@ echo '/run/nfs 127.0.0.1(rw,fsid=0,no_subtree_check,no_root_squash)' >/etc/expor
 exportfs -r && rpc.mountd -N 2 -N 3 && rpc.nfsd -N 3 --grace-time 10 2
 echo Y >/proc/fs/nfsd/v4_end_grace || : # it may be over already
 """
-VOLUMES = "lvs --noheadings -o lv_name"
-
-
-def add_storage(rpc, node, name, **params):
-    rpc[node].call("storage.add", storage=name, nodes=[node], **params)
-    becomes(f"{name} is there", "available", lambda: next(
-        (one.get("state") for one in rpc[node].call("storage.list")["storages"] if one["id"] == name), None))
 
 
 def offline(lab, vm):
@@ -75,23 +49,39 @@ def live(vm):
     vm.migrate("it migrates live from one thin pool to another", storage="one")
     check("and is thin still", 0 < vm.allocation("one") < 8 * MIB, vm.allocation("one"))
     vm.stop()
-    vm.has("its data have come along", 1)
+    vm.snapshot("first")
+    vm.write(2)
+    lib.succeeds("a part of it is erased", vm.io("write -z 60M 4k"))
+    vm.start()
+    vm.migrate("it migrates live with a snapshot", storage="two")
+    check("and is thin with it", 0 < vm.allocation("two") < 8 * MIB, vm.allocation("two"))
+    vm.migrate("and from there to NFS", storage="nas")
+    check("where it is thin, too", 0 < vm.allocation("nas") < 24 * MIB, vm.allocation("nas"))
+    vm.stop()
+    lib.succeeds("its data have come along, and what was erased has not come back",
+                 vm.io("read -P 2 1M 3M", "read -P 0 4M 60M"))
+    vm.roll_back("first")
+    vm.has("so has its snapshot", 1)
 
 
-def test(lab):
-    rpc = {node: lab.rpc(node) for node in NODES}
-    for node, name in zip(NODES, ("one", "two")):
-        lab.sh(POOL, name, node=node)
-        add_storage(rpc, node, name, kind="lvmthin", group=name, pool="pool")
-    Guest.retries = 4
+def container(lab, rpc):
+    lab.sh("mkdir -p /run/root/sbin /run/root/etc && cd /run/root && cp /bin/busybox sbin/init && echo mine >etc/motd "
+           "&& chown 7:8 etc/motd && tar -cf /run/root.tar .", node="node2")
+    done("a container is made", rpc["node2"], "guest.create", type="ct", name="box", template="/run/root.tar",
+         storage="local", unprivileged=False)
+    box = Guest(lab, rpc, "box")
+    box.node = "node2"
+    box.migrate("it migrates to NFS", storage="nas")
+    same("with its files and their owners", ["mine", "7:8"],
+         lab.sh("cd /run/nfs/rootdir/*/etc && cat motd && stat -c %u:%g motd").split())
+
+
+def test(lab, rpc):
     vm = Guest.vm(lab, rpc, "db", "one", 64 * MIB)
     offline(lab, vm)
     to_nfs(lab, rpc, vm)
     live(Guest.vm(lab, rpc, "web", "local", 62 * MIB))
+    container(lab, rpc)
 
 
-if "KERNEL_LAB" not in os.environ:
-    os.environ.setdefault("KERNEL_LAB_MEMORY", "3G")
-    os.execv(kernel_lab.BOOT, [kernel_lab.BOOT, sys.executable, os.path.realpath(sys.argv[0])])
-subprocess.run(["sh", "-ec", FOR_THE_LAB], check=True)
-lib.run(test, nodes=2, cluster=True)
+migration_lvm.run(test)
