@@ -151,9 +151,12 @@ gboolean storage_blocks_send(const StorageBlocksSource *source, const StorageBlo
     if (!open_source(&disk, source, error) || (base && !open_source(&before, base, error)) ||
         !put_extent(stream, (Extent){disk.size, before.size}, NULL, error))
         return FALSE;
-    for (guint64 at = 0; at < disk.size;) {
+    const guint64 size = disk.size;
+    if (source->blank)
+        disk.size = 0;
+    for (guint64 at = 0; at < size;) {
         guint64 here = zeros_end(&disk, at), there = zeros_end(&before, at);
-        const Extent piece = {at, MIN(PIECE, disk.size - at)};
+        const Extent piece = {at, MIN(PIECE, size - at)};
         if (MIN(here, there) > at) {
             at = MIN(here, there);
             continue;
@@ -163,7 +166,7 @@ gboolean storage_blocks_send(const StorageBlocksSource *source, const StorageBlo
             !send_piece(stream, piece, new, old, error))
             return FALSE;
         at += piece.length;
-        storage_stream_progress(stream, (double)at / (double)disk.size);
+        storage_stream_progress(stream, (double)at / (double)size);
     }
     return storage_stream_put(stream, NULL, 0, error);
 }

@@ -13,6 +13,7 @@
 typedef struct {
     StorageAddress address;
     const char *snapshot;
+    gboolean blank; /* only its size counts: it is sent as zeros */
 } StorageBlocksSource;
 
 /* Writes the section: first the sizes, then what differs from base; base NULL: from zeros. */
