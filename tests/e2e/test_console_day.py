@@ -1,151 +1,198 @@
 #!/usr/bin/env python3
-"""A day at the console: no key does something else than it says, and what came of an act is
-seen. On real nodes of one cluster."""
+# long: three nodes, and a first day from a node without an image to a guest that migrates
+"""test_console_day.py - an administrator's first day, in the console alone, at 80x24.
+
+Outside of the console the test only plays the world (a web server, a file on the workstation) and looks whether what
+the console said is true."""
+import shutil
+
 import lib
-from lib import Failed, proves, until
+from console_steps import choose, fill, form, guest, page, search, select, submit
+from lib import proves, until
 from terminal import Terminal
 
-
-def at(console, name):
-    """The cursor is on that row."""
-    until(lambda: f" {name} " in console.line("▌"), console.screen)
+WEB = "http://127.0.0.1:8081"
 
 
-def keys(console):
-    with proves("a digit before a motion is a count"):
-        console.go("2", "^ Guests", "web1")
-        console.type("Home")
-        at(console, "web1")
-        console.type("3", "j")
-        at(console, "web4")
-        console.shows("^ Guests")
-        console.type("2", "k")
-        at(console, "web2")
-    with proves("and alone it opens its view"):
-        console.go("5", "^ Links", "vmbr0")
-        console.go("2", "^ Guests")
-    with proves("a view comes back with the cursor on its object"):
-        at(console, "web2")
-        console.type("G")
-        at(console, "web4")
-        console.escape()
-        console.lacks("^ Guests")
-        console.go("2", "^ Guests")
-        at(console, "web4")
-    with proves("g means the first row, everywhere"):
-        console.go("1", "^ Dashboard")
-        console.type("g", "g")
-        console.shows("^ Dashboard")
-        at(console, "node1")
-    with proves("consoles are a list until Enter"):
-        console.go("9", "^ Consoles", "None is open")
-        console.go("2", "^ Guests")
-        console.type("Home")
-        at(console, "web1")
-        console.go("S", "web1 on node1 › shell", "# ")
-        console.go("C-]", "^ Guests")
-        console.go("9", "^ Consoles", "▌  ct/100 shell +web1 +node1")
-        console.type("echo", "Space", "lost")
-        console.go("1", "^ Dashboard")
-        console.go("9", "^ Consoles")
-        console.go("Enter", "web1 on node1 › shell")
-        if "lost" in console.screen():
-            raise Failed(console.screen())
-    with proves("Ctrl-] leaves at once, and comes back with a menu that Esc closes"):
-        console.go("C-]", "^ Consoles")
-        console.go("C-]", "go on in the program")
-        console.type("Escape")
-        console.lacks("go on in the program")
-        console.shows("web1 on node1 › shell")
-        console.go("C-]", "^ Consoles")
-        console.go("C-]", "close this tab")
-        console.go("k", "still running")
-        console.type("y")
-        console.shows("^ Consoles", "None is open")
+def storage_and_images(lab, console):
+    with proves("the dashboard says how to begin, and names every section"):
+        console.shows("quorate 3/3", "Get started", "download or upload", r"\[1 Home\].*4 Storage.*b Backup +C Cluster")
+    with proves("a storage is added, and its directory is made"):
+        console.go("4", r"\[Storages\]", "local +node1", r"\+ add")
+        form(console, "+", "Add a storage")
+        console.type("common")
+        fill(console, "Directory", "/srv/shared/common")
+        fill(console, "Is shared", "Space")
+        submit(console, *[rf"common +node{i} +(. )?available" for i in (1, 2, 3)])
+    with proves("an image of the catalogue is downloaded"):
+        page(console, "iso", "Images", "tiny +VM disk +. catalogue")
+        select(console, "tiny ")
+        form(console, "Enter", "Download an image")
+        fill(console, "Storage", "common")
+        submit(console, r"tiny.qcow2 +VM disk +. stored .* common +node1 node2")
+    with proves("a template is uploaded from the workstation"):
+        choose(console, "+", "upload an image")
+        console.shows("which node")
+        form(console, "Enter", "Upload an image")
+        console.type(f"{lib.LAB_DIRECTORY}/ws/home/busybox.tar.gz")
+        fill(console, "Storage", "common")
+        submit(console, r"busybox.tar.gz +container +. stored")
 
 
-def palette(console):
-    for typed, first, never in [("theme", "skin", "quorum"), ("top", "dashboard", " stop "),
-                                ("vm", "guests", "│ stop"), ("audit", "audit", "delete"),
-                                ("stop web1", "stop ct/100 web1", "delete")]:
-        with proves(f":{typed} leads to {first}"):
-            console.go(":", "┌ Command")
-            console.go(typed, rf"│ : {typed} .*\n.*│ {first} ")
-            console.lacks(never)
-            console.escape()
+def guests(lab, console):
+    with proves("a VM is created from the image"):
+        select(console, "tiny.qcow2")
+        form(console, "Enter", "Create a guest")
+        fill(console, "Name", "db")
+        fill(console, "Storage", "common")
+        fill(console, "Memory", "96")
+        submit(console, "db created")
+    with proves("and a container from the template"):
+        select(console, "busybox.tar.gz")
+        form(console, "Enter", "Create a guest")
+        fill(console, "Name", "web")
+        fill(console, "Start when created", "Space")
+        fill(console, "Storage", "common")
+        fill(console, "Disk size", "32M")
+        submit(console, "web created")
+    with proves("the container has a shell"):
+        guest(console, "web")
+        console.shows("web .*● running")
+        console.go("S", "web on node1 › shell", "# ")
+        console.go(["echo $((6 * 7))", "Enter"], "42")
+        console.go("C-]", "╭─ Guests ")
+    with proves("the VM starts, and has a console and a screen"):
+        guest(console, "db")
+        console.go(["a", "s"], "db .*● running")
+        console.go("c", "db on node1 › serial")
+        console.go("C-]", "╭─ Guests ")
+        console.go(["a", "W"], "screen of db")
+        console.go("C-]", "╭─ Guests ")
 
 
-def results(lab, console):
-    with proves("a bulk act says what came of it, in one sentence"):
-        console.go("2", "^ Guests")
-        console.go("*", "marked 4")
-        console.go("a", "t  stop ")
-        console.go("t", "Applies to 4")
-        console.type("y")
-        console.shows("^ 4 of 4 stopped")
-    with proves("which can be read again"):
-        console.go("M", "^ Messages", r"▌  \S+  4 of 4 stopped")
-        console.go("2", "^ Guests")
-        console.go("U", "^ Guests")
-        console.lacks("marked")
-    with proves("a name that is taken is refused where it was typed, and stays"):
-        console.type("Home")
-        at(console, "web1")
-        console.go("a", "n  rename")
-        console.go("n", "┌ Rename")
-        console.type("web2", "Enter")
-        console.shows("┌ Rename", "the name web2 is taken by ct/101", "New name +web2")
-        console.escape()
-        console.go("8", "^ Needs attention")
-        console.lacks("rename")
-    with proves("a plan that was only looked at is no task"):
-        console.go("3", "^ Nodes")
-        console.type("Home")
-        at(console, "node1")
-        console.go("a", "d  drain")
-        console.go("d", "┌ Drain node1: 4 guests", "Enter migrate")
-        console.escape()
-        console.go("6", "^ Tasks", "stop ct/100 web1")
-        console.lacks("drain|plan")
-        if "drain" in lab("gantry", "-H", "node1", "event", "ls"):
-            raise Failed("an event tells of it")
-    with proves("a move is one row, with the cursor on it, and says how it ended"):
-        console.go("2", "^ Guests")
-        console.type("Home")
-        at(console, "web1")
-        console.go("m", "┌ Where shall ct/100 web1 go")
+def hardware(lab, console):
+    with proves("more memory waits for the next start, and the page says so"):
+        guest(console, "db", "Hardware")
+        select(console, "Memory")
+        form(console, "Enter", "Change")
+        fill(console, "Memory", "128")
+        submit(console, "Memory +96 MiB.*128 MiB at the next start")
+    with proves("a new disk goes to the guest's storage"):
+        choose(console, "+", "add a disk")
+        console.shows("F10/Ctrl-S")
+        fill(console, "Size", "8M")
+        submit(console, r"Disk \w+ +common:\S*disk-1")
+    with proves("a NIC is added"):
+        choose(console, "+", "add a network")
+        console.shows("F10/Ctrl-S")
+        submit(console, "net1 +vmbr0")
+    with proves("the VM is stopped, after a question"):
+        guest(console, "db")
+        console.go(["a", "t"], "unwritten data is lost")
+        console.go("y", "db .*○ stopped")
+
+
+def snapshots_and_clones(lab, console):
+    with proves("a snapshot is taken"):
+        guest(console, "web", "Snapshots")
+        console.shows("No snapshots yet")
+        form(console, "+", "Take a snapshot")
+        console.type("before")
+        submit(console, "Snapshot before of web taken", "^│▌ +before")
+    with proves("rolling back says what is lost, and wants the name"):
+        lab.run("gantry", "guest", "exec", "web", "--", "/bin/touch", "/later")
+        console.go("Enter", "written since the snapshot is lost", "Type web to roll back")
+        console.go(["web", "Enter"], "web rolled back to before")
+        until(lambda: "bin" in (names := lab.try_run("gantry", "guest", "exec", "web", "--", "/bin/ls", "/").stdout.split())
+              and "later" not in names, "the file is gone")
+    with proves("the VM becomes a template, and is cloned"):
+        guest(console, "db")
+        search(console, "make it a template", "make it a template")
+        console.go("Enter", "can be cloned, but not started")
+        console.go("y", "db .*template")
+        form(console, ["a", "C"], "Clone")
+        console.type("db2")
+        submit(console, "db cloned as db2")
+
+
+def backups(lab, console):
+    with proves("a guest is backed up, though there are two storages"):
+        guest(console, "web")
+        form(console, "B", "Back up")
+        submit(console, "web backed up")
+    with proves("a job with the form's defaults works"):
+        console.go("b", r"\[Jobs\]", "No backup job yet", "3 guests are in no backup job")
+        form(console, "+", "Add a backup job")
+        console.type("night")
+        fill(console, "When", "2099-01-01 02:30")
+        submit(console, "^│▌ +night")
+        console.lacks("in no backup job")
+        console.go("R", "night .*● done")
+    with proves("a backup is restored as a new guest"):
+        console.go("Tab", r"\[Backups\]", "db2 +vm/")
+        select(console, "db2 ")
+        form(console, "Enter", "Restore a backup")
+        fill(console, "Name", "db3")
+        submit(console, "restored")
+        guest(console, "db3")
+
+
+def cluster(lab, console):
+    with proves("a guest migrates, after a plan"):
+        guest(console, "web")
+        console.go("m", r"Where shall \S+ web go")
         console.go("Enter", "Enter migrate 1 guest")
-        console.type("Enter")
-        console.lacks("┌ Migrate")
-        console.go("6", "^ Tasks", "▌ .*migrate ct/100 web1 +root", r"migrate ct/100 web1 .*● done in")
-        console.lacks("receive")
-    with proves("who did what, once, on all nodes"):
-        console.go("A", "^ Who did what", r"root +migrate +ct/100 web1 +node1 +done in")
-        if console.screen().count("ct/100 web1   ") > 3:
-            raise Failed(console.screen())
-    with proves("tags are added to all that is marked, and removed"):
-        console.go("2", "^ Guests")
-        console.go("*", "marked 4")
-        console.go("T", "┌ Tag", "Applies to 4")
-        console.type("prod test", "Enter")
-        console.shows("4 of 4 changed")
-        console.go("T", "┌ Tag")
-        console.type("-test", "Enter")
-        console.shows("4 of 4 changed")
-        tags = lab("gantry", "-H", "node1", "-o", "json", "guest", "ls")
-        if tags.count("prod") != 4 or "test" in tags:
-            raise Failed(tags)
+        console.go("Enter", "web +node[23] +● running")
+    with proves("it is put under high availability"):
+        form(console, "H", "Make highly available")
+        submit(console, "web put under high availability")
+        console.go("V", r"\[HA\]", r"web +node[23] +running +● running")
+    with proves("a bridge is added, and kept"):
+        console.go("5", "Network interfaces", "vmbr0")
+        select(console, "vmbr0 +node1")
+        form(console, "+", "Add a network")
+        console.type("vmbr1")
+        console.go("F10", "iface vmbr1", "^ y yes")
+        console.go("y", r"Keep it\?")
+        console.type("y")
+        console.lacks(r"Keep it\?", "Esc hide")
+        console.shows("vmbr1 +node1")
+        until(lambda: lab.rpc().call("network.list")["trial"] is None, "the change is confirmed")
+        assert "vmbr1" in lab.run("cat", "/etc/network/interfaces")
+
+
+def people(lab, console):
+    with proves("a user gets a role"):
+        page(console, "role", "Users")
+        choose(console, "+", "give a user a role")
+        console.shows("F10/Ctrl-S")
+        console.type("@gantry")
+        fill(console, "Role", "Right")
+        submit(console, "@gantry +group +operator")
+        assert lab.role("viewer") == "operator"
+    with proves("a webhook is set up, and its test says why it fails"):
+        page(console, "webhook", "Notifications", "Nobody is told")
+        form(console, "+", "Add a notification")
+        console.type("chat")
+        fill(console, "To", f"{WEB}/nowhere")
+        submit(console, f"chat +{WEB}")
+        console.go("t", "Can't send a test notification to chat")
+    with proves("the reason and the log are two keys away"):
+        console.go("M", "^│▌.*Can't send a test notification")
+        console.go("Enter", "Send a test notification to chat", "on node1, by root")
 
 
 def test(lab):
-    for i in range(1, 5):
-        lab("guest", "node1", "ct", f"web{i}", "--wait")
-    lab("cluster")
-    with Terminal("node1", "node2") as console:
-        console.shows("quorate 2/2", "2/2 nodes", "4 guests: 4")
-        keys(console)
-        palette(console)
-        results(lab, console)
+    built = lab("image").split()[-1]
+    lab.sh(f"mkdir /srv/web && cd /srv/web && cp {built}/cloud.qcow2 tiny.qcow2 && sha256sum tiny.qcow2 >SUMS && "
+           f"gzip -1 <{built}/rootfs.tar >/srv/shared/busybox.tar.gz && "
+           f"printf 'images:\\n- {{name: tiny, url: \"{WEB}/tiny.qcow2\", checksums: \"{WEB}/SUMS\"}}\\n' "
+           ">/etc/gantry/images.yaml")
+    shutil.move(f"{lib.LAB_DIRECTORY}/shared/busybox.tar.gz", f"{lib.LAB_DIRECTORY}/ws/home/")
+    lab.popen("run", "node1", "busybox", "httpd", "-f", "-p", "127.0.0.1:8081", "-h", "/srv/web")
+    with Terminal("node1") as console:
+        for part in (storage_and_images, guests, hardware, snapshots_and_clones, backups, cluster, people):
+            part(lab, console)
 
 
-lib.run(test, nodes=2)
+lib.run(test, nodes=3, cluster=True)

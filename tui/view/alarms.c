@@ -1,71 +1,69 @@
 /* What needs attention, gravest first: all that the dashboard begins with, and no other. */
-#include "tui/app/console_private.h"
+#include "tui/view/list_page.h"
 
-#include "tui/screen/text.h"
-#include "tui/view/list.h"
+#include "backend/wire/message.h"
+#include "tui/app/console_private.h"
 #include "tui/view/summary.h"
 
-typedef struct {
-    Console *console;
-    List list;
-} AlarmsView;
-
-static gpointer alarms_open(Console *console, const Subject *subject)
+/* The guest, storage or node that an alarm or an event is about; NULL when there is none. */
+static const ModelObject *find_cause(const Model *model, const ModelObject *told)
 {
-    AlarmsView *view = g_new0(AlarmsView, 1);
-    view->console = console;
-    return view;
+    const char *id = told->kind == OBJECT_ALARM   ? ((const ModelAlarm *)told)->object
+                     : told->kind == OBJECT_EVENT ? ((const ModelEvent *)told)->object
+                                                  : NULL;
+    if (!id)
+        return told->kind == OBJECT_NODE ? told : NULL;
+    const ModelGuest *guest = model_find_guest(model, id);
+    const ModelNode *node = model_node_by_name(model, id);
+    return guest  ? &guest->base
+           : node ? &node->base
+                  : model_find(model, told->node, OBJECT_STORAGE, id);
 }
 
-static void alarms_draw(gpointer data, Screen *screen, Box box)
+static void shape(const ListPage *page, const json_t *answer, json_t *rows)
 {
-    AlarmsView *view = data;
-    g_autoptr(GPtrArray) troubles = troubles_of(console_model(view->console));
-    int end = box.row + box.rows, row = box.row;
-    list_settle(&view->list, troubles->len, box.rows);
-    if (!troubles->len)
-        draw_text(screen, row + 1, 3, box.columns - 4, ROLE_DIM, "nothing");
-    for (guint i = view->list.top; row < end && i < troubles->len; i++) {
+    const Model *model = console_model(list_page_console(page));
+    g_autoptr(GPtrArray) troubles = troubles_of(model);
+    for (guint i = 0; i < troubles->len; i++) {
         const Trouble *trouble = troubles->pdata[i];
-        Role role = trouble->grave ? ROLE_ERROR : ROLE_WARNING;
-        g_auto(GStrv) lines = text_wrap(trouble->text, box.columns - 6);
-        (void)list_draw_cursor(&view->list, screen, row, i);
-        draw_glyph(screen, row, 3, role, trouble->grave ? GLYPH_FAILED : GLYPH_ATTENTION);
-        for (char **line = lines; *line && row < end; line++)
-            draw_text(screen, row++, 5, box.columns - 6, role, *line);
+        const ModelObject *told = subject_find(&trouble->about, model);
+        const ModelObject *cause = told ? find_cause(model, told) : NULL;
+        json_array_append_new(
+            rows,
+            json_pack("{s:s,s:o,s:o,s:i,s:i,s:o}", "severity",
+                      trouble->grave ? "error" : "warning", "text", wire_string(trouble->text),
+                      "id", wire_string(trouble->about.id), "teller", (int)trouble->about.node,
+                      "kind", (int)trouble->about.kind, "about",
+                      wire_string(cause ? model_object_name(model, cause) : NULL)));
     }
 }
 
-static bool alarms_key(gpointer data, Key key)
+static void open_cause(ListPage *page, const json_t *row)
 {
-    AlarmsView *view = data;
-    const Model *model = console_model(view->console);
-    g_autoptr(GPtrArray) troubles = troubles_of(model);
-    const Trouble *trouble =
-        view->list.at < troubles->len ? troubles->pdata[view->list.at] : NULL;
-    if (key != K_ENTER)
-        return list_key(&view->list, troubles->len, key);
-    const ModelObject *object = trouble ? subject_find(&trouble->about, model) : NULL;
-    if (object)
-        console_open_object(view->console, object);
-    return true;
+    Console *console = list_page_console(page);
+    Subject subject = {.node = (guint)wire_get_integer(row, "teller", 0),
+                       .kind = (ObjectKind)wire_get_integer(row, "kind", 0)};
+    g_strlcpy(subject.id, wire_get_string(row, "id", ""), sizeof subject.id);
+    const ModelObject *told = subject_find(&subject, console_model(console));
+    const ModelObject *cause = told ? find_cause(console_model(console), told) : NULL;
+    if (cause)
+        console_open_object(console, cause);
 }
 
-static void alarms_describe(gpointer data, GString *out)
-{
-    const AlarmsView *view = data;
-    g_autoptr(GPtrArray) troubles = troubles_of(console_model(view->console));
-    g_string_append_printf(out, "   %u", troubles->len);
-}
+static const ListSource sources[] = {{.shape = shape}, {0}};
 
-static const char *const alarms_keys[] = {"Enter", "open", NULL};
+static const ListColumn columns[] = {{"severity", "Severity", LIST_STATE},
+                                     {"text", "What is wrong"},
+                                     {"about", "About", .detail = true},
+                                     {0}};
 
-const ViewClass view_alarms = {.name = "alarms",
-                               .title = "Needs attention",
-                               .top = true,
-                               .open = alarms_open,
-                               .close = g_free,
-                               .draw = alarms_draw,
-                               .key = alarms_key,
-                               .keys = alarms_keys,
-                               .describe = alarms_describe};
+static const ListAction actions_of_alarms[] = {
+    {"Enter", "open", .when = "about", .run = open_cause}, {0}};
+
+static const ListSetup alarms = {.sources = sources,
+                                 .columns = columns,
+                                 .actions = actions_of_alarms,
+                                 .identity = "id teller",
+                                 .empty = "Nothing needs attention."};
+
+LIST_VIEW(view_alarms, alarms, .name = "alarms", .title = "Needs attention", .top = true);

@@ -1,12 +1,13 @@
-#include "tui/view/table_view.h"
+/* What has happened, newest first. */
+#include "tui/view/list_page.h"
 
-static gpointer open_events(Console *console, const Subject *subject)
-{
-    return table_view_open(console,
-                           &(TableSetup){.kind = OBJECT_EVENT,
-                                         .columns = "time severity node object text who",
-                                         .sort = "-time"});
-}
+static const ListColumn columns[] = {{"text", ""}, {0}};
 
-const ViewClass view_events = {
-    .name = "events", .title = "Events", .open = open_events, TABLE_VIEW};
+static const ListSetup events = {
+    .table = &(const TableSetup){.kind = OBJECT_EVENT,
+                                 .columns = "time severity node object text who",
+                                 .sort = "-time",
+                                 .empty = "Nothing has happened yet."},
+    .columns = columns};
+
+LIST_VIEW(view_events, events, .name = "events", .title = "Events", .top = true);

@@ -69,12 +69,18 @@ static void call(ListPage *page, const ListAction *entry, const json_t *row, jso
 {
     const Action *action = action_find(entry->action);
     g_autofree char *name = list_row_name(page, row);
+    json_t *given = given_by(page, entry, action, row);
+    const char *parameter;
+    json_t *value;
+    json_object_foreach(entry->whole ? given : NULL, parameter, value)
+        json_object_del(now, parameter);
     g_autofree char *loss = entry->loss ? entry->loss(page, row) : NULL;
     console_call(page->console, action,
                  &(ActionCall){.node = list_page_node(page, row),
                                .name = name,
-                               .given = given_by(page, entry, action, row),
-                               .now = now,
+                               .given = given,
+                               .now = entry->whole ? NULL : now,
+                               .preset = entry->whole ? now : NULL,
                                .loss = loss,
                                .only = entry->only});
 }
@@ -156,6 +162,10 @@ static void run(ListPage *page, const ListAction *entry, const json_t *selected)
         entry->run(page, row);
     } else if (!entry->given) {
         g_autoptr(GPtrArray) targets = console_targets(page->console);
+        const char *name = page->setup->node ? wire_get_string(row, page->setup->node, "") : "";
+        ModelNode *node = *name ? model_node_by_name(console_model(page->console), name) : NULL;
+        if (node)
+            g_ptr_array_add(targets, node);
         console_do(page->console, action_find(entry->action), targets);
     } else if (entry->now_method) {
         look_up(page, entry, row);
@@ -301,7 +311,7 @@ static bool has_own_menu(ListPage *page)
     if (console_where(page->console) & ~(unsigned)(IN_ANY | IN_TABLE))
         return false;
     for (const ListAction *entry = page->setup->actions; is_action(entry); entry++)
-        if (fits(entry, row))
+        if (entry->action && fits(entry, row))
             return true;
     return false;
 }

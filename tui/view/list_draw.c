@@ -61,7 +61,8 @@ static Glyph glyph_of_state(const char *word, Role *role)
         Glyph glyph;
         Role role;
     } states[] = {
-        {"|running|up|member|protected|on|good|done|stored|ok|", GLYPH_RUNNING, ROLE_RUNNING},
+        {"|running|up|member|protected|on|good|done|stored|in|ok|", GLYPH_RUNNING,
+         ROLE_RUNNING},
         {"|failed|error|damaged|lost|down|refused|", GLYPH_FAILED, ROLE_ERROR},
         {"|warning|unprotected|unfinished|unused|silent|", GLYPH_ATTENTION, ROLE_WARNING},
         {"|recovering|starting|", GLYPH_MOVING, ROLE_WARNING},
@@ -143,10 +144,16 @@ static void draw_list(ListPage *page, Screen *screen, Box box, const int *widths
 
 /* ---- the detail ---- */
 
+void list_put_fact(Page *out, Role role, const char *label, const char *value)
+{
+    g_autofree char *apart = g_strconcat(label, strlen(label) < PAGE_LABEL ? "" : "  ", NULL);
+    page_fact_in(out, role, apart, value);
+}
+
 static void put_object(const ListPage *page, Page *out)
 {
     const Model *model = console_model(page->console);
-    const ModelObject *object = table_current(page->objects->table);
+    const ModelObject *object = table_current(page->table);
     for (const ModelField *field = model_fields((ObjectKind)object->kind); field->name;
          field++) {
         char value[2048];
@@ -165,15 +172,17 @@ static Page *make_detail(ListPage *page, const int *widths)
     const json_t *row = list_rows_current(page);
     const ListColumn *columns = page->setup->columns;
     Page *out = page_new(screen_glyphs(page->console->screen));
-    if (row && page->objects && !widths)
+    if (row && page->table && !widths) {
         put_object(page, out);
+        columns = NULL;
+    }
     for (int i = 0; row && columns && i < LIST_COLUMNS_MAX && columns[i].member; i++) {
         g_autofree char *text = list_cell_text(&columns[i], row);
         Role role = columns[i].format == LIST_PROBLEM ? role_of(&columns[i], row) : ROLE_TEXT;
         if (!text || (widths && widths[i] >= text_columns(text, true)))
             continue;
         if (*columns[i].title)
-            page_fact_in(out, role, columns[i].title, text);
+            list_put_fact(out, role, columns[i].title, text);
         else
             page_line(out, role, text);
     }
@@ -245,14 +254,14 @@ void list_page_draw(gpointer data, Screen *screen, Box box)
     bool beside = box.column + box.columns + GUTTER < screen_columns(screen);
     list_rows_settle(page);
     box = draw_head(page, screen, box);
-    if (!page->objects)
+    if (!page->table)
         lay_out(page, box.columns, widths);
-    guint count = page->objects ? table_shown(page->objects->table) : page->shown->len;
+    guint count = page->table ? table_shown(page->table) : page->shown->len;
     if (!beside && !page->setup->plain)
         box = draw_below(page, screen, box, widths, (int)count + 1);
     page->drawn = (Box){0};
-    if (page->objects)
-        table_draw(page->objects->table, screen, box);
+    if (page->table)
+        table_draw(page->table, screen, box);
     else if (count)
         draw_list(page, screen, box, widths);
     else if (json_array_size(page->rows))

@@ -2,6 +2,11 @@
 
 #include "backend/wire/message.h"
 
+static bool is_of_node(const ModelObject *object, gpointer user)
+{
+    return object->node == ((const ListPage *)user)->subject.node;
+}
+
 ListPage *list_page_new(Console *console, const ListSetup *setup, const Subject *subject)
 {
     ListPage *page = g_new0(ListPage, 1);
@@ -9,8 +14,18 @@ ListPage *list_page_new(Console *console, const ListSetup *setup, const Subject 
     page->setup = setup;
     if (subject)
         page->subject = *subject;
-    if (setup->table)
+    const ModelNode *node = model_node(console_model(console), page->subject.node);
+    if (setup->about_node && node)
+        subject_set(&page->subject, &node->base);
+    if (setup->table && subject) {
+        TableSetup of_node = *setup->table;
+        of_node.scope = is_of_node;
+        of_node.user = page;
+        page->table = table_new(console_model(console), &of_node);
+    } else if (setup->table) {
         page->objects = table_view_open(console, setup->table);
+        page->table = table_view_table(page->objects);
+    }
     page->filter = g_strdup("");
     page->pager = pager_new(false);
     page->keys = g_ptr_array_new_with_free_func(g_free);
@@ -24,7 +39,10 @@ void list_page_close(gpointer data)
     if (!page)
         return;
     list_rows_close(page);
-    g_clear_pointer(&page->objects, table_view_close);
+    if (page->objects)
+        table_view_close(page->objects);
+    else
+        table_free(page->table);
     g_ptr_array_unref(page->keys);
     pager_free(page->pager);
     g_free(page->filter);
@@ -102,7 +120,7 @@ bool list_page_key(gpointer data, Key key)
         return true;
     if (key == K_ENTER && list_rows_current(page))
         list_draw_read(page);
-    else if (page->objects)
+    else if (page->table)
         return false;
     else if (key == '/')
         begin_filter(page);
@@ -129,6 +147,11 @@ void list_page_heading(gpointer data, ViewHeading *out)
 {
     const ListPage *page = data;
     int hidden = (int)page->shown->len - page->drawn.rows;
+    const ModelNode *node = model_node(console_model(page->console), page->subject.node);
+    if (page->setup->about_node && node) {
+        g_strlcat(out->title, " ", sizeof out->title);
+        g_strlcat(out->title, node->name, sizeof out->title);
+    }
     if (hidden > 0)
         g_snprintf(out->foot, sizeof out->foot, "%d more", hidden);
 }
@@ -139,14 +162,14 @@ void list_page_describe(gpointer data, GString *out)
     if (*page->filter)
         g_string_append_printf(out, "   filter: %s   %u of %zu", page->filter, page->shown->len,
                                json_array_size(page->rows));
-    else if (page->shown->len && !page->setup->plain)
+    else if (page->shown->len && !page->setup->plain && !page->setup->about_node)
         g_string_append_printf(out, "   %u", page->shown->len);
 }
 
 Table *list_page_table(gpointer data)
 {
     const ListPage *page = data;
-    return page->objects ? page->objects->table : NULL;
+    return page->table;
 }
 
 ModelObject *list_page_object(gpointer data)
@@ -158,6 +181,18 @@ ModelObject *list_page_object(gpointer data)
     const char *id = wire_get_string(list_rows_current(page), page->setup->guest, NULL);
     ModelGuest *guest = id ? model_find_guest(model, id) : NULL;
     return guest ? &guest->base : NULL;
+}
+
+void list_show_object(Console *console, const ModelObject *object)
+{
+    const ViewClass *class = object->kind == OBJECT_STORAGE ? &view_storage
+                             : object->kind == OBJECT_LINK  ? &view_links
+                             : object->kind == OBJECT_EVENT ? &view_events
+                                                            : &view_alarms;
+    console_open(console, class, NULL);
+    Table *table = list_page_table(console_view(console)->self);
+    if (table && table_set_filter(table, "", NULL))
+        (void)table_select(table, object);
 }
 
 Console *list_page_console(const ListPage *page)

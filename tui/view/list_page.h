@@ -39,7 +39,7 @@ typedef struct {
 typedef enum {
     LIST_ASK_CLUSTER, /* any one node: action_member() */
     LIST_ASK_SUBJECT, /* the node of the page's subject; a guest's present one */
-    LIST_ASK_ALL,     /* every node; of rows with the same identity the first counts */
+    LIST_ASK_ALL, /* every node; rows with the same identity are one, whose "node" has all */
 } ListAsk;
 
 typedef struct {
@@ -67,7 +67,8 @@ typedef struct {
     const char *given;
     const char
         *when; /* only for such rows: "kind=disk|cd"; "owner" has one; "!owner" has none */
-    const char *now;  /* the row's member with the present values for the form; "": the row */
+    const char *now; /* the row's member with the present values for the form; "": the row */
+    bool whole; /* the method replaces all values, so the form sends the unchanged ones too */
     const char *only; /* the only fields that the form has, with spaces; NULL: all */
     /* A method that answers with the present values, and takes the given parameters. */
     const char *now_method;
@@ -80,8 +81,9 @@ typedef struct {
 /* Arrays end with an entry that is all zero. */
 typedef struct ListSetup {
     const ListSource *sources;
-    /* In place of sources and columns: objects of the model, with the person's own columns,
-     * sort and marks. A row then has the object's fields that are text. */
+    /* In place of sources: objects of the model, with the person's own columns, sort and marks,
+     * or only those of the subject's node. A row then has the object's fields that are text,
+     * and `columns` are what stands below the list. */
     const TableSetup *table;
     const ListColumn *columns;
     const ListAction *actions;
@@ -89,6 +91,9 @@ typedef struct ListSetup {
     const char *name;     /* the member that people call a row by; NULL: the first column's */
     const char *sort;     /* members with spaces, "-time" for descending; NULL: as they come */
     const char *guest; /* the member with a guest's id: the row then has that guest's actions */
+    const char *node;  /* the member with the node that actions without `given` are about */
+    bool about_node;   /* the subject is a node: that of the object it is opened with, or the
+                          first */
     const char *empty; /* what fills it: "No pools yet. Press + to add one." */
     /* Lines above the list; may be NULL. answer: of the first source; NULL until it is there.
      */
@@ -107,8 +112,8 @@ void list_page_draw(gpointer page, Screen *screen, Box box);
 void list_page_detail(gpointer page, Screen *screen, Box box);
 bool list_page_key(gpointer page, Key key);
 bool list_page_click(gpointer page, int row, int column);
-const char *const *list_page_keys(gpointer page);        /* valid until the next call */
-void list_page_heading(gpointer page, ViewHeading *out); /* only the foot: "2 more" */
+const char *const *list_page_keys(gpointer page); /* valid until the next call */
+void list_page_heading(gpointer page, ViewHeading *out);
 void list_page_describe(gpointer page, GString *out);
 Table *list_page_table(gpointer page);
 ModelObject *list_page_object(gpointer page);
@@ -152,5 +157,9 @@ const json_t *list_page_rows(const ListPage *page);
 /* Shows only the rows that have all these words. */
 void list_page_filter(ListPage *page, const char *text);
 
+/* page_fact_in() for a label of any length. */
+void list_put_fact(Page *out, Role role, const char *label, const char *value);
+/* Shows an object that has no page of its own in its list. */
+void list_show_object(Console *console, const ModelObject *object);
 /* A dialog with a page to read. */
 void list_show_page(Console *console, const char *title, const Page *text);

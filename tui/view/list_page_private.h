@@ -21,7 +21,8 @@ struct ListPage {
     json_t *rows;
     GPtrArray *shown;             /* of the rows, in order, what the filter lets through */
     int widths[LIST_COLUMNS_MAX]; /* of each column's widest value; 0: it has none */
-    TableView *objects;           /* in place of all these, where the setup has a table */
+    Table *table;                 /* in place of all these, where the setup has one */
+    TableView *objects; /* has the table, if that is the one whose layout the person sets */
     json_t *table_row;
 
     List list;

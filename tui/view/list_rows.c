@@ -152,27 +152,43 @@ static char *identity_of(const ListPage *page, const json_t *row)
         g_strsplit(identity ? identity : page->setup->columns->member, " ", -1);
     GString *text = g_string_new(NULL);
     for (char **member = members; *member; member++) {
-        g_autofree char *word = page_word(row, *member);
-        g_string_append_printf(text, "%s\n", word ? word : "");
+        const json_t *value = json_object_get(row, *member);
+        if (json_is_string(value))
+            g_string_append_printf(text, "%s\n", json_string_value(value));
+        else
+            g_string_append_printf(text, "%f\n", json_number_value(value));
     }
     return g_string_free(text, FALSE);
 }
 
-/* seen: the identities that other nodes have told of; NULL where only one is asked. */
+/* TRUE when another node has told of the same: that row then names both. */
+static bool join_row(const ListPage *page, json_t *row, GHashTable *seen)
+{
+    char *identity = identity_of(page, row);
+    json_t *first = g_hash_table_lookup(seen, identity);
+    g_hash_table_insert(seen, identity, first ? first : row);
+    const char *nodes = wire_get_string(first, "node", NULL),
+               *node = wire_get_string(row, "node", NULL);
+    if (nodes && node && strcmp(nodes, node) != 0)
+        json_object_set_new(first, "node", json_sprintf("%s %s", nodes, node));
+    return first != NULL;
+}
+
+/* seen: the rows so far, by identity. answer is NULL for a source without a method. */
 static void take_rows(ListPage *page, const ListSource *source, const Answer *answer,
                       GHashTable *seen)
 {
     g_autoptr(json_t) rows = json_array();
     const json_t *value = answer ? answer->value : NULL;
+    const json_t *listed = source->member ? json_object_get(value, source->member) : NULL;
     size_t index;
     json_t *row;
     if (source->shape)
         source->shape(page, value, rows);
-    else if (source->member)
-        (void)json_array_extend(rows, json_object_get(value, source->member));
+    json_array_foreach(listed, index, row) json_array_append_new(rows, json_copy(row));
     json_array_foreach(rows, index, row)
     {
-        if (!json_is_object(row) || (seen && !g_hash_table_add(seen, identity_of(page, row))))
+        if (!json_is_object(row) || (source->ask == LIST_ASK_ALL && join_row(page, row, seen)))
             continue;
         if (answer && source->ask != LIST_ASK_CLUSTER)
             json_object_set_new(row, LIST_NODE, json_integer(answer->node));
@@ -192,11 +208,11 @@ static void make_rows(ListPage *page)
         g_autoptr(GHashTable) seen =
             g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
         if (!source->method)
-            take_rows(page, source, NULL, NULL);
+            take_rows(page, source, NULL, seen);
         for (guint i = 0; i < page->answers->len; i++) {
             const Answer *answer = page->answers->pdata[i];
             if (answer->source == source && answer->value)
-                take_rows(page, source, answer, source->ask == LIST_ASK_ALL ? seen : NULL);
+                take_rows(page, source, answer, seen);
         }
     }
 }
@@ -282,7 +298,7 @@ void list_rows_settle(ListPage *page)
             ask_source(page, source);
         else
             page->outdated = true;
-    if (!page->outdated || page->objects)
+    if (!page->outdated || page->table)
         return;
     json_t *before = page->rows; /* has the cursor's row until that is found again */
     page->outdated = false;
@@ -305,9 +321,9 @@ static json_t *row_of_object(const Model *model, const ModelObject *object)
 
 const json_t *list_rows_current(ListPage *page)
 {
-    if (!page->objects)
+    if (!page->table)
         return page->list.at < page->shown->len ? page->shown->pdata[page->list.at] : NULL;
-    const ModelObject *object = table_current(page->objects->table);
+    const ModelObject *object = table_current(page->table);
     json_t *row = object ? row_of_object(console_model(page->console), object) : NULL;
     if (json_equal(row, page->table_row)) { /* whoever has it may keep it */
         json_decref(row);

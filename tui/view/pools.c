@@ -1,7 +1,7 @@
 /* Pools: named groups of guests. */
 #include "tui/view/list_page.h"
 
-static const ListSource sources[] = {{"pool.list", "pools"}, {0}};
+static const ListSource sources[] = {{.method = "pool.list", .member = "pools"}, {0}};
 
 static const ListColumn columns[] = {
     {"pool", "Pool"}, {"comment", "Comment"}, {"guests", "Guests"}, {0}};

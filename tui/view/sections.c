@@ -2,7 +2,8 @@
 
 #include <string.h>
 
-extern const ViewClass view_pools;
+extern const ViewClass view_volumes, view_images, view_backup_list, view_uncovered, view_users,
+    view_notifications, view_schedules, view_pools, view_cluster_settings;
 
 static const char *const titles[SECTION_COUNT] = {
     [SECTION_HOME] = "Home",       [SECTION_GUESTS] = "Guests",   [SECTION_NODES] = "Nodes",
@@ -20,9 +21,13 @@ static const SectionRow rows[] = {
     {SECTION_NODES, NULL, &view_node},
     {SECTION_NODES, NULL, &view_setup},
 
-    {SECTION_STORAGE, "Storages", &view_storage},
+    {SECTION_STORAGE, "Storages", &view_storage,
+     "datastores directory nfs zfs lvm ceph iscsi cifs smb"},
+    {SECTION_STORAGE, "Volumes", &view_volumes, "disks unused orphans content"},
+    {SECTION_STORAGE, "Images", &view_images,
+     "isos templates catalogue catalog download upload cloud operating systems"},
 
-    {SECTION_NETWORK, "Interfaces", &view_links},
+    {SECTION_NETWORK, "Interfaces", &view_links, "bridges bonds vlans nics addresses"},
 
     {SECTION_TASKS, "Tasks", &view_tasks},
     {SECTION_TASKS, "Alarms", &view_alarms},
@@ -31,12 +36,21 @@ static const SectionRow rows[] = {
     {SECTION_TASKS, NULL, &view_task},
 
     {SECTION_BACKUP, "Jobs", &view_backups},
+    {SECTION_BACKUP, "Backups", &view_backup_list, "restore archives vzdump"},
+    {SECTION_BACKUP, "Not covered", &view_uncovered, "uncovered unprotected"},
 
     {SECTION_CLUSTER, "Status", &view_quorum},
     {SECTION_CLUSTER, "HA", &view_ha},
+    {SECTION_CLUSTER, "Users", &view_users,
+     "roles tokens permissions groups access acl accounts"},
+    {SECTION_CLUSTER, "Notifications", &view_notifications,
+     "mail email e-mail webhooks alerts notify"},
+    {SECTION_CLUSTER, "Schedules", &view_schedules, "cron timers"},
     {SECTION_CLUSTER, "Pools", &view_pools, "groups"},
-    {SECTION_CLUSTER, "Settings", &view_settings},
+    {SECTION_CLUSTER, "Settings", &view_cluster_settings,
+     "datacenter options api https fingerprint bandwidth"},
 
+    {SECTION_NONE, NULL, &view_settings},
     {SECTION_NONE, NULL, &view_clusters},
     {SECTION_NONE, NULL, &view_consoles},
     {SECTION_NONE, NULL, &view_messages},

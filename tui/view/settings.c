@@ -2,12 +2,8 @@
  * person's editor, the rest at once. */
 #include "tui/app/console_private.h"
 
-#include "tui/view/list.h"
-
-typedef struct {
-    Console *console;
-    List list;
-} SettingsView;
+#include "backend/wire/message.h"
+#include "tui/view/list_page.h"
 
 /* What Enter does: an action of the table; or the columns of a view. */
 typedef struct {
@@ -42,64 +38,43 @@ static char *value_of(const Console *console, const Setting *setting)
                            console->options->binding_count);
 }
 
-static gpointer settings_open(Console *console, const Subject *subject)
+static void shape(const ListPage *page, const json_t *answer, json_t *rows)
 {
-    SettingsView *view = g_new0(SettingsView, 1);
-    view->console = console;
-    return view;
-}
-
-static void draw_commands(const Console *console, Screen *screen, Box box, int row)
-{
-    const ConsoleCommand *all = console->options->commands;
-    draw_text(screen, row++, 3, box.columns - 4, ROLE_TITLE, "Your own commands");
-    if (!all || !all->name)
-        draw_text(screen, row++, 3, box.columns - 4, ROLE_DIM, "none");
-    for (; all && all->name && row < box.row + box.rows - 1; all++) {
-        g_autofree char *words = g_strjoinv(" ", all->command);
-        draw_field(screen, row, 3, 20, ROLE_TEXT, ALIGN_LEFT, all->name);
-        draw_text(screen, row++, 24, box.columns - 25, ROLE_TEXT, words);
-    }
-}
-
-static void settings_draw(gpointer data, Screen *screen, Box box)
-{
-    SettingsView *view = data;
-    list_settle(&view->list, G_N_ELEMENTS(settings), box.rows);
+    const Console *console = list_page_console(page);
     for (guint i = 0; i < G_N_ELEMENTS(settings); i++) {
-        int row = box.row + (int)i;
-        g_autofree char *value = value_of(view->console, &settings[i]);
-        draw_field(screen, row, 3, 20, list_draw_cursor(&view->list, screen, row, i),
-                   ALIGN_LEFT, settings[i].label);
-        draw_text(screen, row, 24, box.columns - 25, ROLE_TEXT, value);
+        g_autofree char *value = value_of(console, &settings[i]);
+        json_array_append_new(rows, json_pack("{s:s,s:o,s:i}", "setting", settings[i].label,
+                                              "value", wire_string(value), "index", (int)i));
     }
-    draw_commands(view->console, screen, box, box.row + (int)G_N_ELEMENTS(settings) + 1);
+    for (const ConsoleCommand *own = console->options->commands; own && own->name; own++) {
+        g_autofree char *words = g_strjoinv(" ", own->command);
+        json_array_append_new(rows, json_pack("{s:o,s:o}", "setting", wire_string(own->name),
+                                              "value", wire_string(words)));
+    }
 }
 
-static bool settings_key(gpointer data, Key key)
+/* A command of the person's own is changed where the keys are: the last setting. */
+static void change(ListPage *page, const json_t *row)
 {
-    SettingsView *view = data;
-    Console *console = view->console;
-    const Setting *setting = &settings[view->list.at];
+    Console *console = list_page_console(page);
+    const Setting *setting =
+        &settings[wire_get_integer(row, "index", G_N_ELEMENTS(settings) - 1)];
     g_autoptr(GPtrArray) none = g_ptr_array_new();
-    if (key != K_ENTER)
-        return list_key(&view->list, G_N_ELEMENTS(settings), key);
     if (setting->view) {
         console_open(console, view_class_find(setting->view), NULL);
         console_columns_menu(console);
     } else {
         console_do(console, action_find(setting->action), none);
     }
-    return true;
 }
 
-static const char *const settings_keys[] = {"Enter", "change", NULL};
+static const ListSource sources[] = {{.shape = shape}, {0}};
+static const ListColumn columns[] = {{"setting", "Setting"}, {"value", "Value"}, {0}};
+static const ListAction actions_of_settings[] = {
+    {"Enter", "change", .given = "", .run = change}, {0}};
 
-const ViewClass view_settings = {.name = "settings",
-                                 .title = "Settings",
-                                 .top = true,
-                                 .open = settings_open,
-                                 .close = g_free,
-                                 .draw = settings_draw,
-                                 .key = settings_key,
-                                 .keys = settings_keys};
+static const ListSetup own_settings = {
+    .sources = sources, .columns = columns, .actions = actions_of_settings};
+
+LIST_VIEW(view_settings, own_settings, .name = "settings", .title = "Settings of this console",
+          .top = true);

@@ -1,51 +1,12 @@
 /* What a new machine needs, in that order: a name, a network, the time, keys, a storage, a
- * cluster. Shows what there is; Enter changes it, by the same acts as everywhere. */
-#include "tui/app/console_private.h"
+ * cluster. Each row shows what there is; Enter changes it, by the same actions as everywhere.
+ */
+#include "tui/view/list_page.h"
 
 #include "backend/wire/message.h"
-#include "tui/screen/text.h"
-#include "tui/view/answer.h"
-#include "tui/view/list.h"
-
-#include <string.h>
-
-enum { LABEL = 16 };
-
-typedef struct {
-    Console *console;
-    guint node;
-    List list;
-    Answer answer; /* of node.setup */
-} SetupView;
+#include "tui/app/console_private.h"
 
 /* ---- what there is ---- */
-
-static char *say_name(const SetupView *view)
-{
-    return g_strdup(wire_get_string(view->answer.value, "name", NULL));
-}
-
-static char *say_zone(const SetupView *view)
-{
-    return g_strdup(wire_get_string(view->answer.value, "zone", NULL));
-}
-
-static char *say_keys(const SetupView *view)
-{
-    const json_t *keys = json_object_get(view->answer.value, "keys");
-    g_autoptr(GString) text = g_string_new(NULL);
-    size_t index;
-    const json_t *key;
-    if (!keys)
-        return NULL;
-    json_array_foreach(keys, index, key)
-    {
-        const char *comment = wire_get_string(key, "comment", "");
-        g_string_append_printf(text, "%s%s", index ? ", " : "",
-                               *comment ? comment : wire_get_string(key, "print", ""));
-    }
-    return g_strdup(text->len ? text->str : "nobody comes in as root by a key yet");
-}
 
 static gboolean is_for_others(const char *address)
 {
@@ -54,14 +15,14 @@ static gboolean is_for_others(const char *address)
 }
 
 /* The addresses by which others can reach it: "vmbr0 192.0.2.10/24". */
-static char *say_networks(const SetupView *view)
+static char *say_networks(const Model *model, guint node)
 {
-    const GPtrArray *links = model_objects(console_model(view->console), OBJECT_LINK);
+    const GPtrArray *links = model_objects(model, OBJECT_LINK);
     g_autoptr(GString) text = g_string_new(NULL);
     for (guint i = 0; i < links->len; i++) {
         const ModelLink *link = links->pdata[i];
         g_auto(GStrv) words = g_strsplit_set(
-            link->base.node == view->node && link->addresses ? link->addresses : "", " ,", -1);
+            link->base.node == node && link->addresses ? link->addresses : "", " ,", -1);
         for (char **word = words; *word; word++)
             if (is_for_others(*word))
                 g_string_append_printf(text, "%s%s %s", text->len ? ", " : "", link->base.id,
@@ -76,87 +37,95 @@ static gboolean is_private(const ModelLink *link)
     return g_regex_match_simple("^(virbr|lxcbr|docker)", link->base.id, G_REGEX_RAW, 0);
 }
 
-static char *say_bridges(const SetupView *view)
+static char *say_bridges(const Model *model, guint node)
 {
-    const GPtrArray *links = model_objects(console_model(view->console), OBJECT_LINK);
+    const GPtrArray *links = model_objects(model, OBJECT_LINK);
     g_autoptr(GString) text = g_string_new(NULL);
     for (guint i = 0; i < links->len; i++) {
         const ModelLink *link = links->pdata[i];
-        if (link->base.node == view->node && g_strcmp0(link->type, "bridge") == 0 &&
+        if (link->base.node == node && g_strcmp0(link->type, "bridge") == 0 &&
             !is_private(link))
             g_string_append_printf(text, "%s%s", text->len ? ", " : "", link->base.id);
     }
     return g_strdup(text->len ? text->str : "none yet: guests need one to join your network");
 }
 
-static char *say_storages(const SetupView *view)
+static char *say_storages(const Model *model, guint node)
 {
-    const GPtrArray *storages = model_objects(console_model(view->console), OBJECT_STORAGE);
+    const GPtrArray *storages = model_objects(model, OBJECT_STORAGE);
     g_autoptr(GString) text = g_string_new(NULL);
     for (guint i = 0; i < storages->len; i++) {
         const ModelObject *storage = storages->pdata[i];
-        if (storage->node == view->node)
+        if (storage->node == node)
             g_string_append_printf(text, "%s%s", text->len ? ", " : "", storage->id);
     }
     return g_strdup(text->len ? text->str : "none yet");
 }
 
-static char *say_cluster(const SetupView *view)
+static char *say_cluster(const Model *model, guint node)
 {
-    const ModelNode *node = model_node(console_model(view->console), view->node);
-    return g_strdup(node && node->cluster ? node->cluster : "none: this machine stands alone");
+    const ModelNode *own = model_node(model, node);
+    return g_strdup(own && own->cluster ? own->cluster : "none: this machine stands alone");
 }
 
-static const struct {
-    const char *label, *action;
-    char *(*say)(const SetupView *view); /* NULL: the action says it all */
-} steps[] = {
-    {"Host name", "node.rename", say_name},
-    {"Network", "network.set", say_networks},
-    {"", "view.links", NULL},
-    {"Time zone", "node.time", say_zone},
-    {"SSH keys", "node.key.add", say_keys},
-    {"", "node.key.remove", NULL},
-    {"Bridge", "network.bridge", say_bridges},
-    {"Storage", "storage.add", say_storages},
-    {"Cluster", "cluster.create", say_cluster},
-    {"", "cluster.enter", NULL},
-    {"Shell", "shell", NULL},
-};
-
-static void setup_tick(gpointer data)
+/* Takes the value over. */
+static json_t *add_step(json_t *rows, const char *step, const char *label, char *value,
+                        const char *help)
 {
-    SetupView *view = data;
-    const ModelNode *node = model_node(console_model(view->console), view->node);
-    if (node && node->connection == MODEL_CONNECTION_UP)
-        answer_refresh(&view->answer, view->node, "node.setup");
+    json_t *row = json_pack("{s:s,s:s,s:o,s:s}", "step", step, "label", label, "value",
+                            wire_string(value), "help", help);
+    g_free(value);
+    json_array_append_new(rows, row);
+    return row;
 }
 
-/* Of the node that is chosen, or else of the one that the console was started with. */
-static gpointer setup_open(Console *console, const Subject *subject)
+static void add_keys(json_t *rows, const json_t *keys)
 {
-    SetupView *view = g_new0(SetupView, 1);
-    view->console = view->answer.console = console;
-    view->node = subject ? subject->node : 0;
-    setup_tick(view);
-    return view;
+    size_t index;
+    const json_t *key;
+    if (json_array_size(keys) == 0)
+        (void)add_step(rows, "key", "SSH key", keys ? g_strdup("none yet") : NULL,
+                       "Enter lets a public key log in as root.");
+    json_array_foreach(keys, index, key)
+    {
+        const char *comment = wire_get_string(key, "comment", "");
+        json_t *row =
+            add_step(rows, "key", "SSH key",
+                     g_strdup(*comment ? comment : wire_get_string(key, "print", "")),
+                     "This key may log in as root. Enter adds another; - removes this one.");
+        json_object_set(row, "print", json_object_get(key, "print"));
+    }
 }
 
-static void setup_close(gpointer data)
+/* Only an admin is told the name, the time zone and the keys, so the rows need no answer. */
+static void shape(const ListPage *page, const json_t *nothing, json_t *rows)
 {
-    SetupView *view = data;
-    answer_clear(&view->answer);
-    g_free(view);
+    const Model *model = console_model(list_page_console(page));
+    const json_t *setup = list_page_answer(page, 0);
+    guint node = list_page_subject(page)->node;
+    const ModelNode *own = model_node(model, node);
+    json_t *row = add_step(rows, "name", "Host name", page_word(setup, "name"),
+                           "Enter renames the machine. Do that before it joins a cluster.");
+    json_object_set(row, "name", json_object_get(setup, "name"));
+    (void)add_step(rows, "network", "Network", say_networks(model, node),
+                   "Enter changes the address. The change is undone unless you confirm it.");
+    row = add_step(rows, "time", "Time zone", page_word(setup, "zone"),
+                   "Enter sets the time zone and the time servers.");
+    json_object_set(row, "zone", json_object_get(setup, "zone"));
+    add_keys(rows, json_object_get(setup, "keys"));
+    (void)add_step(rows, "bridge", "Bridge", say_bridges(model, node),
+                   "Enter puts the network card into a new bridge, for guests.");
+    (void)add_step(rows, "storage", "Storage", say_storages(model, node),
+                   "Enter adds a place for disks, images and backups.");
+    if (own && own->cluster)
+        (void)add_step(rows, "member", "Cluster", say_cluster(model, node),
+                       "Enter adds a node to the cluster.");
+    else
+        (void)add_step(rows, "alone", "Cluster", say_cluster(model, node),
+                       "Enter creates a cluster, or joins one.");
 }
 
-/* ---- the page ---- */
-
-static ModelObject *setup_object(gpointer data)
-{
-    const SetupView *view = data;
-    ModelNode *node = model_node(console_model(view->console), view->node);
-    return node ? &node->base : NULL;
-}
+/* ---- changes ---- */
 
 /* How good a guess it is that this link is the network that a person means: a bridge with an
  * address before a port with one, and that before a port without. A new bridge is not made of a
@@ -172,89 +141,64 @@ static int worth_of(const ModelLink *link, const Action *action)
     return (bridge || port) + 2 * reached + (bridge && reached);
 }
 
-/* What a step is about: the node, or its network. */
-static ModelObject *object_of(SetupView *view, const Action *action)
+static void act_on_network(ListPage *page, const char *name)
 {
-    const GPtrArray *links = model_objects(console_model(view->console), OBJECT_LINK);
+    Console *console = list_page_console(page);
+    const Action *action = action_find(name);
+    const GPtrArray *links = model_objects(console_model(console), OBJECT_LINK);
+    g_autoptr(GPtrArray) targets = g_ptr_array_new();
     ModelLink *best = NULL;
-    if (!(action->where & ON_LINK))
-        return setup_object(view);
     for (guint i = 0; i < links->len; i++) {
         ModelLink *link = links->pdata[i];
-        if (link->base.node == view->node &&
+        if (link->base.node == list_page_subject(page)->node &&
             worth_of(link, action) > (best ? worth_of(best, action) : 0))
             best = link;
     }
-    return best ? &best->base : NULL;
+    if (best)
+        g_ptr_array_add(targets, best);
+    if (best)
+        console_act(console, action, targets);
+    else
+        console_refuse(console, action, NULL, "no network card is free; 5 lists them all");
 }
 
-/* What Enter would do, or why it can't. */
-static void draw_step(SetupView *view, Screen *screen, int row, Box box)
+static void change_network(ListPage *page, const json_t *row)
 {
-    const Action *action = action_find(steps[view->list.at].action);
-    g_autofree char *refusal =
-        action_refusal(action, console_model(view->console), object_of(view, action),
-                       view->console->options->readonly);
-    g_autofree char *text = refusal
-                                ? g_strdup_printf("Can't %s now: %s", action->label, refusal)
-                                : g_strdup_printf("Enter: %s", action->help);
-    g_auto(GStrv) lines = text_wrap(text, box.columns - 4);
-    for (char **line = lines; *line && row < box.row + box.rows; line++)
-        draw_text(screen, row++, 3, box.columns - 4, refusal ? ROLE_WARNING : ROLE_DIM, *line);
+    act_on_network(page, "network.set");
 }
 
-static void setup_draw(gpointer data, Screen *screen, Box box)
+static void make_bridge(ListPage *page, const json_t *row)
 {
-    SetupView *view = data;
-    int row = box.row;
-    if (!view->answer.asked)
-        setup_tick(view);
-    list_settle(&view->list, G_N_ELEMENTS(steps), (int)G_N_ELEMENTS(steps));
-    for (guint i = 0; i < G_N_ELEMENTS(steps); i++, row++) {
-        const Action *action = action_find(steps[i].action);
-        g_autofree char *value =
-            steps[i].say ? steps[i].say(view)
-                         : g_strdup(action->command == DO_VIEW ? action->help : action->label);
-        Role role = list_draw_cursor(&view->list, screen, row, i);
-        draw_field(screen, row, 3, LABEL, role, ALIGN_LEFT, steps[i].label);
-        draw_text(screen, row, 4 + LABEL, box.columns - LABEL - 5,
-                  steps[i].say ? ROLE_TEXT : role, value ? value : "-");
-    }
-    draw_step(view, screen, row + 1, box);
-    if (view->answer.trouble)
-        draw_text(screen, row + 4, 3, box.columns - 4, ROLE_WARNING, view->answer.trouble);
+    act_on_network(page, "network.bridge");
 }
 
-static bool setup_key(gpointer data, Key key)
-{
-    SetupView *view = data;
-    const Action *action = action_find(steps[view->list.at].action);
-    g_autoptr(GPtrArray) targets = g_ptr_array_new();
-    if (key != K_ENTER)
-        return list_key(&view->list, G_N_ELEMENTS(steps), key);
-    if (object_of(view, action))
-        g_ptr_array_add(targets, object_of(view, action));
-    view->answer.asked = 0; /* what it changes is seen soon */
-    console_do(view->console, action, targets);
-    return true;
-}
+static const ListSource sources[] = {
+    {.method = "node.setup", .ask = LIST_ASK_SUBJECT}, {.shape = shape}, {0}};
 
-static void setup_describe(gpointer data, GString *out)
-{
-    const SetupView *view = data;
-    const ModelNode *node = model_node(console_model(view->console), view->node);
-    g_string_append_printf(out, " %s", node ? node->name : "");
-}
+static const ListColumn columns[] = {{"label", ""},
+                                     {"value", ""},
+                                     {"help", "", .detail = true},
+                                     {"print", "Fingerprint", .detail = true},
+                                     {0}};
 
-static const char *const setup_keys[] = {"Enter", "change", NULL};
+static const ListAction steps[] = {
+    {"Enter", "change", "node.rename", .when = "step=name"},
+    {"Enter", "change", .when = "step=network", .run = change_network},
+    {"Enter", "change", "node.time", "", "step=time", .now = ""},
+    {"Enter +", "add a key", "node.key.add", .when = "step=key"},
+    {"-", "remove", "node.key.revoke", "key=print", "print"},
+    {"Enter +", "add a bridge", .when = "step=bridge", .run = make_bridge},
+    {"Enter +", "add a storage", "storage.add", .when = "step=storage"},
+    {"Enter +", "create or join", "cluster.create", .when = "step=alone"},
+    {"Enter +", "create or join", "cluster.enter", .when = "step=alone"},
+    {"Enter +", "add a node", "cluster.join", .when = "step=member"},
+    {0}};
 
-const ViewClass view_setup = {.name = "setup",
-                              .title = "Set up",
-                              .open = setup_open,
-                              .close = setup_close,
-                              .draw = setup_draw,
-                              .key = setup_key,
-                              .keys = setup_keys,
-                              .tick = setup_tick,
-                              .object = setup_object,
-                              .describe = setup_describe};
+static const ListSetup setup = {.sources = sources,
+                                .columns = columns,
+                                .actions = steps,
+                                .identity = "step print",
+                                .name = "value",
+                                .about_node = true};
+
+LIST_VIEW(view_setup, setup, .name = "setup", .title = "Set up");

@@ -1,98 +1,65 @@
-/* A text to read about an object: a guest's definition, a node's log, a storage
- * with its volumes; of what has no method of its own, its fields. */
-#include "tui/app/console_private.h"
+#include "tui/view/text.h"
 
 #include "backend/wire/message.h"
-#include "tui/view/describe.h"
+#include "tui/app/console_private.h"
+#include "tui/view/describe_node.h"
+#include "tui/widget/panel.h"
 
-#include <string.h>
+enum { DEADLINE = 20000 /* ms */, LOG_LINES = 1000 };
 
-enum { DEADLINE = 20000 };
+typedef struct {
+    const char *method;
+    const char *title; /* before the object's name */
+    void (*show)(Pager *pager, const json_t *answer, const GlyphSet *glyphs);
+    gint64 again; /* seconds; 0: it is asked once */
+    bool follows; /* the end is in sight */
+} TextKind;
 
 typedef struct {
     Console *console;
+    const TextKind *kind;
     Subject subject;
+    json_t *params;
     Pager *pager;
     Ask *ask;
-    char *name;
-    bool failed;
+    gint64 asked; /* monotonic */
+    char *trouble;
 } TextView;
 
 static void on_text(const json_t *result, const GError *error, gpointer user)
 {
     TextView *view = user;
     view->ask = NULL;
-    g_autofree char *made = NULL;
-    view->failed = error != NULL;
-    if (error) {
-        pager_set(view->pager, error->message);
-    } else if (json_is_string(json_object_get(result, "text"))) {
-        pager_set(view->pager, wire_get_string(result, "text", ""));
-    } else if (json_is_array(json_object_get(result, "lines"))) {
-        size_t i;
-        const json_t *line;
-        json_array_foreach(json_object_get(result, "lines"), i, line)
-        {
-            const char *text = json_string_value(line);
-            pager_add(view->pager, text ? text : "", text ? strlen(text) : 0);
-            pager_add(view->pager, "\n", 1);
-        }
-    } else {
-        made = describe_json(result, NULL);
-        pager_set(view->pager, made);
-    }
+    g_free(view->trouble);
+    view->trouble = error ? g_strdup(error->message) : NULL;
+    if (!error)
+        view->kind->show(view->pager, result, screen_glyphs(view->console->screen));
     console_changed(view->console);
 }
 
-/* Every field of the object, as the model has it. */
-static void show_fields(TextView *view, const ModelObject *object)
+static void text_tick(gpointer data)
 {
-    g_autoptr(GString) text = g_string_new(NULL);
-    Model *model = console_model(view->console);
-    for (const ModelField *field = model_fields((ObjectKind)object->kind); field->name;
-         field++) {
-        char value[2048];
-        model_field_format(model, field, object, value, sizeof value);
-        g_string_append_printf(text, "%-16s %s\n", field->title, value);
-    }
-    pager_set(view->pager, text->str);
-}
-
-static void ask_text(TextView *view, const ModelObject *object)
-{
-    const char *method = NULL;
-    json_t *params = NULL;
-    guint node = object->node;
-    if (strcmp(view->subject.what, "definition") == 0) {
-        method = "guest.definition";
-        node = model_node_spokesman(console_model(view->console), node);
-        params = json_pack("{s:s}", "guest", view->subject.id);
-    } else if (strcmp(view->subject.what, "syslog") == 0) {
-        method = "node.syslog";
-        params = json_pack("{s:i}", "lines", 1000);
-    } else if (object->kind == OBJECT_STORAGE) {
-        method = "storage.show";
-        params = json_pack("{s:s}", "storage", view->subject.id);
-    }
-    if (!method) {
-        show_fields(view, object);
+    TextView *view = data;
+    const Model *model = console_model(view->console);
+    gint64 now = g_get_monotonic_time(), again = view->kind->again * G_USEC_PER_SEC;
+    if (view->ask || (view->asked && (!again || now - view->asked < again)))
         return;
-    }
-    view->ask = cluster_ask(console_cluster(view->console), node, method, params, DEADLINE,
-                            on_text, view);
+    /* A definition is known to the other nodes of the cluster, too. */
+    guint node = view->subject.kind == OBJECT_GUEST
+                     ? model_node_spokesman(model, view->subject.node)
+                     : view->subject.node;
+    view->asked = now;
+    view->ask = cluster_ask(console_cluster(view->console), node, view->kind->method,
+                            json_incref(view->params), DEADLINE, on_text, view);
 }
 
-static gpointer text_open(Console *console, const Subject *subject)
+/* Steals params. */
+static gpointer text_open(Console *console, const Subject *subject, const TextKind *kind,
+                          json_t *params)
 {
-    const ModelObject *object = subject_find(subject, console_model(console));
-    if (!object)
-        return NULL;
-    TextView *view = g_new0(TextView, 1);
-    view->console = console;
-    view->subject = *subject;
-    view->pager = pager_new(strcmp(subject->what, "syslog") == 0);
-    view->name = g_strdup(model_object_name(console_model(console), object));
-    ask_text(view, object);
+    TextView *view = g_new(TextView, 1);
+    *view = (TextView){console, kind, *subject, params, pager_new(kind->follows)};
+    text_tick(view);
     return view;
 }
 
@@ -101,39 +68,101 @@ static void text_close(gpointer data)
     TextView *view = data;
     ask_drop(&view->ask);
     pager_free(view->pager);
-    g_free(view->name);
+    json_decref(view->params);
+    g_free(view->trouble);
     g_free(view);
 }
 
 static void text_draw(gpointer data, Screen *screen, Box box)
 {
-    TextView *view = data;
-    if (view->ask)
-        draw_printf(screen, box.row + 1, 3, box.columns - 4, ROLE_DIM, "loading");
+    const TextView *view = data;
+    if (view->trouble || pager_is_empty(view->pager))
+        panel_say_empty(screen, box,
+                        view->trouble ? view->trouble
+                        : view->ask   ? "Waiting for an answer."
+                                      : "It is empty.");
     else
-        pager_draw(view->pager, screen, (Box){box.row, 1, box.rows, box.columns - 2});
+        pager_draw(view->pager, screen,
+                   (Box){box.row, box.column + 1, box.rows, box.columns - 2});
 }
 
 static bool text_key(gpointer data, Key key)
 {
-    TextView *view = data;
+    const TextView *view = data;
     return pager_key(view->pager, key);
+}
+
+static void text_heading(gpointer data, ViewHeading *out)
+{
+    const TextView *view = data;
+    const Model *model = console_model(view->console);
+    const ModelObject *object = subject_find(&view->subject, model);
+    g_snprintf(out->title, sizeof out->title, "%s %s", view->kind->title,
+               object ? model_object_name(model, object) : view->subject.id);
 }
 
 static void text_describe(gpointer data, GString *out)
 {
     const TextView *view = data;
-    g_string_append_printf(out, " %s %s", view->subject.what, view->subject.id);
-    if (strcmp(view->name, view->subject.id) != 0)
-        g_string_append_printf(out, " %s", view->name);
-    if (!view->ask)
+    if (!pager_is_empty(view->pager))
         pager_describe(view->pager, out);
 }
 
-const ViewClass view_text = {.name = "text",
-                             .title = "Text",
-                             .open = text_open,
-                             .close = text_close,
-                             .draw = text_draw,
-                             .key = text_key,
-                             .describe = text_describe};
+static const char *const text_keys[] = {"/", "search", NULL};
+
+#define TEXT_VIEW                                                                              \
+    .close = text_close, .draw = text_draw, .key = text_key, .keys = text_keys,                \
+    .tick = text_tick, .heading = text_heading, .describe = text_describe
+
+static void show_definition(Pager *pager, const json_t *answer, const GlyphSet *glyphs)
+{
+    pager_set(pager, wire_get_string(answer, "text", ""));
+}
+
+static gpointer definition_open(Console *console, const Subject *subject)
+{
+    static const TextKind kind = {
+        .method = "guest.definition", .title = "Definition of", .show = show_definition};
+    return text_open(console, subject, &kind, json_pack("{s:s}", "guest", subject->id));
+}
+
+static void show_log(Pager *pager, const json_t *answer, const GlyphSet *glyphs)
+{
+    g_autoptr(GString) text = g_string_new(NULL);
+    size_t index;
+    const json_t *line;
+    json_array_foreach(json_object_get(answer, "lines"), index, line) g_string_append_printf(
+        text, "%s\n", json_is_string(line) ? json_string_value(line) : "");
+    pager_set(pager, text->str);
+}
+
+static gpointer syslog_open(Console *console, const Subject *subject)
+{
+    static const TextKind kind = {.method = "node.syslog",
+                                  .title = "System log of",
+                                  .show = show_log,
+                                  .again = 5,
+                                  .follows = true};
+    return text_open(console, subject, &kind, json_pack("{s:i}", "lines", LOG_LINES));
+}
+
+static void show_machine(Pager *pager, const json_t *answer, const GlyphSet *glyphs)
+{
+    g_autoptr(Page) page = page_new(glyphs);
+    describe_machine(page, answer);
+    page_show(page, pager);
+}
+
+static gpointer machine_open(Console *console, const Subject *subject)
+{
+    static const TextKind kind = {
+        .method = "node.show", .title = "Machine of", .show = show_machine, .again = 2};
+    return text_open(console, subject, &kind, NULL);
+}
+
+const ViewClass view_definition = {
+    .name = "definition", .title = "Definition", .open = definition_open, TEXT_VIEW};
+const ViewClass view_syslog = {
+    .name = "syslog", .title = "System log", .open = syslog_open, TEXT_VIEW};
+const ViewClass view_machine = {
+    .name = "machine", .title = "Machine", .open = machine_open, TEXT_VIEW};

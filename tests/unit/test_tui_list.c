@@ -1,0 +1,155 @@
+/* Every list page against the tables of methods and actions; and every method against the
+ * console: what people can call, they can call there. */
+#include "tui/view/list_page.h"
+#include "tui/view/sections.h"
+
+#include <string.h>
+
+static bool is_page(const SectionRow *row)
+{
+    return row->view->list != NULL;
+}
+
+static void check_given(const ListAction *entry, const Action *action)
+{
+    const WireMethod *method = wire_method_find(action->method);
+    g_auto(GStrv) pairs = g_strsplit(entry->given, " ", -1);
+    for (char **pair = pairs; *pair; pair++) {
+        (*pair)[strcspn(*pair, "=")] = '\0';
+        if (strcmp(*pair, "method") != 0) /* only for the message */
+            g_assert_nonnull(wire_parameter_find(method, *pair));
+    }
+    /* Without a form, nobody else could give them. */
+    for (const WireParameter *one = method->parameters; one && one->name; one++)
+        if (action->command == DO_NONE && one->required && strcmp(one->name, "confirm") != 0)
+            g_assert_true(g_strv_contains((const char *const *)pairs, one->name));
+}
+
+static void check_page(const ListSetup *setup)
+{
+    for (const ListSource *source = setup->sources; source && (source->method || source->shape);
+         source++)
+        if (source->method)
+            g_assert_false(wire_method_find(source->method)->audited);
+    for (const ListAction *entry = setup->actions; entry && (entry->action || entry->run);
+         entry++) {
+        const Action *action = entry->action ? action_find(entry->action) : NULL;
+        g_auto(GStrv) keys = g_strsplit(entry->keys ? entry->keys : "", " ", -1);
+        Key key;
+        g_test_message("%s", entry->action ? entry->action : entry->label);
+        g_assert_true(action || !entry->action);
+        for (char **name = keys; *name; name++)
+            g_assert_true(key_parse(*name, &key));
+        if (action && entry->given && !entry->run)
+            check_given(entry, action);
+        if (entry->now_method)
+            g_assert_nonnull(wire_method_find(entry->now_method));
+    }
+}
+
+static void test_pages(void)
+{
+    guint count = 0;
+    for (const SectionRow *row = section_rows(); row->view; row++)
+        if (is_page(row)) {
+            g_test_message("%s", row->view->name);
+            check_page(row->view->list);
+            count++;
+        }
+    g_assert_cmpuint(count, >=, 17);
+}
+
+/* Methods that no action or list names, and why that is right. */
+static const struct {
+    const char *methods, *why;
+} unnamed[] = {
+    {"hello session.ping session.methods watch.open watch.close stream.resize stream.wait "
+     "task.wait",
+     "the connection itself"},
+    {"node.list guest.list storage.list link.list task.list event.list alarm.list "
+     "cluster.guests cluster.nodes cluster.console",
+     "the watch brings the same"},
+    {"node.show node.history node.syslog guest.show guest.definition guest.snapshots "
+     "guest.disks guest.unused guest.spec guest.agent_info task.log",
+     "the page of a node, a guest or a task shows it"},
+    {"storage.show task.show", "a list has the same: Volumes, Tasks"},
+    {"guest.console guest.shell", "c and S open a pane"},
+    {"guest.media guest.fields network.list node.keys node.zones storage.scan guest.place "
+     "guest.place_new",
+     "a form or a plan asks it what there is to choose from"},
+    {"guest.plan network.plan network.confirm cluster.device_prepare cluster.device_certify "
+     "cluster.device_accept cluster.key_accept cluster.needs",
+     "a step of another action"},
+    {"backup.settings ha.start notify.ping", "the agent calls it"},
+    {"guest.change guest.agent guest.exec task.sequence storage.kinds",
+     "for scripts and Proxmox VE's API; people have forms, a shell and the manual"},
+    {NULL, NULL},
+};
+
+static bool is_in_page(const ListSetup *setup, const char *method, const char *action)
+{
+    for (const ListSource *source = setup->sources; source && (source->method || source->shape);
+         source++)
+        if (method && g_strcmp0(source->method, method) == 0)
+            return true;
+    for (const ListAction *entry = setup->actions; entry && (entry->action || entry->run);
+         entry++)
+        if (g_strcmp0(method ? entry->now_method : entry->action, method ? method : action) ==
+            0)
+            return true;
+    return false;
+}
+
+/* One of method and action is NULL. */
+static bool is_in_any_page(const char *method, const char *action)
+{
+    for (const SectionRow *row = section_rows(); row->view; row++)
+        if (is_page(row) && is_in_page(row->view->list, method, action))
+            return true;
+    return false;
+}
+
+static bool has_way(const char *method)
+{
+    for (const Action *action = actions(); action->name; action++)
+        if ((g_strcmp0(action->method, method) == 0 ||
+             g_strcmp0(action->removal, method) == 0) &&
+            (action->where || is_in_any_page(NULL, action->name)))
+            return true;
+    return is_in_any_page(method, NULL);
+}
+
+static bool is_excused(const char *method)
+{
+    for (size_t i = 0; unnamed[i].methods; i++) {
+        g_auto(GStrv) names = g_strsplit(unnamed[i].methods, " ", -1);
+        if (g_strv_contains((const char *const *)names, method))
+            return true;
+    }
+    return false;
+}
+
+static void test_every_method(void)
+{
+    g_autoptr(GString) lacking = g_string_new(NULL);
+    for (const WireMethod *method = wire_methods(); method->name; method++)
+        if (method->role != WIRE_ROLE_PEER && !has_way(method->name) &&
+            !is_excused(method->name))
+            g_string_append_printf(lacking, " %s", method->name);
+    if (lacking->len)
+        g_test_fail_printf("the console has no action or list for:%s", lacking->str);
+    for (size_t i = 0; unnamed[i].methods; i++) {
+        g_auto(GStrv) names = g_strsplit(unnamed[i].methods, " ", -1);
+        for (char **name = names; *name; name++)
+            if (!wire_method_find(*name))
+                g_test_fail_printf("%s is excused, but is no method", *name);
+    }
+}
+
+int main(int argc, char **argv)
+{
+    g_test_init(&argc, &argv, NULL);
+    g_test_add_func("/tui-list/pages", test_pages);
+    g_test_add_func("/tui-list/every-method", test_every_method);
+    return g_test_run();
+}

@@ -1,0 +1,43 @@
+#include "tui/app/answers.h"
+
+#include "backend/wire/message.h"
+#include "tui/app/console_private.h"
+#include "tui/view/list_page.h"
+
+void answers_show_token(Console *console, const json_t *result)
+{
+    g_autoptr(Page) page = page_new(screen_glyphs(console->screen));
+    page_line(page, ROLE_WARNING, "Copy the token now: it is not shown again.");
+    page_section(page, NULL);
+    page_line(page, ROLE_TITLE, wire_get_string(result, "token", ""));
+    list_show_page(console, "New token", page);
+}
+
+void answers_show_pruned(Console *console, const json_t *result)
+{
+    static const char *const titles[] = {"Backup", "Name", "Stays", "Why", NULL};
+    g_autoptr(Page) page = page_new(screen_glyphs(console->screen));
+    PageTable *table = page_table_new(titles);
+    size_t index;
+    const json_t *backup;
+    json_array_foreach(json_object_get(result, "backups"), index, backup)
+    {
+        page_table_add(table, page_word(backup, "id"));
+        page_table_add(table, page_word(backup, "name"));
+        page_table_add(table, page_word(backup, "kept"));
+        page_table_add(table, page_word(backup, "why"));
+    }
+    page_table_put(page, table);
+    if (index > 0)
+        list_show_page(console, "What the rules keep", page);
+}
+
+void answers_show_report(Console *console, const json_t *result)
+{
+    g_autoptr(Page) page = page_new(screen_glyphs(console->screen));
+    const json_t *line, *lines = json_object_get(result, "report");
+    size_t index;
+    json_array_foreach(lines, index, line)
+        page_line(page, ROLE_TEXT, json_is_string(line) ? json_string_value(line) : "");
+    list_show_page(console, "Settings from the backup", page);
+}

@@ -1,0 +1,13 @@
+/* app/answers - dialogs for the answers that a person must read: Action.shows. */
+#pragma once
+
+#include <jansson.h>
+
+struct Console;
+
+/* Of token.add: the secret, which is not shown again. */
+void answers_show_token(struct Console *console, const json_t *result);
+/* Of backup.prune: which backups go, and why. */
+void answers_show_pruned(struct Console *console, const json_t *result);
+/* Of backup.restore_settings. */
+void answers_show_report(struct Console *console, const json_t *result);

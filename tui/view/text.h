@@ -1,0 +1,7 @@
+/* view/text - what is read rather than chosen from. Each is a page of its own, or a tab. */
+#pragma once
+
+#include "tui/view/view.h"
+
+extern const ViewClass view_definition;           /* of a guest */
+extern const ViewClass view_syslog, view_machine; /* of a node */
