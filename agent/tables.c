@@ -7,6 +7,7 @@
 
 /* One line for each file that defines handlers_NAME[]. */
 #define HANDLERS(TABLE)                                                                        \
+    TABLE(api)                                                                                 \
     TABLE(backup)                                                                              \
     TABLE(backup_jobs)                                                                         \
     TABLE(cluster)                                                                             \

@@ -43,6 +43,13 @@ static const ConfEntry lxc_entries[] = {
 };
 static const ConfEntry word_item = {"word", CONF_STRING, .max = 1024,
                                     .help = "a program, and its arguments"};
+static const ConfEntry api_entries[] = {
+    {"start", CONF_LIST, .max = 64, .item = &word_item,
+     .help = "the command that starts gantry-api permanently on a node without systemd"},
+    {"stop", CONF_LIST, .max = 64, .item = &word_item,
+     .help = "the command that stops gantry-api permanently"},
+    {NULL},
+};
 static const ConfEntry cluster_entries[] = {
     {"start", CONF_LIST, .max = 64, .item = &word_item,
      .help = "the command that restarts corosync on a node without systemd"},
@@ -129,6 +136,8 @@ static const ConfEntry entries[] = {
     {"lxc", CONF_MAPPING, .members = lxc_entries, .help = "containers"},
     {"cluster", CONF_MAPPING, .members = cluster_entries,
      .help = "corosync, when this node is in a cluster"},
+    {"api", CONF_MAPPING, .members = api_entries,
+     .help = "the HTTPS server of Proxmox VE's API"},
     {"ha", CONF_MAPPING, .members = ha_entries, .help = "high availability"},
     {"storages", CONF_LIST, .max = 256, .item = &storage_item,
      .help = "directories that hold disks and images"},
@@ -221,6 +230,8 @@ static AgentConfig *build(ConfNode *root, GError **error)
     config->cluster_stop = conf_strings(conf_member(root, "cluster"), "stop");
     config->device_start = conf_strings(conf_member(root, "cluster"), "device_start");
     config->device_stop = conf_strings(conf_member(root, "cluster"), "device_stop");
+    config->api_start = conf_strings(conf_member(root, "api"), "start");
+    config->api_stop = conf_strings(conf_member(root, "api"), "stop");
     config->cluster_port = (guint)conf_integer(conf_member(root, "cluster"), "port");
     const ConfNode *tasks = conf_member(root, "tasks");
     config->task_parallel = (guint)conf_integer(tasks, "parallel");
@@ -282,6 +293,8 @@ void conf_agent_free(AgentConfig *config)
     g_strfreev(config->cluster_stop);
     g_strfreev(config->device_start);
     g_strfreev(config->device_stop);
+    g_strfreev(config->api_start);
+    g_strfreev(config->api_stop);
     for (guint i = 0; i < config->storage_count; i++) {
         g_free(config->storages[i].name);
         g_free(config->storages[i].path);

@@ -44,6 +44,8 @@ typedef struct {
     char **cluster_stop;
     char **device_start; /* of the quorum device's daemon */
     char **device_stop;
+    char **api_start; /* of gantry-api */
+    char **api_stop;
     guint cluster_port; /* TCP: where the agents of a cluster reach each other */
     guint ha_lease;     /* seconds */
     char *ha_watchdog;  /* the device */

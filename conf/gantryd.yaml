@@ -49,6 +49,11 @@ roles:
 # use the next UDP port.
 #  port: 5440
 
+# How `gantry api enable` and `disable` start and end gantry-api where systemd does not run.
+#api:
+#  start: []
+#  stop: []
+
 # High availability. A node that can't reach the majority of the cluster for as long as the lease
 # (5 to 60 seconds) ends its guests under high availability, and they start elsewhere. The
 # watchdog is a device that resets the machine when that fails. `gantry cluster settings

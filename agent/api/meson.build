@@ -23,5 +23,6 @@ executable('gantry-api', 'server_main.c', include_directories: root_inc, depende
 # Of the agent itself.
 agent_sources += files(
   'login.c',
+  'switch.c',
   'tokens.c',
 )

@@ -2,14 +2,17 @@
 
 #include "agent/api/kept.h"
 #include "agent/api/queue.h"
+#include "agent/api/serving.h"
 #include "agent/api/upload.h"
 #include "backend/wire/error.h"
+#include "backend/wire/io.h"
 
 #include <errno.h>
 #include <event2/bufferevent_ssl.h>
 #include <event2/event.h>
 #include <event2/listener.h>
 #include <event2/util.h>
+#include <fcntl.h>
 #include <malloc.h>
 #include <netdb.h>
 #include <netinet/tcp.h>
@@ -190,6 +193,31 @@ static gboolean listen_at(Server *server, GError **error)
                      g_strerror(errno));
 }
 
+/* serving.h. The file stays open, and so locked, as long as the process. */
+static gboolean announce(const Server *server, GError **error)
+{
+    const ApiServerSettings *settings = server->settings;
+    const char *host = settings->address ? settings->address : g_get_host_name();
+    g_autofree char *path = g_build_filename(settings->directory, API_SERVING, NULL);
+    g_autofree char *url = g_uri_join(G_URI_FLAGS_NONE, "https", NULL, host, settings->port,
+                                      "/api2/json", NULL, NULL);
+    g_autoptr(GString) text = g_string_new(url);
+    unsigned char digest[EVP_MAX_MD_SIZE];
+    unsigned length = 0;
+    (void)X509_digest(SSL_CTX_get0_certificate(server->tls), EVP_sha256(), digest, &length);
+    for (unsigned i = 0; i < length; i++)
+        g_string_append_printf(text, "%c%02X", i ? ':' : '\n', digest[i]);
+    g_string_append_c(text, '\n');
+    int file = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    if (file >= 0 && io_write_text(file, text->str) &&
+        fcntl(file, F_OFD_SETLK, &(struct flock){.l_type = F_WRLCK}) == 0)
+        return TRUE;
+    wire_error_set(error, WIRE_ERROR_FAILED, "writing %s: %s", path, g_strerror(errno));
+    if (file >= 0)
+        (void)close(file);
+    return FALSE;
+}
+
 int api_server_run(const ApiServerSettings *settings)
 {
     g_autoptr(GError) error = NULL;
@@ -201,6 +229,9 @@ int api_server_run(const ApiServerSettings *settings)
         (void)fprintf(stderr, "gantry-api: %s\n", error->message);
         return 1;
     }
+    if (!announce(&server, &error))
+        (void)fprintf(stderr, "gantry-api: %s; gantry api status will say that it is off\n",
+                      error->message);
     server.pool = api_pool_new(settings->socket);
     server.queue = api_queue_new(server.base, server.pool, settings->socket);
     add_event(&server, -1, 0, on_tidy, &server, TIDY_SECONDS);

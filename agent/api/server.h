@@ -15,6 +15,7 @@ typedef struct {
     const char *socket;  /* the agent's */
     const char *address; /* NULL: all of the node */
     guint16 port;
+    const char *directory; /* of the certificate */
     const ApiCertificate *certificate;
 } ApiServerSettings;
 

@@ -1,5 +1,6 @@
 /* gantry-api: Proxmox VE's API over HTTPS (server.h). */
 #include "agent/api/server.h"
+#include "agent/api/serving.h"
 
 #include <locale.h>
 #include <malloc.h>
@@ -37,12 +38,13 @@ int main(int argc, char **argv)
         return 2;
     }
     if (geteuid() == 0) {
-        (void)fprintf(stderr, "gantry-api: it must not run as root: systemctl enable --now "
-                              "gantry-api runs it as a user of its own\n");
+        (void)fprintf(stderr, "gantry-api: it must not run as root: gantry api enable "
+                              "runs it as a user of its own\n");
         return 2;
     }
-    if (!api_certificate_open(directory ? directory : "/var/lib/gantry-api", &certificate,
-                              &error)) {
+    if (!directory)
+        directory = g_strdup(API_DIRECTORY);
+    if (!api_certificate_open(directory, &certificate, &error)) {
         (void)fprintf(stderr, "gantry-api: %s\n", error->message);
         return 1;
     }
@@ -50,6 +52,7 @@ int main(int argc, char **argv)
         api_server_run(&(ApiServerSettings){.socket = socket ? socket : "/run/gantry.sock",
                                             .address = address,
                                             .port = (guint16)port,
+                                            .directory = directory,
                                             .certificate = &certificate});
     api_certificate_clear(&certificate);
     return status;

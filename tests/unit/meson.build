@@ -53,6 +53,7 @@ if build_console
     ['tunnel', [connection]],
     ['tui_claims', [model]],
     ['tui_loss', [view, test_terminal]],
+    ['tui_list', [view]],
     ['tui_model', [model]],
     ['tui_pages', [view, test_terminal]],
     ['tui_screen', [widget, test_terminal]],

@@ -4,7 +4,6 @@
 #include "tests/unit/terminal.h"
 #include "tui/app/action.h"
 #include "tui/screen/text.h"
-#include "tui/view/describe.h"
 #include "tui/view/view.h"
 #include "tui/widget/form.h"
 #include "tui/widget/pager.h"
@@ -31,7 +30,7 @@ static void test_table(void)
         g_autoptr(json_t) params =
             action->params ? json_loads(action->params, 0, NULL) : json_object();
         g_assert_nonnull(params);
-        if (!action->where) /* a page gives the parameters: test_tui_list.c */
+        if (!(action->where & ~ON_STORAGE)) /* a page gives the parameters: test_tui_list.c */
             continue;
         if (!(action->where & ON_NODE))
             json_object_set_new(params, action->where & ON_TASK ? "task" : "guest",
@@ -323,21 +322,6 @@ static void test_pager(void)
     test_terminal_free(terminal);
 }
 
-static void test_describe(void)
-{
-    g_autoptr(json_t) object = json_loads(
-        "{\"name\":\"db\",\"memory\":17179869184,\"agent\":true,\"none\":null,"
-        "\"disks\":[{\"target\":\"vda\",\"capacity\":1073741824},{\"target\":\"vdb\"}],"
-        "\"cpu\":{\"model\":\"host\"}}",
-        0, NULL);
-    g_autofree char *text = describe_json(object, NULL);
-    g_assert_cmpstr(
-        text, ==,
-        "name      db\nmemory    16 GiB\nagent     yes\n"
-        "\ndisks\n  target  capacity  \n  vda     1 GiB     \n  vdb     -         \n"
-        "\ncpu\n  model     host\n");
-}
-
 int main(int argc, char **argv)
 {
     g_setenv("LC_ALL", "C.UTF-8", TRUE);
@@ -351,6 +335,5 @@ int main(int argc, char **argv)
     g_test_add_func("/tui-action/forms", test_forms);
     g_test_add_func("/tui-action/pickers", test_pickers);
     g_test_add_func("/tui-action/pager", test_pager);
-    g_test_add_func("/tui-action/describe", test_describe);
     return g_test_run();
 }

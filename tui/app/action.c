@@ -1,5 +1,6 @@
 #include "tui/app/action.h"
 
+#include "tui/app/answers.h"
 #include "tui/app/cluster_forms.h"
 #include "tui/app/network_form.h"
 
@@ -136,10 +137,10 @@ static const Action table[] = {
     {"backup.job.set", "change a backup job", NULL, NULL, 0, DO_FORM, -1, DANGER_NONE,
      "backup.job_set", NULL, NULL, NULL, "change the job's schedule, guests and retention",
      AT_NODE, .usual = USUAL_OF_JOBS},
-    {"backup.job.run", "run a backup job", NULL, NULL, 0, DO_FORM, -1, DANGER_NONE,
+    {"backup.job.run", "run a backup job", NULL, NULL, 0, DO_NONE, -1, DANGER_NONE,
      "schedule.run", NULL, NULL, NULL, "run the job now, on all its nodes",
      RUN_ON_NODE | RUN_AT_NODE, NULL},
-    {"backup.job.remove", "remove a backup job", NULL, NULL, 0, DO_FORM, -1, DANGER_NONE,
+    {"backup.job.remove", "remove a backup job", NULL, NULL, 0, DO_NONE, -1, DANGER_ASK,
      "schedule.remove", NULL, NULL, NULL, "remove the job and keep its backups",
      RUN_ON_NODE | RUN_AT_NODE | RUN_TAKES, NULL},
 

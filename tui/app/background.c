@@ -29,11 +29,12 @@ typedef struct {
     guint reading, reaping, ticking; /* sources, or 0 */
     GString *line;                   /* what has come of the next one */
     GString *said;                   /* since the last question */
-    char *complaint;                 /* its error, or NULL */
-    Overlay *dialog;                 /* NULL: hidden */
-    char *question;                  /* that the dialog puts; NULL: it only shows `said` */
-    gint64 deadline;                 /* monotonic: when no is the answer; 0: never */
-    bool declined;                   /* the last answer was no */
+    char *progress;  /* its last line that began with a carriage return, or NULL */
+    char *complaint; /* its error, or NULL */
+    Overlay *dialog; /* NULL: hidden */
+    char *question;  /* that the dialog puts; NULL: it only shows `said` */
+    gint64 deadline; /* monotonic: when no is the answer; 0: never */
+    bool declined;   /* the last answer was no */
 } Background;
 
 /* ---- words ---- */
@@ -104,7 +105,7 @@ static char *text_of(const Background *self)
     g_autofree char *until =
         self->deadline ? g_strdup_printf(" Otherwise it is undone in %d s.", left) : NULL;
     if (!self->question)
-        return g_strdup(*said ? said : "Please wait.");
+        return g_strdup(*said ? said : self->progress ? self->progress : "Please wait.");
     return g_strconcat(said, *said && *self->question ? "\n\n" : "", self->question, until,
                        NULL);
 }
@@ -257,6 +258,12 @@ static void take_line(Background *self, const char *line)
         put_question(self, question);
         return;
     }
+    if (*line == '\r') {
+        g_free(self->progress);
+        self->progress = g_strdup(line + 1);
+        refresh(self);
+        return;
+    }
     if (g_str_has_prefix(line, "gantry: ")) {
         line += strlen("gantry: ");
         g_free(self->complaint);
@@ -307,6 +314,7 @@ static void finish(Background *self, const GError *error)
     g_string_free(self->line, TRUE);
     g_string_free(self->said, TRUE);
     g_free(self->title);
+    g_free(self->progress);
     g_free(self->complaint);
     g_free(self->question);
     g_free(self);

@@ -4,6 +4,7 @@
 #include "tui/app/shared_settings.h"
 
 #include "backend/wire/error.h"
+#include "tui/view/list_page.h"
 
 #include <glib-unix.h>
 #include <signal.h>
@@ -158,14 +159,13 @@ void console_replace_view(Console *console, const ViewClass *class)
 void console_open_object(Console *console, const ModelObject *object)
 {
     static const ViewClass *const classes[OBJECT_KIND_COUNT] = {
-        [OBJECT_NODE] = &view_node,    [OBJECT_GUEST] = &view_guest,
-        [OBJECT_STORAGE] = &view_text, [OBJECT_TASK] = &view_task,
-        [OBJECT_EVENT] = &view_text,   [OBJECT_LINK] = &view_text,
-        [OBJECT_ALARM] = &view_text,
-    };
+        [OBJECT_NODE] = &view_node, [OBJECT_GUEST] = &view_guest, [OBJECT_TASK] = &view_task};
     Subject subject = {0};
     subject_set(&subject, object);
-    console_open(console, classes[object->kind], &subject);
+    if (classes[object->kind])
+        console_open(console, classes[object->kind], &subject);
+    else
+        list_show_object(console, object);
 }
 
 void console_back(Console *console)

@@ -1,6 +1,7 @@
 #include "tui/app/frame.h"
 #include "tui/screen/stop.h"
 #include "tui/view/list_page.h"
+#include "tui/view/text.h"
 
 #include <string.h>
 
@@ -218,12 +219,11 @@ static void next_charts(Console *console)
     console_say(console, ROLE_TEXT, "charts: %s", chart_style_name(console->charts));
 }
 
-static void open_text(Console *console, const ModelObject *object, const char *what)
+static void open_text(Console *console, const ModelObject *object, const ViewClass *class)
 {
     Subject subject = {0};
     subject_set(&subject, object);
-    g_strlcpy(subject.what, what, sizeof subject.what);
-    console_open(console, &view_text, &subject);
+    console_open(console, class, &subject);
 }
 
 /* What is about one object: opens something of it. */
@@ -243,10 +243,10 @@ static void object_command(Console *console, const Action *action, const ModelOb
             console_open_object(console, object);
         break;
     case DO_DEFINITION:
-        open_text(console, object, "definition");
+        open_text(console, object, &view_definition);
         break;
     case DO_SYSLOG:
-        open_text(console, object, "syslog");
+        open_text(console, object, &view_syslog);
         break;
     case DO_CONSOLE:
     case DO_SHELL:

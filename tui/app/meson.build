@@ -2,6 +2,7 @@ view_sources += files(
   'action.c',
   'action_menu.c',
   'acts.c',
+  'answers.c',
   'appearance.c',
   'background.c',
   'call.c',

@@ -160,6 +160,9 @@ static const char *const examples[] = {
     "token add terraform --role admin --days 365",
     "token set terraform --role operator --days 90",
     "token remove terraform",
+    "api status",
+    "api enable",
+    "api disable",
     "api node.history '{\"span\": \"day\"}'",
 };
 

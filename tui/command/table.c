@@ -177,6 +177,12 @@ static const CommandColumn token_columns[] = {{"user", "USER"},
                                               {"expires", "EXPIRES", AS_WHEN},
                                               {NULL}};
 
+static const CommandColumn api_columns[] = {{"node", "NODE"},
+                                            {"on", "ON", AS_YES},
+                                            {"url", "ADDRESS"},
+                                            {"fingerprint", "FINGERPRINT"},
+                                            {NULL}};
+
 static const CommandColumn audit_columns[] = {{"time", "TIME", AS_WHEN},
                                               {"node", "NODE"},
                                               {"who", "WHO"},
@@ -389,6 +395,12 @@ static const Command commands[] = {
     {"role", "show", act_show_row, "role.list",
      SHOWS("a user's or a group's cluster-wide role")},
     {"audit", "ls", act_audit, "audit.list", "entries", audit_columns},
+    {"api", "status", act_list, "api.status", NULL, api_columns,
+     .help = "shows which nodes serve Proxmox VE's API, with address and fingerprint"},
+    {"api", "enable", act_list, "api.enable", NULL, api_columns,
+     .help = "switches Proxmox VE's API over HTTPS on, on all nodes"},
+    {"api", "disable", act_list, "api.disable", NULL, api_columns,
+     .help = "switches Proxmox VE's API over HTTPS off, on all nodes"},
     {"api", NULL, act_api, OWN(API), .optional = "params",
      .help = "calls METHOD with the parameters of a JSON object, and prints the result"},
     {"whoami", NULL, act_whoami, .columns = whoami_columns,

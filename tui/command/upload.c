@@ -6,6 +6,7 @@
 #include "backend/wire/params/image.h"
 #include "backend/wire/params/volume.h"
 #include "tui/command/act.h"
+#include "tui/command/ask.h"
 #include "tui/command/own.h"
 
 #include <errno.h>
@@ -25,9 +26,11 @@ static gboolean fail(GError **error, const char *path, const char *why)
 
 static void show_progress(const char *doing, gint64 done, gint64 size)
 {
-    if (isatty(STDERR_FILENO))
-        (void)fprintf(stderr, "\r%s %3d%%%s", doing, (int)(100.0 * (double)done / (double)size),
-                      done == size ? "\n" : "");
+    int percent = (int)(100.0 * (double)done / (double)size);
+    bool in_dialog = ask_is_dialog(); /* which reads whole lines */
+    if (in_dialog || isatty(STDERR_FILENO))
+        (void)fprintf(stderr, "\r%s %3d%%%s", doing, percent,
+                      in_dialog || done == size ? "\n" : "");
 }
 
 static char *read_sum(int file, const char *path, gint64 size, GError **error)

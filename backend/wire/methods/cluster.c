@@ -114,21 +114,24 @@ static const WireParameter cluster_rename_parameters[] = {
     END_OF_PARAMETERS};
 
 static const WireParameter settings_parameters[] = {
-    {"description", WIRE_TYPE_STRING, false, 0, 256,
+    {"description", WIRE_TYPE_STRING, false, 0, 256, .label = "Description",
      .help = "a one-line description of the cluster"},
-    {"notes", WIRE_TYPE_STRING, false, 0, WIRE_STRING_MAX, .help = "free text"},
-    {"move_bandwidth", WIRE_TYPE_INTEGER, false, 0, 1048576,
-     .help = "default bandwidth limit of a migration in MiB/s; 0: no limit"},
-    {"move_link", WIRE_TYPE_INTEGER, false, 0, 7,
+    {"notes", WIRE_TYPE_STRING, false, 0, WIRE_STRING_MAX, .label = "Notes",
+     .help = "free text"},
+    {"move_bandwidth", WIRE_TYPE_INTEGER, false, 0, 1048576, .label = "Migration limit",
+     .unit = "MiB/s", .help = "default bandwidth limit of a migration in MiB/s; 0: no limit"},
+    {"move_link", WIRE_TYPE_INTEGER, false, 0, 7, .label = "Migration link",
      .help = "default cluster link for migrations and copies, used while it is up"},
     {"drain_order", WIRE_TYPE_STRING, false, .choices = "as-listed|small-first|large-first",
+     .label = "Drain order",
      .help = "which guests go first when a node is drained, by memory and disks to copy"},
-    {"drain_parallel", WIRE_TYPE_INTEGER, false, 1, 8,
+    {"drain_parallel", WIRE_TYPE_INTEGER, false, 1, 8, .label = "Drain at once",
      .help = "guests that go at once when a node is drained"},
     {"ha_shutdown", WIRE_TYPE_STRING, false, .choices = "conditional|freeze|failover",
+     .label = "HA at shutdown",
      .help = "what high-availability guests do when their node shuts down: wait for it "
              "(freeze), start elsewhere (failover), or wait only if it reboots (conditional)"},
-    {"ha_lease", WIRE_TYPE_INTEGER, false, 0, 60,
+    {"ha_lease", WIRE_TYPE_INTEGER, false, 0, 60, .label = "HA lease", .unit = "s",
      .help = "seconds, from 5, that a node may be cut off before its high-availability guests "
              "start elsewhere; 0: ha.lease of gantryd.yaml"},
     {"unset", WIRE_TYPE_STRINGS, false, 1, 16, .help = "settings to reset to their defaults"},

@@ -1,4 +1,5 @@
 method_sources = files(
+  'api.c',
   'backup.c',
   'cluster.c',
   'create.c',

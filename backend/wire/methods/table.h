@@ -111,6 +111,7 @@ enum { SECONDS_MAX = 86400 };
 #define VERB(...) .verb = {__VA_ARGS__}
 
 /* Each ended by a row without a name. */
+extern const WireMethod wire_methods_api[];
 extern const WireMethod wire_methods_backup[];
 extern const WireMethod wire_methods_cluster[];
 extern const WireMethod wire_methods_create[];
