@@ -31,7 +31,10 @@ void guest_create_ended(struct Agent *agent, const TaskInfo *info);
 /* clone.c: guest.clone, which makes a guest from another one. */
 gboolean guest_clone_run(const TaskRequest *request, const Job *job, json_t **result,
                          GError **error);
+gboolean guest_clone_recover(const TaskRequest *request, const json_t *note, const Job *job,
+                             char **outcome, GError **error);
 void guest_clone_locks(const TaskInfo *info, GPtrArray *objects);
+const char *guest_clone_reads(const TaskInfo *info);
 /* Locks the name that the parameters give to a guest, and the volumes that they attach. */
 void guest_spec_locks(const TaskInfo *info, GPtrArray *objects);
 /* Whether a guest may get that name, which is its host name too. */

@@ -234,7 +234,14 @@ static gboolean decide_clone(Beginning *beginning, GError **error)
             "%s %s is no template, and could write below a linked clone: make "
             "it one with 'gantry guest template', or copy it whole",
             source->id, source->summary->name);
+    if (params.linked && params.snapshot)
+        return wire_fail_field(
+            error, WIRE_ERROR_PARAMS, "linked",
+            "a linked clone is of the template as it is now: clone a snapshot whole");
     beginning->kind = source->summary->kind;
+    json_object_set_new(
+        beginning->params, "live",
+        json_boolean(!params.snapshot && guest_state_is_active(source->summary->state)));
     json_object_set_new(beginning->params, "guest", json_string(source->id));
     json_object_set_new(beginning->params, "source", wire_string(source->summary->native));
     beginning->native = choose_native(request->agent, beginning->kind, beginning->name, error);
@@ -243,7 +250,11 @@ static gboolean decide_clone(Beginning *beginning, GError **error)
 
 void guest_clone_serve(Request *request)
 {
-    begin(request, json_copy(request->params), decide_clone);
+    const char *target = guest_clone_params(request->params).target;
+    if (target && !g_str_equal(target, request->agent->node))
+        task_start_serve_as(request, "guest.clone_to");
+    else
+        begin(request, json_copy(request->params), decide_clone);
 }
 
 /* libvirt and LXC know the name only when the task is nearly over. */

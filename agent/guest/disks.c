@@ -6,6 +6,7 @@
 #include "agent/guest/unused.h"
 #include "backend/guest/disks.h"
 #include "backend/storage/handle.h"
+#include "backend/storage/transfer.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -36,11 +37,14 @@ static gboolean resize(const Work *work, const GuestDisk *disk, guint64 size, GE
                          "could limit it",
                          disk->address.path);
     gboolean by_qemu = open && (volume.adhoc || disk->address.kind != STORAGE_AT_BLOCK);
-    return storage_driver_permits(volume.driver, disk->address.format, STORAGE_CAN_RESIZE,
-                                  disk->runs, error) &&
-           (by_qemu || volume.driver->resize(&volume, size, error)) &&
-           (!open || work->driver->disks->resize(&work->settings, work->request->native, disk,
-                                                 size, error));
+    if (!storage_driver_permits(volume.driver, disk->address.format, STORAGE_CAN_RESIZE,
+                                disk->runs, error) ||
+        (!by_qemu && !volume.driver->resize(&volume, size, error)) ||
+        (open && !work->driver->disks->resize(&work->settings, work->request->native, disk,
+                                              size, error)))
+        return FALSE;
+    storage_warn_grown(&volume, disk->size, size, work->job);
+    return TRUE;
 }
 
 static gboolean run_resize(Work *work, json_t **result, GError **error)
@@ -50,9 +54,11 @@ static gboolean run_resize(Work *work, json_t **result, GError **error)
     guint64 size = (guint64)params.size;
     if (!find_disk(work, params.disk, &disk, error))
         return FALSE;
-    /* libvirt knows the size of a Ceph image only while a QEMU has it open. */
+    /* libvirt knows the size of a Ceph image or an inactive LVM volume only while a QEMU has it
+     * open. */
     g_autofree char *volume =
-        disk.size || !disk.address.network
+        disk.size || disk.address.format == STORAGE_TREE ||
+                !storage_address_where(&disk.address)
             ? NULL
             : guest_volumes_at(work->volumes.catalog, storage_address_where(&disk.address));
     if (volume)
@@ -80,23 +86,72 @@ static gboolean run_resize(Work *work, json_t **result, GError **error)
 
 /* ---- elsewhere ---- */
 
+/* Whether the disk's snapshots come along, as the guest's must. It is said before anything is
+ * copied why they can't, or that those of other programs stay behind. */
+static gboolean plan_history(const Work *work, const GuestDiskMoveParams *params,
+                             const GuestDisk *disk, const StorageSendOptions *options,
+                             StorageOrigin *origin, GError **error)
+{
+    const StorageHandle *volume = origin->volume;
+    gboolean needed = origin->history;
+    /* A container's own snapshots stay with the old volume, and so does that. */
+    if (disk->address.format == STORAGE_TREE && volume->driver->snapshot_locate)
+        return TRUE;
+    g_autoptr(GPtrArray) snapshots = volume->driver->snapshots(volume, error);
+    g_autoptr(GError) failure = NULL;
+    if (!snapshots)
+        return FALSE;
+    origin->history =
+        snapshots->len && !disk->runs && storage_send_check(volume, options, &failure);
+    if (!snapshots->len || origin->history || (!needed && params->keep))
+        return TRUE;
+    return wire_fail(error, WIRE_ERROR_STATE, "the disk %s can't move: %s. %s", disk->name,
+                     failure ? failure->message
+                             : "its snapshots come along only while the VM is shut down",
+                     needed ? "Delete them first: 'gantry guest snapshots' lists them"
+                            : "Delete them first, or leave them in the old volume with --keep");
+}
+
 /* Empty and as large for one that runs, whose content the driver copies; else with it. */
-static gboolean make_target(Work *work, const GuestDiskMoveParams *params,
-                            const GuestDisk *disk, StorageAddress *to, GError **error)
+static gboolean make_target(Work *work, const GuestDiskMoveParams *params, GuestDisk *disk,
+                            gboolean history, StorageAddress *to, GError **error)
 {
     const char *format = params->format;
+    gboolean tree = disk->address.format == STORAGE_TREE;
+    g_auto(StorageHandle) volume = {0};
+    StorageOrigin origin = {.volume = &volume, .history = history};
     struct stat status = {0};
+    StoragePlace place;
     VolumeSpec spec = {.format = disk->address.format, .size = disk->runs ? disk->size : 0};
-    if (format && disk->address.format != STORAGE_TREE)
+    const StorageDriver *driver =
+        guest_volumes_place(work->volumes.catalog, params->storage,
+                            tree ? STORAGE_ROOTDIR : STORAGE_IMAGES, &place, error);
+    if (!driver || !storage_handle_at(work->volumes.catalog, &disk->address, &volume, error))
+        return FALSE;
+    if (format && !tree)
         (void)storage_format_from_name(format, &spec.format);
-    if (disk->address.format == STORAGE_TREE && stat(disk->address.path, &status) == 0) {
+    if (tree && stat(disk->address.path, &status) == 0) {
         spec.uid = status.st_uid;
         spec.gid = status.st_gid;
     }
-    if (!guest_volumes_make(&work->volumes, params->storage,
+    const StorageSendOptions options = {.kind = driver->kind,
+                                        .format = storage_driver_ability(driver, spec.format)
+                                                      ? spec.format
+                                                      : driver->abilities[0].format,
+                                        .history = TRUE};
+    /* QEMU writes the holes of a running VM's disk as zeros. */
+    spec.reserve = driver->stores_zeros ? spec.size : 0;
+    disk->limit = storage_place_limit(&place);
+    if (!plan_history(work, params, disk, &options, &origin, error) ||
+        !guest_volumes_copy(&work->volumes, params->storage,
                             disk->role == GUEST_VOLUME_SEED ? "cloudinit" : "disk", spec,
-                            disk->runs ? NULL : &disk->address, to, error))
+                            disk->runs ? NULL : &origin, to, error))
         return FALSE;
+    if (spec.reserve)
+        job_warn(work->job,
+                 "the disk %s takes its full size in storage %s, as the VM runs: run fstrim in "
+                 "the guest to make it thin again",
+                 disk->name, place.name);
     if (format && to->format != spec.format)
         job_warn(work->job, "the disk is %s, not %s: its storage has no other format",
                  storage_format_name(to->format), format);
@@ -111,15 +166,13 @@ static gboolean run_move(Work *work, json_t **result, GError **error)
     const GuestDisks *disks = work->driver->disks;
     const GuestDiskMoveParams params = guest_disk_move_params(work->request->params);
     const char *native = work->request->native;
+    gboolean history = FALSE;
     if (!find_disk(work, params.disk, &disk, error) ||
-        !disks->movable(&work->settings, native, &disk, error))
+        !disks->movable(&work->settings, native, &disk, &history, error))
         return FALSE;
     json_object_set_new(work->volumes.note, "disk", wire_string(disk.name));
-    if (!make_target(work, &params, &disk, &to, error))
+    if (!make_target(work, &params, &disk, history, &to, error))
         return FALSE;
-    StoragePlace place;
-    if (storage_place_find(work->volumes.catalog, params.storage, &place, NULL))
-        disk.limit = storage_place_limit(&place);
     json_t *list = json_object_get(work->volumes.note, "volumes");
     g_autofree char *old =
         guest_volumes_name(work->volumes.catalog, &disk.address, params.keep ? NULL : list);
@@ -129,6 +182,8 @@ static gboolean run_move(Work *work, json_t **result, GError **error)
     json_array_remove(list, 0); /* the new one, which is in use */
     g_autofree char *new = guest_volumes_name(work->volumes.catalog, &to, NULL);
     job_log(work->job, "the disk %s is %s now, until now it was %s", disk.name, new, old);
+    if (!params.keep && !json_array_size(list))
+        job_log(work->job, "%s stays: it is not Gantry's to delete", old);
     if (params.keep)
         guest_creation_keep_unused(work, old);
     *result = json_pack("{s:o}", "volume", wire_string(new));

@@ -1,11 +1,12 @@
-/* cluster.needs, migration.needs and guest.removal: who needs a path, and what would go with a
- * guest. Asked in a worker. */
+/* cluster.needs, migration.needs, guest.removal and guest.rollback_plan: who needs a path, and
+ * what would go with a guest or a rollback. Asked in a worker. */
 #include "agent/guest/disks.h"
 #include "agent/guest/guests.h"
 #include "agent/guest/needs.h"
 #include "agent/guest/removal.h"
 #include "agent/rpc/handlers.h"
 #include "agent/storage/catalog.h"
+#include "backend/guest/disks.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/cluster.h"
@@ -18,7 +19,7 @@ typedef struct {
     ClusterNeeds *needs;
     char *node;
     json_t *params;
-    const GuestDriver *driver; /* of guest.removal */
+    const GuestDriver *driver; /* of a question about a guest */
     char *native, *id;
     json_t *catalog;
 } Question;
@@ -147,21 +148,39 @@ static gpointer run_removal(gpointer data, GError **error)
     return plan;
 }
 
-static void serve_removal(Request *request)
+static gpointer run_rollback_plan(gpointer data, GError **error)
+{
+    const Question *question = data;
+    GuestSettings settings = *cluster_needs_settings(question->needs);
+    settings.storages = question->catalog;
+    return question->driver->disks->rollback_plan(
+        &settings, question->native, guest_rollback_plan_params(question->params).snapshot,
+        error);
+}
+
+static void ask_of_guest(Request *request, WorkerFunction run)
 {
     GError *error = NULL;
     const Guest *guest = guest_table_resolve(
         request->agent->guests, guest_removal_params(request->params).guest, &error);
     if (guest)
-        ask(request, guest, run_removal);
+        ask(request, guest, run);
     else
         request_fail(request, error);
 }
 
+static void serve_removal(Request *request)
+{
+    ask_of_guest(request, run_removal);
+}
+
+static void serve_rollback_plan(Request *request)
+{
+    ask_of_guest(request, run_rollback_plan);
+}
+
 const HandlerRow handlers_needs[] = {
-    {"cluster.needs", serve_needs},
-    {"migration.needs", serve_needs_here},
-    {"guest.removal", serve_removal},
-    {"guest.unused", guest_unused_serve},
-    {NULL, NULL},
+    {"cluster.needs", serve_needs},       {"migration.needs", serve_needs_here},
+    {"guest.removal", serve_removal},     {"guest.rollback_plan", serve_rollback_plan},
+    {"guest.unused", guest_unused_serve}, {NULL, NULL},
 };

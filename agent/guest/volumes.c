@@ -6,10 +6,17 @@
 #include "backend/storage/handle.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/struct.h"
 
 #include <string.h>
 
 enum { VOLUMES_MAX = 1000 /* of one use, of one guest */ };
+
+/* One of a note's "volumes". */
+#define ENTRY(X)                                                                               \
+    X(STRING, storage)                                                                         \
+    X(STRING, volume) X(STRING, name) X(STRING, origin_storage) X(STRING, origin_volume)
+WIRE_STRUCT(Entry, entry_of, ENTRY)
 
 /* ---- storages ---- */
 
@@ -50,7 +57,8 @@ char *guest_volumes_name(const json_t *catalog, const StorageAddress *address, j
     g_auto(StorageHandle) volume = {0};
     if (!storage_handle_at(catalog, address, &volume, NULL))
         storage_handle_adhoc(address, &volume);
-    if (note && !volume.adhoc)
+    if (note && !volume.adhoc &&
+        storage_driver_permits(volume.driver, address->format, STORAGE_CAN_DELETE, FALSE, NULL))
         json_array_append_new(note, json_pack("{s:s,s:s}", "storage", volume.place.name,
                                               "volume", volume.volume));
     return storage_handle_name(&volume);
@@ -81,12 +89,18 @@ static char *free_name(const StorageDriver *driver, const StoragePlace *place,
                           place->name, VOLUMES_MAX, owner, use);
 }
 
+/* The entry of a copy also names its origin, where a kill may leave something behind. */
 static gboolean note_volume(GuestVolumes *volumes, const StoragePlace *place,
-                            const char *volume, GError **error)
+                            const char *volume, const char *name, const StorageHandle *origin,
+                            GError **error)
 {
-    json_t *list = json_object_get(volumes->note, "volumes");
-    json_array_append_new(list,
-                          json_pack("{s:s,s:s}", "storage", place->name, "volume", volume));
+    Entry entry = {.storage = place->name, .volume = volume};
+    if (origin && origin->driver->link) {
+        entry.name = name;
+        entry.origin_storage = origin->place.name;
+        entry.origin_volume = origin->volume;
+    }
+    json_array_append_new(json_object_get(volumes->note, "volumes"), entry_of_json(&entry));
     return job_note(volumes->job, volumes->note, error);
 }
 
@@ -101,8 +115,8 @@ void guest_volumes_warn_unlimited(const Job *job, const StorageDriver *driver,
                  place->name, volume, text, driver->kind);
 }
 
-gboolean guest_volumes_make(GuestVolumes *volumes, const char *storage, const char *use,
-                            VolumeSpec spec, const StorageAddress *from,
+gboolean guest_volumes_copy(GuestVolumes *volumes, const char *storage, const char *use,
+                            VolumeSpec spec, const StorageOrigin *origin,
                             StorageAddress *address, GError **error)
 {
     StoragePlace place;
@@ -113,19 +127,20 @@ gboolean guest_volumes_make(GuestVolumes *volumes, const char *storage, const ch
         return FALSE;
     if (!storage_driver_ability(driver, spec.format))
         spec.format = driver->abilities[0].format;
+    const StorageHandle *from = origin ? origin->volume : NULL;
     if (from && spec.format == STORAGE_TREE && !spec.size)
-        spec.size = guest_volumes_limit(volumes->catalog, from->path);
+        spec.size = from->adhoc ? guest_volumes_limit(volumes->catalog, from->address.path)
+                                : from->size;
     g_autofree char *name = free_name(driver, &place, volumes->guest, use, &spec, error);
     if (!name)
         return FALSE;
     spec.name = name;
-    g_autofree char *planned = driver->name(&spec), *volume = NULL;
-    if (!note_volume(volumes, &place, planned, error))
+    g_autofree char *volume = driver->name(&spec);
+    if (!note_volume(volumes, &place, volume, name, from, error))
         return FALSE;
-    job_log(volumes->job, "making %s:%s", place.name, planned);
+    job_log(volumes->job, "making %s:%s", place.name, volume);
     g_autoptr(GError) failure = NULL;
-    if (from ? driver->clone(&place, from, NULL, &spec, volumes->job, &volume, &failure)
-             : driver->allocate(&place, &spec, &volume, &failure)) {
+    if (storage_make(driver, &place, &spec, origin, volumes->job, &failure)) {
         if (spec.format == STORAGE_TREE)
             guest_volumes_warn_unlimited(volumes->job, driver, &place, volume, spec.size);
         return driver->locate(&place, volume, address, error);
@@ -137,6 +152,30 @@ gboolean guest_volumes_make(GuestVolumes *volumes, const char *storage, const ch
         (void)job_note(volumes->job, volumes->note, NULL);
     g_propagate_error(error, g_steal_pointer(&failure));
     return FALSE;
+}
+
+gboolean guest_volumes_make(GuestVolumes *volumes, const char *storage, const char *use,
+                            VolumeSpec spec, const StorageAddress *from,
+                            StorageAddress *address, GError **error)
+{
+    g_auto(StorageHandle) image = {0};
+    const StorageOrigin origin = {&image};
+    if (from)
+        storage_handle_adhoc(from, &image);
+    return guest_volumes_copy(volumes, storage, use, spec, from ? &origin : NULL, address,
+                              error);
+}
+
+void guest_volumes_sweep_origin(const json_t *catalog, const char *storage, const char *volume,
+                                const char *name, const Job *job)
+{
+    g_auto(StorageHandle) origin = {0};
+    g_autoptr(GError) failure = NULL;
+    if ((!storage_handle_open(catalog, storage, volume, &origin, &failure) ||
+         !storage_make_sweep(&origin, name, &failure)) &&
+        wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
+        job_warn(job, "%s:%s may keep a temporary snapshot: %s", storage, volume,
+                 failure->message);
 }
 
 /* Whether somebody has begun to use it since. An error when that is not known. */
@@ -153,16 +192,20 @@ gboolean guest_volumes_release(const TaskRequest *request, const json_t *note, c
 {
     const json_t *catalog = json_object_get(request->settings, "storages");
     size_t index;
-    const json_t *entry;
-    json_array_foreach(json_object_get(note, "volumes"), index, entry)
+    const json_t *json;
+    json_array_foreach(json_object_get(note, "volumes"), index, json)
     {
+        const Entry entry = entry_of(json);
         StoragePlace place;
         g_autoptr(GError) user = NULL;
-        const char *volume = wire_get_string(entry, "volume", "");
+        const char *volume = WIRE_OR(entry, volume, "");
         const StorageDriver *driver =
-            storage_place_find(catalog, wire_get_string(entry, "storage", ""), &place, error);
+            storage_place_find(catalog, WIRE_OR(entry, storage, ""), &place, error);
         if (!driver)
             return FALSE;
+        if (entry.origin_storage && entry.origin_volume && entry.name)
+            guest_volumes_sweep_origin(catalog, entry.origin_storage, entry.origin_volume,
+                                       entry.name, job);
         if (is_used(request, driver, &place, volume, &user)) {
             if (!g_error_matches(user, WIRE_ERROR, WIRE_ERROR_BUSY)) {
                 g_propagate_error(error, g_steal_pointer(&user));

@@ -10,6 +10,7 @@
 #include "agent/task/kind.h"
 #include "backend/guest/driver.h"
 #include "backend/guest/file.h"
+#include "backend/storage/clone.h"
 
 typedef struct {
     const json_t *catalog; /* of the task's settings: see storage/catalog.h */
@@ -28,14 +29,22 @@ guint64 guest_volumes_limit(const json_t *catalog, const char *path);
 guint64 guest_volumes_size(const json_t *catalog, const char *name);
 
 /* The volume as people name it, STORAGE:VOLUME, or its path when no storage has it; the caller
- * frees that. The volume is added to note, the "volumes" of one, unless that is NULL. */
+ * frees that. The volume is added to note, the "volumes" of one, unless that is NULL
+ * or its storage deletes nothing. */
 char *guest_volumes_name(const json_t *catalog, const StorageAddress *address, json_t *note);
 
-/* Makes one of that use ("disk"): empty, or a copy of what is at from. The copy of a
+/* Makes one of that use ("disk") as storage_make() does: empty, or a copy. The copy of a
  * container's volume has its size limit; the job is warned when the storage has no limits. */
+gboolean guest_volumes_copy(GuestVolumes *volumes, const char *storage, const char *use,
+                            VolumeSpec spec, const StorageOrigin *origin,
+                            StorageAddress *address, GError **error);
+/* The same from an image at an address, or NULL. */
 gboolean guest_volumes_make(GuestVolumes *volumes, const char *storage, const char *use,
                             VolumeSpec spec, const StorageAddress *from,
                             StorageAddress *address, GError **error);
+/* storage_make_sweep() of STORAGE:VOLUME; a failure is a warning. */
+void guest_volumes_sweep_origin(const json_t *catalog, const char *storage, const char *volume,
+                                const char *name, const Job *job);
 /* Warns the job if a container's new volume was to have a size that its storage cannot enforce.
  */
 void guest_volumes_warn_unlimited(const Job *job, const StorageDriver *driver,

@@ -37,19 +37,19 @@ static gboolean open_volume(const TaskRequest *request, StorageHandle *volume, G
 
 /* In the journal before it is made, so that no half of it stays when the task is killed. */
 static gboolean make(const TaskRequest *request, const VolumeCreateParams *params,
-                     const StorageAddress *from, const Job *job, json_t **result,
-                     GError **error)
+                     const StorageHandle *from, const Job *job, json_t **result, GError **error)
 {
     StoragePlace place;
     const StorageDriver *driver =
         storage_place_find(catalog_of(request), params->storage, &place, error);
     if (!driver)
         return FALSE;
-    gboolean tree = from && from->format == STORAGE_TREE;
+    gboolean tree = from && from->address.format == STORAGE_TREE;
     VolumeSpec spec = {.name = params->name,
                        .format = tree ? STORAGE_TREE : driver->abilities[0].format,
-                       .size = tree ? guest_volumes_limit(catalog_of(request), from->path)
-                                    : (guint64)params->size};
+                       .size =
+                           tree ? guest_volumes_limit(catalog_of(request), from->address.path)
+                                : (guint64)params->size};
     if (params->format)
         (void)storage_format_from_name(params->format, &spec.format);
     if (from && tree != (spec.format == STORAGE_TREE))
@@ -58,19 +58,19 @@ static gboolean make(const TaskRequest *request, const VolumeCreateParams *param
     if (!storage_driver_permits(driver, spec.format, STORAGE_CAN_CREATE, FALSE, error) ||
         !driver->activate(&place, error))
         return FALSE;
-    g_autofree char *name = driver->name(&spec), *volume = NULL;
+    g_autofree char *name = driver->name(&spec);
     g_autoptr(json_t) journal = volume_names_json(&(VolumeNames){.volume = name});
     if (!storage_name_is_free(driver, &place, name, error) || !job_note(job, journal, error))
         return FALSE;
-    if (from ? !driver->clone(&place, from, NULL, &spec, job, &volume, error)
-             : !driver->allocate(&place, &spec, &volume, error)) {
-        /* Both leave nothing; and one of that name may be another's by now. */
+    if (!storage_make(driver, &place, &spec, from ? &(StorageOrigin){from} : NULL, job,
+                      error)) {
+        /* It leaves no part of one; and one of that name may be another's by now. */
         (void)job_note(job, NULL, NULL);
         return FALSE;
     }
     if (spec.format == STORAGE_TREE)
-        guest_volumes_warn_unlimited(job, driver, &place, volume, spec.size);
-    *result = json_pack("{s:o}", "volume", json_sprintf("%s:%s", place.name, volume));
+        guest_volumes_warn_unlimited(job, driver, &place, name, spec.size);
+    *result = json_pack("{s:o}", "volume", json_sprintf("%s:%s", place.name, name));
     return TRUE; /* the journal stays until the result is written, so that a kill finds either
                   */
 }
@@ -93,7 +93,7 @@ static gboolean run_copy(const TaskRequest *request, const Job *job, json_t **re
            storage_driver_permits(volume.driver, volume.address.format, STORAGE_CAN_CLONE,
                                   FALSE, error) &&
            guest_volumes_allow(request, &volume.address, error) &&
-           make(request, &copy, &volume.address, job, result, error);
+           make(request, &copy, &volume, job, result, error);
 }
 
 /* After a task that was killed. A volume is there as a whole or not at all, so only what it had
@@ -119,9 +119,11 @@ static gboolean recover_new(const TaskRequest *request, const json_t *journal, c
                             char **outcome, GError **error)
 {
     gboolean there = FALSE;
-    const VolumeNames made = volume_names(journal);
-    if (!sweep(request, volume_names(request->params).storage, WIRE_OR(made, volume, ""),
-               &there, error))
+    const VolumeNames made = volume_names(journal), asked = volume_names(request->params);
+    g_auto(GStrv) origin = g_strsplit(WIRE_OR(asked, volume, ""), ":", 2);
+    if (origin[0] && origin[1])
+        guest_volumes_sweep_origin(catalog_of(request), origin[0], origin[1], asked.name, job);
+    if (!sweep(request, asked.storage, WIRE_OR(made, volume, ""), &there, error))
         return FALSE;
     *outcome = g_strdup(there ? "finished: the volume is there"
                               : "the volume was not made, and nothing is left of it");
@@ -133,8 +135,12 @@ static gboolean recover_new(const TaskRequest *request, const json_t *journal, c
 static gboolean resize(const TaskRequest *request, const StorageHandle *volume, const Job *job,
                        GError **error)
 {
-    return volume->driver->resize(volume, (guint64)volume_resize_params(request->params).size,
-                                  error);
+    const VolumeResizeParams params = volume_resize_params(request->params);
+    guint64 before = guest_volumes_size(catalog_of(request), params.volume);
+    if (!volume->driver->resize(volume, (guint64)params.size, error))
+        return FALSE;
+    storage_warn_grown(volume, before, (guint64)params.size, job);
+    return TRUE;
 }
 
 static gboolean take_snapshot(const TaskRequest *request, const StorageHandle *volume,

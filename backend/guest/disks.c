@@ -1,7 +1,32 @@
 #include "backend/guest/disks.h"
 
+#include "backend/storage/handle.h"
+
 void guest_disk_clear(GuestDisk *disk)
 {
     g_clear_pointer(&disk->name, g_free);
     storage_address_clear(&disk->address);
+}
+
+static void origin_clear(gpointer data)
+{
+    GuestOrigin *origin = data;
+    g_free(origin->disk);
+    storage_handle_clear(&origin->volume);
+    g_free(origin->snapshot);
+    storage_address_clear(&origin->frozen);
+}
+
+GArray *guest_origins_new(void)
+{
+    GArray *origins = g_array_new(FALSE, TRUE, sizeof(GuestOrigin));
+    g_array_set_clear_func(origins, origin_clear);
+    return origins;
+}
+
+GuestOrigin *guest_origins_add(GArray *origins, const char *disk)
+{
+    const GuestOrigin origin = {.disk = g_strdup(disk)};
+    g_array_append_val(origins, origin);
+    return &g_array_index(origins, GuestOrigin, origins->len - 1);
 }

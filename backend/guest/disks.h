@@ -23,6 +23,23 @@ typedef struct {
 void guest_disk_clear(GuestDisk *disk);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(GuestDisk, guest_disk_clear)
 
+/* Where a clone reads one disk of its original. */
+typedef struct {
+    char *disk; /* its name */
+    StorageHandle volume;
+    char *snapshot;        /* of that volume; NULL: as it is */
+    StorageAddress frozen; /* has a `network`: read this in the place of the volume */
+} GuestOrigin;
+
+/* An array of GuestOrigin, and a new, empty one in it. */
+GArray *guest_origins_new(void);
+GuestOrigin *guest_origins_add(GArray *origins, const char *disk);
+
+/* Gets a guest's saved spec, which it may change, and an origin for each own disk but the seed.
+ */
+typedef gboolean (*GuestOriginsRead)(GuestSpec *spec, const GArray *origins, gpointer user,
+                                     GError **error);
+
 typedef struct GuestDisks {
     /* {disk, kind, where, format, size, bus} of each: a new array. kind is disk, cd or seed.
      * A VM's also has "backing", [{source, format}], and "pending" when it comes with the next
@@ -36,9 +53,10 @@ typedef struct GuestDisks {
     gboolean (*resize)(const GuestSettings *settings, const char *native, const GuestDisk *disk,
                        guint64 size, GError **error);
 
-    /* Whether a copy of it may take its place: WIRE_ERROR_STATE with what would be lost. */
+    /* Whether a copy of it may take its place: WIRE_ERROR_STATE with what would be lost. Sets
+     * *history if the guest's snapshots of it must come along in that copy. */
     gboolean (*movable)(const GuestSettings *settings, const char *native,
-                        const GuestDisk *disk, GError **error);
+                        const GuestDisk *disk, gboolean *history, GError **error);
     /* From now on the disk is at that address. Of one that runs, the content is copied there
      * first; of another one it is there already. */
     gboolean (*move)(const GuestSettings *settings, const char *native, const GuestDisk *disk,
@@ -46,6 +64,20 @@ typedef struct GuestDisks {
     /* A move was cut off: its copying ends, and the disk is where it was before or after. */
     gboolean (*settle)(const GuestSettings *settings, const char *native, const char *name,
                        GError **error);
+
+    /* Calls read() with the guest as it was at a snapshot. It may run meanwhile. */
+    gboolean (*read_snapshot)(const GuestSettings *settings, const char *native,
+                              const char *snapshot, GuestOriginsRead read, gpointer user,
+                              GError **error);
+    /* Calls read() with a running guest as it is in one moment, without snapshots of its
+     * storages; what it overwrites meanwhile is kept in the directory scratch. The job's note
+     * is one for GuestSaver.save_recover. NULL: guests of this kind can't. */
+    gboolean (*read_running)(const GuestSettings *settings, const char *native,
+                             const char *scratch, const Job *job, GuestOriginsRead read,
+                             gpointer user, GError **error);
+    /* The answer of guest.rollback_plan, or why the rollback would be refused. For a worker. */
+    json_t *(*rollback_plan)(const GuestSettings *settings, const char *native,
+                             const char *snapshot, GError **error);
 
     /* One word of printable ASCII that stays with the guest: its record of unused volumes
      * (agent/guest/unused.h). NULL: it has none. The caller frees it. */

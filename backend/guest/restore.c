@@ -194,15 +194,15 @@ static gboolean resize(const GuestRestore *restore, const StorageAddress *addres
            handle.driver->resize(&handle, size, error);
 }
 
-/* A storage wants free space for all of a new disk. Where it has less, a thin disk is made as
- * large as its data, and then grown. QEMU refuses to write past the page cache to a raw file
- * that does not end at a block's end. */
+/* Where a storage has less free space than the disk's size, the data must fit. QEMU refuses to
+ * write past the page cache to a raw file that does not end at a block's end. */
 static gboolean make_image(const Restoring *restoring, Volume *volume, GError **error)
 {
     const GuestRestore *restore = restoring->restore;
     const guint64 block = 4096, saved = (guint64)volume->saved->size;
     VolumeSpec wanted = {.format = volume->disk->seed ? STORAGE_RAW : STORAGE_QCOW2,
-                         .size = saved};
+                         .size = saved,
+                         .reserve = saved};
     g_autoptr(GError) failure = NULL;
     if (!restore->make(restore, volume->disk, wanted, &volume->address, &failure)) {
         guint64 data = saved;
@@ -210,18 +210,13 @@ static gboolean make_image(const Restoring *restoring, Volume *volume, GError **
             !restore->source->ops->data_size(restore->source, volume->saved, &restoring->read,
                                              &data, error))
             return FALSE;
-        wanted.size = (data / CHUNK_SIZE + 1) * CHUNK_SIZE;
-        if (wanted.size >= saved) {
+        wanted.reserve = (data / CHUNK_SIZE + 1) * CHUNK_SIZE;
+        if (wanted.reserve >= saved) {
             g_propagate_error(error, g_steal_pointer(&failure));
             return FALSE;
         }
         if (!restore->make(restore, volume->disk, wanted, &volume->address, error))
             return FALSE;
-        job_warn(
-            restore->job,
-            "disk %s is larger than the free space of its storage: its data fits, but the VM "
-            "can fill the storage",
-            volume->disk->name);
     }
     gboolean raw =
         volume->address.kind == STORAGE_AT_FILE && volume->address.format == STORAGE_RAW;

@@ -15,7 +15,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { QUICK = 60 /* seconds for a program that only reads or writes headers */ };
+enum {
+    QUICK = 60, /* seconds for a program that only reads or writes headers */
+    WALK = 3600 /* for one that reads where a whole disk has holes */
+};
 
 char *storage_address_name(const StorageAddress *address)
 {
@@ -26,6 +29,9 @@ char *storage_address_name(const StorageAddress *address)
     GString *name = g_string_new(NULL);
     g_string_append_printf(name, "%s:%s", wire_get_string(address->network, "protocol", "rbd"),
                            wire_get_string(address->network, "name", ""));
+    const char *snapshot = wire_get_string(address->network, "snapshot", NULL);
+    if (snapshot)
+        g_string_append_printf(name, "@%s", snapshot);
     const char *user = wire_get_string(address->network, "user", NULL);
     const char *config = wire_get_string(address->network, "config", NULL);
     if (user)
@@ -91,7 +97,7 @@ gboolean storage_copy_image(const StoragePlace *place, const StorageAddress *fro
     g_autofree char *at = snapshot ? g_strdup_printf("snapshot.name=%s", snapshot) : NULL;
     g_autofree char *source = storage_address_name(from), *target = storage_address_name(to);
     g_autofree char *limit = g_strdup_printf("%" G_GUINT64_FORMAT, storage_place_limit(place));
-    const char *argv[24] = {"qemu-img",
+    const char *argv[26] = {"qemu-img",
                             "convert",
                             "-p",
                             "-t",
@@ -118,7 +124,8 @@ gboolean storage_copy_image(const StoragePlace *place, const StorageAddress *fro
         argv[count++] = "-o";
         argv[count++] = "cluster_size=1M";
     }
-    if (at) {
+    if (at) { /* a VM that runs changes nothing of a snapshot */
+        argv[count++] = "-U";
         argv[count++] = "-l";
         argv[count++] = at;
     }
@@ -127,21 +134,44 @@ gboolean storage_copy_image(const StoragePlace *place, const StorageAddress *fro
     return program_work(argv, job, "copying the disk", error);
 }
 
+/* One figure of what qemu-img reports. */
+static gboolean read_figure(const char *const *argv, guint seconds, const char *key,
+                            guint64 *figure, GError **error)
+{
+    g_autofree char *output = NULL;
+    if (!program_run(argv, seconds, &output, error))
+        return FALSE;
+    g_autoptr(json_t) report = json_loads(output, 0, NULL);
+    gint64 found = wire_get_integer(report, key, -1);
+    if (found < 0)
+        return wire_fail(error, WIRE_ERROR_FAILED, "qemu-img %s reports no %s", argv[1], key);
+    *figure = (guint64)found;
+    return TRUE;
+}
+
 gboolean storage_image_size(const StorageAddress *image, guint64 *size, GError **error)
 {
-    g_autofree char *name = storage_address_name(image), *output = NULL;
+    g_autofree char *name = storage_address_name(image);
     const char *argv[] = {"qemu-img", "info", "-f", storage_format_name(image->format),
                           "--output", "json", "-U", name,
                           NULL};
-    if (!program_run(argv, QUICK, &output, error))
-        return FALSE;
-    g_autoptr(json_t) information = json_loads(output, 0, NULL);
-    gint64 found = wire_get_integer(information, "virtual-size", -1);
-    if (found >= 0)
-        *size = (guint64)found;
-    else
-        wire_error_set(error, WIRE_ERROR_FAILED, "qemu-img tells no size of %s", name);
-    return found >= 0;
+    return read_figure(argv, QUICK, "virtual-size", size, error);
+}
+
+gboolean storage_image_data(const StorageAddress *image, guint64 *bytes, GError **error)
+{
+    g_autofree char *name = storage_address_name(image);
+    const char *argv[] = {"qemu-img",
+                          "measure",
+                          "-f",
+                          storage_format_name(image->format),
+                          "-Oqcow2",
+                          "-ocluster_size=1M",
+                          "--output=json",
+                          "-U",
+                          name,
+                          NULL};
+    return read_figure(argv, WALK, "required", bytes, error);
 }
 
 gboolean storage_image_resize(const StorageAddress *image, guint64 size, GError **error)

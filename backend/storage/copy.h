@@ -30,6 +30,8 @@ gboolean storage_copy_image(const StoragePlace *place, const StorageAddress *fro
 int storage_copy_settle(const char *path);
 /* The size that a guest sees. */
 gboolean storage_image_size(const StorageAddress *image, guint64 *size, GError **error);
+/* About what a copy without its holes takes. A block device shows no holes. */
+gboolean storage_image_data(const StorageAddress *image, guint64 *bytes, GError **error);
 gboolean storage_image_resize(const StorageAddress *image, guint64 size, GError **error);
 
 /* The content of the directory from into the empty directory to, and its own owner and mode:

@@ -11,8 +11,8 @@
  * finishes what the first began.
  *
  * Volumes are made by their storage and name; one that exists is reached through a
- * StorageHandle (handle.h), also when it lies outside of every storage. snapshot.h and
- * transfer.h put the driver's steps together, and are what most callers want.
+ * StorageHandle (handle.h), also when it lies outside of every storage. snapshot.h,
+ * clone.h and transfer.h put the driver's steps together, and are what most callers want.
  *
  * What a kind can do with a format depends on whether the guest runs: StorageAbility says it,
  * one row a format. Menus, checks and the manual page read that table, so a driver never
@@ -57,7 +57,7 @@ typedef enum {
     STORAGE_CAN_SNAPSHOT = 1 << 2,
     STORAGE_CAN_ROLL_BACK = 1 << 3,
     STORAGE_CAN_CLONE = 1 << 4,        /* a copy that needs nothing of the original */
-    STORAGE_CAN_LINKED_CLONE = 1 << 5, /* a copy that stands on the original */
+    STORAGE_CAN_LINKED_CLONE = 1 << 5, /* a copy that shares the original's blocks */
     STORAGE_CAN_MOVE = 1 << 6,
     STORAGE_CAN_DELETE = 1 << 7,
 } StorageAct;
@@ -129,9 +129,9 @@ typedef struct StorageDriver {
     unsigned needed;
     unsigned contents; /* bits of StorageContent that it can hold */
     gboolean shared;   /* all nodes reach the same one, by its nature */
-    gboolean thin;   /* volumes may be larger than it all together: a full one stops guests, so
-                        there is an alarm before */
-    gboolean linear; /* it rolls a volume back to its newest snapshot only */
+    gboolean thin; /* volumes may be larger than it all together: a full one stops guests, so
+                      there is an alarm before */
+    gboolean stores_zeros;           /* it is thin, but zeros that are written take space */
     const StorageAbility *abilities; /* one a format; the one to take comes first */
     size_t ability_count;
 
@@ -187,8 +187,12 @@ typedef struct StorageDriver {
     /* Whether this volume can have a snapshot now, where that depends on more than its format.
      * NULL: the abilities say it. */
     gboolean (*snapshot_check)(const StorageHandle *volume, gboolean running, GError **error);
-    /* The names of its snapshots, of char *; oldest first where the kind is linear. */
+    /* The names of its snapshots, of char *; oldest first where the kind has a `stream`. */
     GPtrArray *(*snapshots)(const StorageHandle *volume, GError **error);
+    /* What snapshot_release() must remove before the volume can go back to that snapshot,
+     * newest first; of char *. WIRE_ERROR_BUSY when some of it cannot go. NULL: never anything.
+     */
+    GPtrArray *(*discards)(const StorageHandle *volume, const char *snapshot, GError **error);
     /* These three want a volume that nobody writes to, and a qcow2 image that no QEMU has open.
      * To release a snapshot that is not there is no error. */
     gboolean (*snapshot)(const StorageHandle *volume, const char *snapshot, const Job *job,
@@ -207,7 +211,7 @@ typedef struct StorageDriver {
     gboolean (*unstage)(const StorageHandle *volume, gint64 undo, GError **error);
     /* Where a snapshot can be read. That of a qcow2 image is inside of it, at the image's own
      * address. For a tree it asks nobody, and the snapshot need not exist. NULL: only send()
-     * reads them. */
+     * and link() read them. */
     gboolean (*snapshot_locate)(const StorageHandle *volume, const char *snapshot,
                                 StorageAddress *address, GError **error);
 
@@ -225,6 +229,11 @@ typedef struct StorageDriver {
     gboolean (*begin)(const StoragePlace *place, const VolumeSpec *spec, StorageHandle *part,
                       GError **error);
     gboolean (*commit)(const StorageHandle *part, const VolumeSpec *spec, GError **error);
+    /* In the place of begin(): at once, with the content of a snapshot, in the same storage.
+     * That snapshot and its volume may be released afterwards: the storage keeps what the new
+     * volume needs of them. NULL: clone() is as quick, or the kind has no such thing. */
+    gboolean (*link)(const StorageHandle *origin, const char *snapshot, const VolumeSpec *spec,
+                     StorageHandle *part, GError **error);
 
     /* The kind's own stream, which only a kind with the same `stream` receives. NULL: it has
      * only the generic ones of transfer.h, which all kinds have. */

@@ -487,12 +487,38 @@ static gboolean lvmthin_commit(const StorageHandle *part, const VolumeSpec *spec
     return rows && rename_volume(&part->place, part->volume, spec->name, error);
 }
 
+/* The name of the volume at that address, if it is in this pool and at least that large. */
+static char *find_in_pool(const StoragePlace *place, const StorageAddress *address,
+                          guint64 size)
+{
+    g_autofree char *name = address->path ? lvmthin_volume_at(place, address->path) : NULL;
+    g_autofree char *full = name ? full_name(place, name) : NULL;
+    g_autoptr(json_t) rows = full ? read_rows(place, full, NULL) : NULL;
+    const json_t *row = json_array_get(rows, 0);
+    return g_str_equal(wire_get_string(row, "pool_lv", ""), parameter(place, "pool")) &&
+                   number(row, "lv_size") >= (double)size
+               ? g_steal_pointer(&full)
+               : NULL;
+}
+
+/* Within a pool, a snapshot is a volume like any other and needs nothing of its origin. */
 static gboolean lvmthin_clone(const StoragePlace *place, const StorageAddress *from,
                               const char *snapshot, const VolumeSpec *spec, const Job *job,
                               char **clone, GError **error)
 {
-    return storage_tool_make(&storage_driver_lvmthin, place, from, snapshot, spec, job, clone,
-                             error);
+    g_autofree char *origin =
+        from->format == STORAGE_RAW ? find_in_pool(place, from, spec->size) : NULL;
+    g_autofree char *device = device_of(place, spec->name);
+    if (!origin)
+        return storage_tool_make(&storage_driver_lvmthin, place, from, snapshot, spec, job,
+                                 clone, error);
+    if (!storage_tool_check_name(place, spec->name, error) ||
+        !CHANGE(place, error, "lvcreate", "--snapshot", "--setactivationskip", "n",
+                "--permission", "rw", "--name", spec->name, origin) ||
+        !storage_tool_await_device(device, error))
+        return FALSE;
+    *clone = lvmthin_name(spec);
+    return TRUE;
 }
 
 /* ---- the table ---- */
@@ -500,7 +526,7 @@ static gboolean lvmthin_clone(const StoragePlace *place, const StorageAddress *f
 static const StorageAbility abilities[] = {
     {STORAGE_RAW,
      STORAGE_CAN_CREATE | STORAGE_CAN_RESIZE | STORAGE_CAN_SNAPSHOT | STORAGE_CAN_ROLL_BACK |
-         STORAGE_CAN_CLONE | STORAGE_CAN_MOVE | STORAGE_CAN_DELETE,
+         STORAGE_CAN_CLONE | STORAGE_CAN_LINKED_CLONE | STORAGE_CAN_MOVE | STORAGE_CAN_DELETE,
      STORAGE_CAN_RESIZE | STORAGE_CAN_SNAPSHOT | STORAGE_CAN_MOVE},
 };
 
@@ -511,6 +537,7 @@ const StorageDriver storage_driver_lvmthin = {
     .needed = 2,
     .contents = STORAGE_IMAGES,
     .thin = TRUE,
+    .stores_zeros = TRUE,
     .abilities = abilities,
     .ability_count = G_N_ELEMENTS(abilities),
     .activate = lvmthin_activate,

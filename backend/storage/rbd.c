@@ -377,13 +377,14 @@ static gboolean rbd_allocate(const StoragePlace *place, const VolumeSpec *spec, 
     return TRUE;
 }
 
-/* With its snapshots. */
+/* With its snapshots. One that has linked clones waits in the trash, and goes with the last. */
 static gboolean remove_image(const StoragePlace *place, const char *name, GError **error)
 {
     g_autofree char *image = image_of(place, name);
     g_autoptr(GError) failure = NULL;
     if ((RUN(place, BULK, NULL, &failure, "rbd", "snap", "purge", "--no-progress", image) &&
-         RUN(place, BULK, NULL, &failure, "rbd", "rm", "--no-progress", image)) ||
+         RUN(place, BULK, NULL, &failure, "rbd", "rm", "--no-progress",
+             "--rbd-move-parent-to-trash-on-remove=true", image)) ||
         g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND))
         return TRUE;
     g_propagate_error(error, g_steal_pointer(&failure));
@@ -492,6 +493,23 @@ static gboolean rbd_begin(const StoragePlace *place, const VolumeSpec *spec,
     return TRUE;
 }
 
+/* The snapshot below a clone of format 2 needs no protection: once it is removed, Ceph keeps it
+ * out of sight for as long as it has clones. */
+static gboolean rbd_link(const StorageHandle *origin, const char *snapshot,
+                         const VolumeSpec *spec, StorageHandle *part, GError **error)
+{
+    const StoragePlace *place = &origin->place;
+    g_autofree char *name = storage_tool_part(spec->name), *image = image_of(place, name);
+    g_autofree char *from = snapshot_of(origin, snapshot);
+    if (!rbd_sweep(place, spec->name, error) ||
+        !RUN(place, CHANGE, NULL, error, "rbd", "clone", "--rbd-default-clone-format=2", from,
+             image))
+        return FALSE;
+    *part = (StorageHandle){&storage_driver_rbd, *place, g_steal_pointer(&name)};
+    put_address(place, part->volume, &part->address);
+    return TRUE;
+}
+
 static gboolean rbd_commit(const StorageHandle *part, const VolumeSpec *spec, GError **error)
 {
     g_autofree char *from = image_of(&part->place, part->volume);
@@ -538,7 +556,7 @@ static gboolean rbd_receive(const StorageHandle *volume, const char *snapshot, c
 static const StorageAbility abilities[] = {
     {STORAGE_RAW,
      STORAGE_CAN_CREATE | STORAGE_CAN_RESIZE | STORAGE_CAN_SNAPSHOT | STORAGE_CAN_ROLL_BACK |
-         STORAGE_CAN_CLONE | STORAGE_CAN_MOVE | STORAGE_CAN_DELETE,
+         STORAGE_CAN_CLONE | STORAGE_CAN_LINKED_CLONE | STORAGE_CAN_MOVE | STORAGE_CAN_DELETE,
      STORAGE_CAN_RESIZE | STORAGE_CAN_SNAPSHOT | STORAGE_CAN_MOVE},
 };
 
@@ -574,6 +592,7 @@ const StorageDriver storage_driver_rbd = {
     .clone = rbd_clone,
     .begin = rbd_begin,
     .commit = rbd_commit,
+    .link = rbd_link,
     .stream = "rbd",
     .send = rbd_send,
     .receive = rbd_receive,

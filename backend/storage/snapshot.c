@@ -2,6 +2,7 @@
 
 #include "backend/storage/handle.h"
 #include "backend/wire/error.h"
+#include "backend/wire/message.h"
 
 gboolean storage_snapshot_check(const StorageHandle *volume, gboolean running, GError **error)
 {
@@ -11,28 +12,28 @@ gboolean storage_snapshot_check(const StorageHandle *volume, gboolean running, G
                                         STORAGE_CAN_SNAPSHOT, running, error);
 }
 
-gboolean storage_rollback_discards(const StorageHandle *volume, const char *snapshot,
-                                   GPtrArray *names, GError **error)
-{
-    g_autoptr(GPtrArray) all = volume->driver->snapshots(volume, error);
-    guint index;
-    if (!all)
-        return FALSE;
-    if (!g_ptr_array_find_with_equal_func(all, snapshot, g_str_equal, &index)) {
-        g_autofree char *name = storage_handle_name(volume);
-        return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "snapshot",
-                               "%s has no snapshot '%s'", name, snapshot);
-    }
-    for (guint i = all->len - 1; names && volume->driver->linear && i > index; i--)
-        if (!g_ptr_array_find_with_equal_func(names, all->pdata[i], g_str_equal, NULL))
-            g_ptr_array_add(names, g_strdup(all->pdata[i]));
-    return TRUE;
-}
-
 gboolean storage_snapshot_find(const StorageHandle *volume, const char *snapshot,
                                GError **error)
 {
-    return storage_rollback_discards(volume, snapshot, NULL, error);
+    g_autoptr(GPtrArray) all = volume->driver->snapshots(volume, error);
+    g_autofree char *name = storage_handle_name(volume);
+    return all && (g_ptr_array_find_with_equal_func(all, snapshot, g_str_equal, NULL) ||
+                   wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "snapshot",
+                                   "%s has no snapshot '%s'", name, snapshot));
+}
+
+gboolean storage_rollback_discards(const StorageHandle *volume, const char *snapshot,
+                                   GPtrArray *names, GError **error)
+{
+    if (!storage_snapshot_find(volume, snapshot, error))
+        return FALSE;
+    if (!volume->driver->discards)
+        return TRUE;
+    g_autoptr(GPtrArray) newer = volume->driver->discards(volume, snapshot, error);
+    for (guint i = 0; newer && i < newer->len; i++)
+        if (!g_ptr_array_find_with_equal_func(names, newer->pdata[i], g_str_equal, NULL))
+            g_ptr_array_add(names, g_strdup(newer->pdata[i]));
+    return newer != NULL;
 }
 
 gboolean storage_rollback_confirm(const GPtrArray *names, gboolean agreed, GError **error)
@@ -45,6 +46,14 @@ gboolean storage_rollback_confirm(const GPtrArray *names, gboolean agreed, GErro
                            "ZFS rolls back only to the newest snapshot, so this would delete "
                            "%s. Nothing was changed; add --discard-newer to go on",
                            list->str);
+}
+
+json_t *storage_rollback_list(const GPtrArray *names)
+{
+    json_t *list = json_array();
+    for (guint i = names->len; i-- > 0;)
+        json_array_append_new(list, wire_string(names->pdata[i]));
+    return list;
 }
 
 gboolean storage_roll_back(const StorageHandle *volume, const char *snapshot, const Job *job,

@@ -41,22 +41,20 @@ gboolean storage_tool_feed(const StoragePlace *place, const StorageToolWord *kno
     return FALSE;
 }
 
-static gboolean is_name(const char *name)
-{
-    size_t length = strlen(name);
-    return length <= 100 && g_ascii_isalnum(*name) &&
-           strspn(name, G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "-_.") == length;
-}
+#define NAME_CHARACTERS G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "-_."
 
 gboolean storage_tool_check_name(const StoragePlace *place, const char *volume, GError **error)
 {
-    return is_name(volume) || wire_fail(error, WIRE_ERROR_PARAMS,
-                                        "storage %s has no volume '%s'", place->name, volume);
+    return (strlen(volume) <= 100 && g_ascii_isalnum(*volume) &&
+            !volume[strspn(volume, NAME_CHARACTERS)]) ||
+           wire_fail(error, WIRE_ERROR_PARAMS, "storage %s has no volume '%s'", place->name,
+                     volume);
 }
 
 gboolean storage_tool_check_snapshot(const char *snapshot, GError **error)
 {
-    return is_name(snapshot) || g_str_equal(snapshot, STORAGE_SEND_SNAPSHOT) ||
+    return (strlen(snapshot) <= 200 && (g_ascii_isalnum(*snapshot) || *snapshot == '_') &&
+            !snapshot[strspn(snapshot, NAME_CHARACTERS ": ")]) ||
            wire_fail(error, WIRE_ERROR_PARAMS,
                      "'%s' is no name for a snapshot: it begins with a letter or a digit, and "
                      "has letters, digits, '-', '_' and '.'",

@@ -44,7 +44,8 @@ gboolean storage_tool_await_device(const char *device, GError **error);
 
 /* What send() reads when the present state is to be sent. A guest's snapshots have no colon. */
 #define STORAGE_SEND_SNAPSHOT "gantry:send"
-/* As storage_tool_check_name(), and that one. */
+/* As storage_tool_check_name(), and what other programs call snapshots on ZFS: with colons and
+ * blanks, or beginning with '_'. */
 gboolean storage_tool_check_snapshot(const char *snapshot, GError **error);
 
 /* allocate() (from NULL) and clone() of a driver, by its begin() and commit(). */

@@ -51,7 +51,7 @@ static const struct {
                             ALIVE | IN(PAUSED) | IN(STOPPED) | IN(CRASHED), true},
     [GUEST_ACT_ROLLBACK] = {"rollback", "rolled back", USABLE, true},
     [GUEST_ACT_CLONE] = {"clone", "cloned",
-                         IN(UNKNOWN) | IN(STOPPED) | IN(CRASHED) | IN(TEMPLATE), true},
+                         ALIVE | IN(PAUSED) | IN(STOPPED) | IN(CRASHED) | IN(TEMPLATE), true},
     [GUEST_ACT_CONFIGURE] = {"configure", "configured", ANY, true},
     [GUEST_ACT_DISK] = {"disk", "given other disks",
                         ALIVE | IN(PAUSED) | IN(STOPPED) | IN(CRASHED), true},

@@ -41,9 +41,8 @@ def screen(lab):
 
 
 def copy(lab, rpc):
-    refused("a VM that runs is not copied", "state", "run", rpc, "guest.clone", guest="web", name="web2")
+    done("a VM that runs is copied", rpc, "guest.clone", guest="web", name="web2")
     done("it stops", rpc, "guest.stop", guest="web")
-    done("it is copied", rpc, "guest.clone", guest="web", name="web2")
     disk = rpc.call("guest.disks", guest="web2")["disks"][0]["where"]
     same("whole", None, json.loads(lab.run("qemu-img", "info", "--output=json", disk)).get("backing-filename"))
     done("the copy goes", rpc, "guest.delete", guest="web2", confirm="web2", all_disks=True)

@@ -61,8 +61,10 @@ def life(lab, rpc, other, storage):
     same(f"{storage}: it is listed with its size", 64 * MIB, volumes(rpc, storage).get(volume, {}).get("size"))
     refused(f"{storage}: a second of the name is refused", "state", "there already", rpc, "volume.create",
             storage=storage, name="vm-900-disk-0", size=MIB)
-    refused(f"{storage}: one that is larger than the room, too", "storage", "free", rpc, "volume.create",
-            storage=storage, name="big", size=1 << 50)
+    big = done(f"{storage}: one may be larger than the free space", rpc, "volume.create", storage=storage, name="big",
+               size=1 << 40)["result"]
+    lib.holds(f"{storage}: with a warning", "larger than the free space", big.get("warnings"))
+    done(f"{storage}: it goes again", rpc, "volume.delete", volume=big["volume"], confirm=big["volume"])
     done(f"{storage}: it grows", rpc, "volume.resize", volume=full, size=96 * MIB)
     same(f"{storage}: and has the new size", 96 * MIB, volumes(rpc, storage)[volume]["size"])
     io(volume, "write -P 65 80M 4k")

@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 """test_volume_matrix.py - what guests can do on dir and btrfs storages (volume_matrix.py), and volumes that are sent
 between them."""
+import pathlib
+
 import lib
 import volume_matrix
 from lib import done, holds, same
@@ -78,6 +80,11 @@ def test(lab):
            "mount -o loop /srv/local/btrfs.img /srv/btrfs && btrfs quota enable /srv/btrfs")
     site = Site(lab, lab.rpc(), dir={"path": "/srv/local/plain"}, btrfs={"path": "/srv/btrfs"})
     volume_matrix.walk(site, ("dir", "btrfs"))
+    holds("the manual has the same table", volume_matrix.manual_table(),
+          pathlib.Path(lib.HERE, "../../docs/snapshots.md").read_text())
+    volume_matrix.many_clones(site, "dir")
+    for kind in site.parameters:
+        volume_matrix.thin(site, kind)
     older_snapshots(site)
     foreign_disk(site)
     for source in site.parameters:

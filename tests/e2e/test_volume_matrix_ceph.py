@@ -10,6 +10,8 @@ def test(lab):
     lab("ceph", "node1")
     site = volume_matrix.Site(lab, lab.rpc(), rbd={"pool": "rbd"}, dir={"path": "/srv/local/plain"})
     volume_matrix.walk(site, ("rbd",))
+    volume_matrix.many_clones(site, "rbd")
+    volume_matrix.thin(site, "rbd")
     volume_matrix.transfer_disks(site, "rbd", ("rbd", "dir"))
     volume_matrix.transfer_disks(site, "dir", ("rbd",))
     volume_matrix.kills(site, "rbd", max(ROUNDS // 20, 1))

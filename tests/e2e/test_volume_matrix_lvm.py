@@ -9,7 +9,9 @@ import volume_matrix
 def test(lab):
     lab.thin_pool()
     lab.start_libvirt()
-    volume_matrix.walk(volume_matrix.ThinSite(lab, lab.start_agent()), ("lvmthin",))
+    site = volume_matrix.ThinSite(lab, lab.start_agent())
+    volume_matrix.walk(site, ("lvmthin",))
+    volume_matrix.thin(site, "lvmthin")
 
 
 kernel_lab.run(test)

@@ -14,6 +14,7 @@ def test(lab):
            "cd /tmp/root && cp /bin/true sbin/init && tar -czf /var/lib/libvirt/images/template/cache/busybox.tar.gz .")
     site = volume_matrix.Site(lab, lab.start_agent(),
                               nfs={"server": "127.0.0.1", "export": "/nas", "options": "vers=4.2"})
+    site.slow = True
     volume_matrix.walk(site, ("nfs",), start=("vm",))
 
 

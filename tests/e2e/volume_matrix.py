@@ -1,5 +1,6 @@
 """volume_matrix.py - kind of storage x type of guest x running or stopped x operation, with the guest's data checked
-after each. Each lab walks the rows of the kinds that it has; docs/storage.md says the same for people.
+after each. Each lab walks the rows of the kinds that it has; docs/snapshots.md has the table that this
+file prints when it is run.
 
 The VMs have no system. QEMU's monitor writes to their disks as a guest would, and a register of their serial port
 stands for their memory."""
@@ -17,25 +18,42 @@ from lib import check, done, holds, refused, same
 
 MIB = 1 << 20
 WORKS = None
-# For snapshots while it is stopped, snapshots while it runs, and resizing: WORKS, or a part of the refusal.
-Row = collections.namedtuple("Row", "kind type format stopped running resize")
+# Each operation: WORKS, or a part of the refusal. All rows also have full clones and moves of stopped guests.
+OPERATIONS = {"stopped": "snapshots", "running": "snapshots, running", "linked": "linked clones",
+              "live_clone": "clones, running", "resize": "resize", "live_move": "disk moves, running"}
+Row = collections.namedtuple("Row", ["kind", "type", "format", *OPERATIONS], defaults=[WORKS] * len(OPERATIONS))
+RAW, NO_EXCHANGE = "only qcow2 files have", "could not be rolled back"
+STOP, UNLINKED = "stop it first", "no linked clone"
 TABLE = [
-    Row("dir", "vm", "qcow2", WORKS, WORKS, WORKS),
-    Row("dir", "vm", "raw", "only qcow2 files have", "only qcow2 files have", WORKS),
-    Row("dir", "ct", "tree", WORKS, "stop it first", "can't resize"),
-    Row("btrfs", "vm", "raw", WORKS, WORKS, WORKS),
-    Row("btrfs", "ct", "tree", WORKS, WORKS, WORKS),
-    Row("nfs", "vm", "qcow2", WORKS, WORKS, WORKS),
-    Row("nfs", "ct", "tree", "could not be rolled back", "could not be rolled back", "can't resize"),
-    Row("lvmthin", "vm", "raw", WORKS, WORKS, WORKS),
-    Row("rbd", "vm", "raw", WORKS, WORKS, WORKS),
+    Row("dir", "vm", "qcow2"),
+    Row("dir", "vm", "raw", RAW, RAW),
+    Row("dir", "ct", "tree", WORKS, STOP, UNLINKED, STOP, "can't resize", STOP),
+    Row("btrfs", "vm", "raw"),
+    Row("btrfs", "ct", "tree", live_move=STOP),
+    Row("zfs", "vm", "raw"),
+    Row("zfs", "ct", "tree", live_move=STOP),
+    Row("lvmthin", "vm", "raw"),
+    Row("rbd", "vm", "raw"),
+    Row("nfs", "vm", "qcow2"),
+    Row("nfs", "ct", "tree", NO_EXCHANGE, NO_EXCHANGE, UNLINKED, NO_EXCHANGE, "can't resize", STOP),
+    Row("cifs", "vm", "qcow2"),
+    Row("lvm", "vm", "raw", "thick LVM", "thick LVM", "thick LVM"),
+    Row("iscsi", "vm", "raw", *["a LUN has no snapshots"] * 3),  # LUNs are not made here: see test_san_guests.py
 ]
-FORMATS = {"dir": "qcow2", "nfs": "qcow2"}  # else raw
+FORMATS = {"dir": "qcow2", "nfs": "qcow2", "cifs": "qcow2"}  # else raw
 MARKS = itertools.cycle(range(1, 200))
+
+
+def manual_table():
+    lines = [["kind", "guest", *OPERATIONS.values()], ["---"] * (2 + len(OPERATIONS))]
+    lines += [[row.kind, f"VM, {row.format}" if row.type == "vm" else "container",
+               *("no" if getattr(row, name) else "yes" for name in OPERATIONS)] for row in TABLE]
+    return "".join(f"| {' | '.join(line)} |\n" for line in lines)
 
 
 class Site:
     """A node whose storages are named after their kinds."""
+    slow = False  # a question to several volumes takes longer than the agent waits for it
 
     def __init__(self, lab, rpc, **parameters):
         self.lab, self.rpc, self.parameters = lab, rpc, parameters
@@ -49,6 +67,9 @@ class Site:
         assert task["state"] == "done", task
         return task
 
+    def wait(self, task):
+        return self.rpc.receive(self.rpc.send("task.wait", task=task), lib.TASK)
+
     def volumes(self, storage):
         return sorted(volume["name"] for volume in self.rpc.call("storage.show", storage=storage)["volumes"])
 
@@ -59,9 +80,13 @@ class Site:
         """All that the system's own programs find in it, hidden or not."""
         if storage == "lvmthin":
             return sorted(set(self.lab.run("lvs", "--noheadings", "-o", "lv_name").split()) - {"pool"})
+        if storage == "zfs":
+            return sorted(self.lab.run("zfs", "list", "-Hr", "-t", "all", "-o", "name",
+                                       self.parameters["zfs"]["pool"]).split()[1:])
         if storage == "rbd":
-            return sorted("@".join(filter(None, (one["image"], one.get("snapshot"))))
-                          for one in json.loads(self.lab.run("rbd", "ls", "-l", "--format", "json")))
+            return self.lab.run("rbd", "trash", "ls", "--all").split() + sorted(
+                "@".join(filter(None, (one["image"], one.get("snapshot"))))
+                for one in json.loads(self.lab.run("rbd", "ls", "-l", "--format", "json")))
         return sorted(self.lab.run("find", self.path(storage), "-mindepth", "2", "-maxdepth", "2").split())
 
     def io(self, where, form, *commands, options=()):
@@ -87,6 +112,7 @@ class Site:
 
 class ThinSite(Site):
     """The kernel lab with its thin pool, where the test is in the node and starts no program that it can spare."""
+    slow = True
 
     def __init__(self, lab, rpc):
         super().__init__(lab, rpc, lvmthin={"group": "fast", "pool": "pool"})
@@ -148,6 +174,9 @@ class Guest:
             self.monitor(*(f'qemu-io -d scsi0-0-0-{number} "flush"' for number in range(len(disks))))
         return [self.site.read(disk) for disk in disks]
 
+    def delete(self):
+        self.site.must("guest.delete", guest=self.name, confirm=self.name, all_disks=True)
+
     def snapshots(self):
         return [one["name"] for one in self.site.rpc.call("guest.snapshots", guest=self.name)["snapshots"]]
 
@@ -167,6 +196,13 @@ def make(site, row, name="web"):
     return Guest(site, name)
 
 
+def clone(site, data, what, **parameters):
+    done(what, site.rpc, "guest.clone", guest="web", name="twin", **parameters)
+    twin = Guest(site, "twin")
+    same(f"{what}: has the data, and no snapshots", (data, []), (twin.read(False), twin.snapshots()))
+    twin.delete()
+
+
 def snapshots(site, guest, row, running, what):
     rpc, refusal = site.rpc, row.running if running else row.stopped
     first = guest.write(running)
@@ -181,15 +217,31 @@ def snapshots(site, guest, row, running, what):
         guest.monitor("o /b 0x3ff 0x5a")
     done(f"{what}: another{' with memory' * memory}", rpc, "guest.snapshot", guest="web", name="two", memory=memory)
     guest.write(running)
-    done(f"{what}: back to the older", rpc, "guest.rollback", guest="web", snapshot="one")
+    clone(site, first, f"{what}: a clone of the older", snapshot="one", **({"storage": "local"} if running else {}))
+
+    def back_to_newer():
+        if memory:
+            guest.monitor("o /b 0x3ff 0")
+        done(f"{what}: back to the newer", rpc, "guest.rollback", guest="web", snapshot="two")
+        same(f"{what}: with its data, and in the state that it was in", (second, "running" if running else "stopped"),
+             (guest.read(running), rpc.state("web")))
+        if memory:
+            holds(f"{what}: and with its memory", "0x5a", guest.monitor("i /b 0x3ff"))
+
+    discards = ["two"] * (row.kind == "zfs")
+    if not site.slow:
+        same(f"{what}: the plan of a rollback", {"discards": discards, "warnings": []},
+             rpc.call("guest.rollback_plan", guest="web", snapshot="one"))
+    if discards:
+        back_to_newer()
+        refused(f"{what}: the newer is not lost unasked", "state", "'two'", rpc, "guest.rollback", guest="web",
+                snapshot="one")
+    done(f"{what}: back to the older", rpc, "guest.rollback", guest="web", snapshot="one", discard_newer=bool(discards))
     same(f"{what}: with its data", first, guest.read(running))
     done(f"{what}: which is deleted", rpc, "guest.snapshot_delete", guest="web", snapshot="one")
-    done(f"{what}: back to the newer", rpc, "guest.rollback", guest="web", snapshot="two")
-    same(f"{what}: with its data, and in the state that it was in", (second, "running" if running else "stopped"),
-         (guest.read(running), rpc.state("web")))
-    if memory:
-        holds(f"{what}: and with its memory", "0x5a", guest.monitor("i /b 0x3ff"))
-    done(f"{what}: that is deleted too", rpc, "guest.snapshot_delete", guest="web", snapshot="two")
+    if not discards:
+        back_to_newer()
+        done(f"{what}: that is deleted too", rpc, "guest.snapshot_delete", guest="web", snapshot="two")
 
 
 def others(site, guest, row, running, what):
@@ -201,20 +253,67 @@ def others(site, guest, row, running, what):
     else:
         done(f"{what}: a disk grows", rpc, "guest.disk_resize", guest="web", disk=disk["disk"], size=size)
         same(f"{what}: to that size", size, site.size(guest))
-    if running:
-        refused(f"{what}: a clone is refused", "state", "run", rpc, "guest.clone", guest="web", name="twin")
+    if running and row.live_clone:
+        refused(f"{what}: a clone is refused", "params", row.live_clone, rpc, "guest.clone", guest="web", name="twin")
     else:
-        done(f"{what}: a clone", rpc, "guest.clone", guest="web", name="twin")
-        same(f"{what}: has the data", data, Guest(site, "twin").read(False))
-        site.must("guest.delete", guest="twin", confirm="twin", all_disks=True)
-    if running and row.type == "ct":
-        refused(f"{what}: a move is refused", "state", "stop it first", rpc, "guest.disk_move", guest="web", disk="/",
-                storage="local")
+        clone(site, data, f"{what}: a clone")
+    if running and row.live_move:
+        refused(f"{what}: a move is refused", "state", row.live_move, rpc, "guest.disk_move", guest="web",
+                disk=disk["disk"], storage="local")
         return
     for storage in ("local", row.kind):
         done(f"{what}: a disk moves to {storage}", rpc, "guest.disk_move", guest="web", disk=disk["disk"],
              storage=storage, **({"format": row.format} if row.type == "vm" else {}))
     same(f"{what}: with its data", data, guest.read(running))
+
+
+def move_with_snapshots(site, guest, row, what):
+    """Of a VM that runs; it is stopped afterwards."""
+    rpc, move = site.rpc, dict(guest="web", disk="sda", storage="local", format="qcow2")
+    data = guest.write(True)
+    guest.monitor("o /b 0x3ff 0x6b")
+    site.must("guest.snapshot", guest="web", name="kept", memory=True)
+    guest.write(True)
+    refused(f"{what}: a live move would lose a snapshot", "state", "while the VM is shut down", rpc, "guest.disk_move",
+            **move)
+    site.must("guest.stop", guest="web")
+    if row.kind == "zfs":
+        refused(f"{what}: and so would one out of ZFS", "state", "only to ZFS", rpc, "guest.disk_move", **move)
+        return
+    refused(f"{what}: and so would one to a raw file", "state", "a raw file has none", rpc, "guest.disk_move",
+            **{**move, "format": "raw"})
+    done(f"{what}: the disk moves with its snapshot", rpc, "guest.disk_move", **move)
+    done(f"{what}: and back", rpc, "guest.disk_move", **{**move, "storage": row.kind, "format": row.format})
+    done(f"{what}: which is rolled back to", rpc, "guest.rollback", guest="web", snapshot="kept")
+    same(f"{what}: with its data and memory", (data, True), (guest.read(True), "0x6b" in guest.monitor("i /b 0x3ff")))
+    site.must("guest.stop", guest="web")
+
+
+def linked_clones(site, guest, row, what):
+    """Two at once. The template is deleted in the end; where its files are below the clones, after them."""
+    rpc, data = site.rpc, guest.write(False)
+    site.must("guest.template", guest="web")
+    if row.linked:
+        refused(f"{what}: a linked clone is refused", "params", row.linked, rpc, "guest.clone", guest="web", name="a",
+                linked=True)
+        guest.delete()
+        return
+    tasks = [rpc.call("guest.clone", guest="web", name=name, linked=True)["task"] for name in "ab"]
+    same(f"{what}: two linked clones at once", [None] * 2, [site.wait(task)["error"] for task in tasks])
+    one, other = Guest(site, "a"), Guest(site, "b")
+    own = one.write(False)
+    same(f"{what}: what one writes is its own", (own, data, data),
+         (one.read(False), other.read(False), guest.read(False)))
+    if row.kind in FORMATS:
+        refused(f"{what}: their template stays", "busy", "also used by", rpc, "guest.delete", guest="web",
+                confirm="web", all_disks=True)
+    else:
+        guest.delete()
+        same(f"{what}: they outlive their template", (own, data), (one.read(False), other.read(False)))
+    other.delete()
+    one.delete()
+    if row.kind in FORMATS:
+        guest.delete()
 
 
 def walk(site, kinds, start=("vm", "ct")):
@@ -226,14 +325,43 @@ def walk(site, kinds, start=("vm", "ct")):
             if running:
                 site.must("guest.start", guest="web")
             snapshots(site, guest, row, running, what)
-            same(f"{what}: nothing is left of snapshots", clean, len(site.leftovers(row.kind)))
             others(site, guest, row, running, what)
-        if running:
+            same(f"{what}: nothing is left of snapshots and clones", (clean, []),
+                 (len(site.leftovers(row.kind)), guest.snapshots()))
+        what = f"{row.kind}, {row.type}, {row.format}"
+        if running and row.type == "vm" and not row.running:
+            move_with_snapshots(site, guest, row, what)
+        elif running:
             site.must("guest.stop", guest="web")
         if not row.stopped:
             site.must("guest.snapshot", guest="web", name="last")
-        site.must("guest.delete", guest="web", confirm="web", all_disks=True)
+        linked_clones(site, guest, row, what)
         same(f"{what}: nothing is left of the guest", [], site.leftovers(row.kind))
+
+
+def many_clones(site, kind):
+    """Ten full ones of a template, each asked for before any has ended."""
+    rpc, guest = site.rpc, make(site, next(row for row in TABLE if row.kind == kind))
+    data, names = guest.write(False), [f"web{number}" for number in range(10)]
+    site.must("guest.template", guest="web")
+    calls = [rpc.send("guest.clone", guest="web", name=name) for name in names]
+    tasks = [rpc.receive(call)["task"] for call in calls]
+    same(f"{kind}: ten clones at once", [None] * 10, [site.wait(task)["error"] for task in tasks])
+    same(f"{kind}: each has the data", [data] * 10, [Guest(site, name).read(False) for name in names])
+    for name in (*names, "web"):
+        Guest(site, name).delete()
+
+
+def thin(site, kind):
+    rpc, size = site.rpc, 1 << 40
+    task = done(f"{kind}: a disk that is larger than the storage", rpc, "guest.create", type="vm", name="web",
+                disk=size, memory=32 * MIB, storage=kind, vga="none", machine="pc", bridge="none")
+    holds(f"{kind}: with a warning", "larger than the free space", task["result"].get("warnings"))
+    guest = Guest(site, "web")
+    clone(site, guest.write(False), f"{kind}: and its clone")
+    task = done(f"{kind}: it grows further", rpc, "guest.disk_resize", guest="web", disk="sda", size=2 * size)
+    holds(f"{kind}: with a warning again", "larger than the free space", (task["result"] or {}).get("warnings"))
+    guest.delete()
 
 
 def kills(site, kind, rounds):
@@ -259,8 +387,23 @@ def kills(site, kind, rounds):
     chance = random.Random(28)
     kill_rounds(f"a VM on {kind}", site.rpc, "guest.snapshot", rounds, chance, lambda: ready(name="new"), wrong)
     kill_rounds(f"a VM on {kind}", site.rpc, "guest.rollback", rounds, chance, lambda: ready(snapshot="base"), wrong)
+
+    def ready_to_clone():
+        if site.rpc.guest("twin"):
+            Guest(site, "twin").delete()
+        return ready(name="twin")
+
+    def wrong_after_clone():
+        if site.rpc.guest("twin"):
+            marks = Guest(site, "twin").read(False)
+            if marks != guest.read(True):
+                return [marks]
+            Guest(site, "twin").delete()
+        return wrong() or [name for name in guest.snapshots() if name != "base"]
+
+    kill_rounds(f"a running VM on {kind}", site.rpc, "guest.clone", rounds, chance, ready_to_clone, wrong_after_clone)
     site.must("guest.stop", guest="web")
-    site.must("guest.delete", guest="web", confirm="web", all_disks=True)
+    guest.delete()
 
 
 # ---- send and receive ----
@@ -315,3 +458,7 @@ def transfer_disks(site, source, targets):
         same(f"{what}: has what changed", [2, 0, 2], content(1, 20, 36))
         delete(site, target)
     site.must("volume.delete", volume=full, confirm=full)
+
+
+if __name__ == "__main__":
+    print(manual_table(), end="")

@@ -13,9 +13,6 @@
 
 #include <libvirt/libvirt.h>
 #include <string.h>
-#include <sys/statvfs.h>
-
-enum { RESERVE_PART = 20 };
 
 /* ---- names of disks ---- */
 
@@ -223,14 +220,6 @@ static gboolean save_frozen(Live *live, const json_t *archives, GError **error)
     return good;
 }
 
-static guint64 reserve_of(const char *directory)
-{
-    struct statvfs status;
-    return statvfs(directory, &status) == 0
-               ? (guint64)status.f_blocks * status.f_frsize / RESERVE_PART
-               : 0;
-}
-
 static void index_release(gpointer index)
 {
     backup_index_free(index);
@@ -247,7 +236,7 @@ static gboolean save_running(GuestBackup *backup, KvmDomain *domain, const json_
                             .backup = backup,
                             .bitmap = bitmap,
                             .before = before.bitmap,
-                            .reserve = reserve_of(backup->scratch)},
+                            .reserve = kvm_frozen_reserve(backup->scratch)},
                  .before = g_ptr_array_new_with_free_func(index_release)};
     gboolean good = kvm_frozen_look(&live.frozen, error);
     if (good) {

@@ -1,12 +1,18 @@
-/* A copy of a domain's definition, with a name, an identity and addresses of its own. */
+/* Clones of a domain: where its disks are read, and a copy of its definition with a name, an
+ * identity and addresses of its own. */
+#include "backend/guest/guard.h"
 #include "backend/guest/kvm/disk.h"
+#include "backend/guest/kvm/frozen.h"
 #include "backend/guest/kvm/kvm.h"
 #include "backend/guest/kvm/needs.h"
 
+#include "backend/guest/kvm/snapshots.h"
 #include "backend/guest/kvm/spec.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
+
+enum { SCRATCH_CLUSTER = 1 << 20 };
 
 gboolean kvm_volumes(const GuestSettings *settings, const char *native, GuestVolumeFound found,
                      gpointer user, GError **error)
@@ -38,22 +44,143 @@ gboolean kvm_volumes(const GuestSettings *settings, const char *native, GuestVol
     return TRUE;
 }
 
-/* The boot entries of the original are those of its disks, so they are copied. */
+/* ---- a snapshot, or a VM that runs ---- */
+
+/* Takes the volumes of a definition's disks over. */
+static GArray *open_origins(const KvmAct *act, const KvmXml *xml, const char *tag,
+                            GError **error)
+{
+    g_autoptr(GPtrArray) disks = kvm_snapshot_disks(act, xml, NULL, error);
+    GArray *origins = disks ? guest_origins_new() : NULL;
+    for (guint i = 0; disks && i < disks->len; i++) {
+        KvmSnapshotDisk *disk = disks->pdata[i];
+        GuestOrigin *origin = guest_origins_add(origins, disk->target);
+        origin->volume = disk->volume;
+        origin->snapshot = g_strdup(tag);
+        disk->volume = (StorageHandle){0};
+    }
+    return origins;
+}
+
+static xmlNode *find_whole(KvmXml *record, KvmDomain *domain, const char *snapshot,
+                           GError **error)
+{
+    xmlNode *entry = kvm_snapshot_find(record, snapshot);
+    const char *state = kvm_xml_attribute(entry, "state");
+    if (g_strcmp0(state, "made") == 0 || g_strcmp0(state, "rolling-back") == 0)
+        return entry;
+    return wire_fail_field_null(
+        error, WIRE_ERROR_NOT_FOUND, "snapshot",
+        "vm %s has no %ssnapshot '%s'; 'gantry guest snapshots' lists them",
+        virDomainGetName(domain), entry ? "complete " : "", snapshot);
+}
+
+gboolean kvm_read_snapshot(const KvmAct *act, const char *snapshot, GuestOriginsRead read,
+                           gpointer user, GError **error)
+{
+    g_autoptr(KvmXml) record = kvm_snapshots_load(act->domain, error);
+    xmlNode *entry = record ? find_whole(record, act->domain, snapshot, error) : NULL;
+    if (!entry)
+        return FALSE;
+    g_autofree char *tag = g_strconcat(KVM_SNAPSHOT_PREFIX, snapshot, NULL);
+    g_autoptr(KvmXml) then = kvm_snapshot_definition(entry);
+    g_autoptr(GuestSpec) spec = kvm_spec_read(then);
+    g_autoptr(GArray) origins = open_origins(act, then, tag, error);
+    return origins && read(spec, origins, user, error);
+}
+
+static void warn_frozen(const GuestBackup *backup)
+{
+    job_warn(backup->job, "the guest may be frozen: run 'gantry backup thaw %s'",
+             (const char *)backup->user);
+}
+
+static gboolean is_full(gpointer frozen)
+{
+    return !kvm_frozen_goes_on(frozen, NULL);
+}
+
+static void let_go(gpointer frozen)
+{
+    (void)kvm_frozen_end(frozen, FALSE, NULL);
+}
+
+/* A disk that the VM has only from its next start on is at rest. */
+static void point_to_frozen(const KvmFrozen *frozen, const GuestSpec *saved,
+                            const GuestSpec *live, GArray *origins)
+{
+    for (guint i = 0; i < origins->len; i++) {
+        GuestOrigin *origin = &g_array_index(origins, GuestOrigin, i);
+        const char *source = guest_spec_disk(saved, origin->disk)->source;
+        const GuestDiskSpec *disk = live->disks;
+        while (disk && g_strcmp0(disk->source, source) != 0)
+            disk = disk->next;
+        if (disk)
+            origin->frozen = (StorageAddress){
+                .kind = STORAGE_AT_NETWORK,
+                .network = json_pack(
+                    "{s:s,s:o}", "protocol", "nbd", "name",
+                    json_sprintf("unix:%s:exportname=%s", frozen->socket, disk->name))};
+    }
+}
+
+/* As a backup reads it, but one that does not count: the backups' list of changes goes on. */
+gboolean kvm_read_running(const KvmAct *act, const char *scratch, GuestOriginsRead read,
+                          gpointer user, GError **error)
+{
+    g_autoptr(KvmXml) xml = kvm_domain_xml(act->domain, VIR_DOMAIN_XML_INACTIVE, error);
+    g_autoptr(GuestSpec) live = xml ? kvm_domain_spec(act->domain, FALSE, error) : NULL;
+    g_autoptr(GArray) origins = live ? open_origins(act, xml, NULL, error) : NULL;
+    if (!origins)
+        return FALSE;
+    g_autoptr(GuestSpec) spec = kvm_spec_read(xml);
+    g_autoptr(json_t) note = json_object();
+    const GuestBackup reader = {.chunk_size = SCRATCH_CLUSTER,
+                                .scratch = scratch,
+                                .freeze_seconds = KVM_FREEZE_SECONDS,
+                                .thaw_later = warn_frozen,
+                                .user = act->name,
+                                .job = act->job,
+                                .note = note};
+    KvmFrozen frozen = {.domain = act->domain,
+                        .backup = &reader,
+                        .bitmap = "gantry-clone",
+                        .reserve = kvm_frozen_reserve(scratch)};
+    gboolean good = kvm_frozen_look(&frozen, error) && kvm_frozen_begin(&frozen, error);
+    if (good) {
+        point_to_frozen(&frozen, spec, live, origins);
+        GuestGuard *guard = guest_guard_start(is_full, let_go, &frozen);
+        good = read(spec, origins, user, error);
+        if (guest_guard_stop(guard))
+            g_prefix_error(error,
+                           "%s ran full with what the VM overwrote meanwhile: ", scratch);
+    }
+    good = kvm_frozen_end(&frozen, FALSE, good ? error : NULL) && good;
+    kvm_frozen_clear(&frozen);
+    return good;
+}
+
+/* ---- the definition ---- */
+
+/* The boot entries of the original are those of its disks, so they are copied: from the file
+ * `then` of a snapshot, or from the original's own. */
 static gboolean copy_variables(KvmXml *xml, const char *before, const char *after,
-                               GError **error)
+                               const char *then, GError **error)
 {
     xmlNode *element = kvm_edit_find(kvm_edit_root(xml), "os/nvram");
     g_autofree char *path = kvm_xml_nvram(xml, before), *content = NULL;
     gsize length = 0;
     g_autoptr(GError) failure = NULL;
-    if (!path || !g_file_test(path, G_FILE_TEST_EXISTS))
+    if (!path)
         return TRUE;
     g_autofree char *directory = g_path_get_dirname(path), *base = g_path_get_basename(path);
     const char *rest = g_str_has_prefix(base, before) ? base + strlen(before) : "_VARS.fd";
     g_autofree char *copy = g_strdup_printf("%s/%s%s", directory, after, rest);
     if (element && kvm_xml_text(element))
         xmlNodeSetContent(element, (const xmlChar *)copy);
-    if (g_file_get_contents(path, &content, &length, &failure) &&
+    if (!then && !g_file_test(path, G_FILE_TEST_EXISTS))
+        return TRUE;
+    if (g_file_get_contents(then ? then : path, &content, &length, &failure) &&
         g_file_set_contents_full(copy, content, (gssize)length, G_FILE_SET_CONTENTS_CONSISTENT,
                                  0600, &failure))
         return TRUE;
@@ -79,18 +206,25 @@ static void forget_identity(xmlNode *domain)
         kvm_edit_remove(nic, "target", NULL, NULL);
 }
 
-gboolean kvm_clone(const GuestSettings *settings, const char *source, const char *native,
-                   GuestSpec *spec, const Job *job, GError **error)
+gboolean kvm_clone(const GuestSettings *settings, const char *source, const char *snapshot,
+                   const char *native, GuestSpec *spec, const Job *job, GError **error)
 {
     g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
     g_autoptr(KvmDomain) domain =
         connection ? kvm_domain_find(connection, source, error) : NULL;
-    g_autoptr(KvmXml) xml =
+    g_autoptr(KvmXml) now =
         domain ? kvm_domain_xml(domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, error)
                : NULL;
-    if (!xml || !copy_variables(xml, virDomainGetName(domain), spec->name, error))
+    g_autoptr(KvmXml) record = now && snapshot ? kvm_snapshots_load(domain, error) : NULL;
+    xmlNode *entry = record ? find_whole(record, domain, snapshot, error) : NULL;
+    if (!now || (snapshot && !entry))
         return FALSE;
+    g_autoptr(KvmXml) xml = entry ? kvm_snapshot_definition(entry) : g_steal_pointer(&now);
+    if (entry)
+        kvm_definition_keep(xml, now);
     g_autoptr(GuestSpec) old = kvm_spec_read(xml);
+    if (!copy_variables(xml, old->name, spec->name, kvm_xml_attribute(entry, "nvram"), error))
+        return FALSE;
     spec->uuid = guest_spec_keep(spec, native);
     kvm_spec_write(xml, old, spec);
     forget_identity(kvm_edit_root(xml));

@@ -118,6 +118,11 @@ xmlNode *kvm_disk_find(KvmXml *xml, const char *target)
     return (xmlNode *)(gintptr)find(kvm_edit_find(kvm_edit_root(xml), "devices"), target);
 }
 
+const char *kvm_disk_alias(KvmXml *live, const char *target)
+{
+    return kvm_xml_attribute(kvm_xml_child(kvm_disk_find(live, target), "alias"), "name");
+}
+
 gboolean kvm_disk_grow_to(KvmDomain *domain, const GuestDisk *disk, const StorageAddress *to,
                           const Job *job, GError **error)
 {

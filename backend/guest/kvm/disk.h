@@ -11,6 +11,8 @@
 
 /* The element with that name; NULL: there is none. */
 xmlNode *kvm_disk_find(KvmXml *xml, const char *target);
+/* What QEMU calls that disk of a running VM, borrowed; or NULL. */
+const char *kvm_disk_alias(KvmXml *live, const char *target);
 /* Where its content is; the element has no <source> yet. */
 void kvm_disk_put_source(xmlNode *disk, const StorageAddress *address);
 /* The same in place of what it says, with the format. address NULL: the drive is empty. */

@@ -8,6 +8,7 @@
 #include "backend/guest/kvm/snapshots.h"
 
 #include "backend/storage/credentials.h"
+#include "backend/storage/handle.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -166,25 +167,23 @@ static gboolean disks_resize(const GuestSettings *settings, const char *native,
 /* ---- elsewhere ---- */
 
 static gboolean disks_movable(const GuestSettings *settings, const char *native,
-                              const GuestDisk *disk, GError **error)
+                              const GuestDisk *disk, gboolean *history, GError **error)
 {
     g_auto(Subject) subject = {0};
     if (!subject_open(&subject, settings, native, error))
         return FALSE;
-    g_autoptr(KvmXml) record = kvm_snapshots_load(subject.domain, error);
-    if (!record)
-        return FALSE;
-    if (kvm_edit_find(kvm_edit_root(record), "snapshot") == NULL &&
-        virDomainSnapshotNum(subject.domain, 0) <= 0)
-        return TRUE;
-    return wire_fail(
-        error, WIRE_ERROR_STATE,
-        "the disk %s of vm %s can't move: its snapshots lie in it and would be lost; "
-        "delete them first, 'gantry guest snapshots' lists them",
-        disk->name, subject.name);
+    if (virDomainSnapshotNum(subject.domain, 0) > 0)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "the disk %s of vm %s can't move: libvirt's snapshots lie in it and "
+                         "would be lost; delete them first, 'virsh snapshot-list' lists them",
+                         disk->name, subject.name);
+    *history =
+        subject.saved && kvm_snapshots_repoint(subject.connection, subject.saved,
+                                               storage_address_where(&disk->address), NULL);
+    return TRUE;
 }
 
-/* The saved definition, where the disk is still at the old place. */
+/* The saved definition, where the disk is still at the old place; and its snapshots. */
 static gboolean redefine(Subject *subject, const GuestDisk *disk, const StorageAddress *to,
                          GError **error)
 {
@@ -192,6 +191,9 @@ static gboolean redefine(Subject *subject, const GuestDisk *disk, const StorageA
     if (!element)
         return TRUE;
     kvm_disk_replace_source(element, to);
+    if (!subject->runs)
+        (void)kvm_snapshots_repoint(subject->connection, subject->saved,
+                                    storage_address_where(&disk->address), to);
     g_autofree char *text = kvm_edit_print(subject->saved);
     g_autoptr(KvmDomain) defined =
         kvm_define(subject->connection, text, VIR_DOMAIN_DEFINE_VALIDATE);
@@ -323,6 +325,52 @@ static gboolean disks_settle(const GuestSettings *settings, const char *native,
     return read_definitions(&subject, error) && follow_live(&subject, name, error);
 }
 
+/* ---- snapshots ---- */
+
+/* Borrows from the subject. */
+static KvmAct act_on(const Subject *subject, const GuestSettings *settings, const char *native,
+                     const Job *job)
+{
+    return (KvmAct){.connection = subject->connection,
+                    .domain = subject->domain,
+                    .native = native,
+                    .name = subject->name,
+                    .job = job,
+                    .settings = settings};
+}
+
+static gboolean disks_read_snapshot(const GuestSettings *settings, const char *native,
+                                    const char *snapshot, GuestOriginsRead read, gpointer user,
+                                    GError **error)
+{
+    g_auto(Subject) subject = {0};
+    if (!subject_open(&subject, settings, native, error))
+        return FALSE;
+    const KvmAct act = act_on(&subject, settings, native, NULL);
+    return kvm_read_snapshot(&act, snapshot, read, user, error);
+}
+
+static gboolean disks_read_running(const GuestSettings *settings, const char *native,
+                                   const char *scratch, const Job *job, GuestOriginsRead read,
+                                   gpointer user, GError **error)
+{
+    g_auto(Subject) subject = {0};
+    if (!subject_open(&subject, settings, native, error))
+        return FALSE;
+    const KvmAct act = act_on(&subject, settings, native, job);
+    return kvm_read_running(&act, scratch, read, user, error);
+}
+
+static json_t *disks_rollback_plan(const GuestSettings *settings, const char *native,
+                                   const char *snapshot, GError **error)
+{
+    g_auto(Subject) subject = {0};
+    if (!subject_open(&subject, settings, native, error))
+        return NULL;
+    const KvmAct act = act_on(&subject, settings, native, NULL);
+    return kvm_rollback_plan(&act, snapshot, error);
+}
+
 /* ---- unused volumes: <unused volumes='WORD'/> in the metadata ---- */
 
 static char *disks_read_unused(const GuestSettings *settings, const char *native)
@@ -355,6 +403,9 @@ const GuestDisks guest_disks_kvm = {
     .movable = disks_movable,
     .move = disks_move,
     .settle = disks_settle,
+    .read_snapshot = disks_read_snapshot,
+    .read_running = disks_read_running,
+    .rollback_plan = disks_rollback_plan,
     .read_unused = disks_read_unused,
     .write_unused = disks_write_unused,
 };

@@ -1,7 +1,8 @@
 #include "backend/guest/kvm/frozen.h"
 
+#include "backend/guest/kvm/disk.h"
 #include "backend/guest/kvm/monitor.h"
-#include "backend/guest/kvm/xml.h"
+#include "backend/guest/kvm/spec.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -16,7 +17,7 @@
 
 #define KVM_NODE_PREFIX "gantry-" /* of all that is ours in QEMU */
 
-enum { QEMU_WITH_IOTHREADS = 10, CBW_SECONDS = 30 };
+enum { QEMU_WITH_IOTHREADS = 10, CBW_SECONDS = 30, RESERVE_PART = 20 };
 
 /* Gives back the space of its scratch file, once QEMU has let go, too. */
 static void kvm_frozen_drop_scratch(KvmFrozenDisk *disk)
@@ -62,14 +63,10 @@ static gboolean can_be_trusted(const KvmFrozen *frozen, const json_t *inserted)
     return FALSE;
 }
 
-static gboolean add_disk(KvmFrozen *frozen, const json_t *drives, const xmlNode *element,
-                         GError **error)
+static gboolean add_disk(KvmFrozen *frozen, const json_t *drives, KvmXml *xml,
+                         const char *target, GError **error)
 {
-    const char *target = kvm_xml_attribute(kvm_xml_child(element, "target"), "dev");
-    const char *alias = kvm_xml_attribute(kvm_xml_child(element, "alias"), "name");
-    const char *device = kvm_xml_attribute(element, "device");
-    if ((device && !g_str_equal(device, "disk")) || kvm_xml_child(element, "readonly"))
-        return TRUE;
+    const char *alias = kvm_disk_alias(xml, target);
     const json_t *drive = kvm_monitor_drive(drives, alias);
     const json_t *inserted = json_object_get(drive, "inserted");
     const char *node = wire_get_string(inserted, "node-name", NULL);
@@ -90,12 +87,10 @@ static gboolean add_disk(KvmFrozen *frozen, const json_t *drives, const xmlNode 
     return TRUE;
 }
 
+/* A disk's own, or its controller's. */
 static gboolean has_iothread(const xmlNode *devices)
 {
-    for (const xmlNode *disk = kvm_xml_child(devices, "disk"); disk; disk = kvm_xml_next(disk))
-        if (kvm_xml_attribute(kvm_xml_child(disk, "driver"), "iothread"))
-            return TRUE;
-    for (const xmlNode *at = kvm_xml_child(devices, "controller"); at; at = kvm_xml_next(at))
+    for (const xmlNode *at = devices ? devices->children : NULL; at; at = at->next)
         if (kvm_xml_attribute(kvm_xml_child(at, "driver"), "iothread"))
             return TRUE;
     return FALSE;
@@ -128,8 +123,10 @@ gboolean kvm_frozen_look(KvmFrozen *frozen, GError **error)
     if (!drives)
         return FALSE;
     frozen->disks = g_ptr_array_new_with_free_func(disk_free);
-    for (const xmlNode *disk = kvm_xml_child(devices, "disk"); disk; disk = kvm_xml_next(disk))
-        if (!add_disk(frozen, drives, disk, error))
+    g_autoptr(GuestSpec) spec = kvm_spec_read(xml);
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        if (g_strcmp0(disk->device, "disk") == 0 && !disk->readonly &&
+            !add_disk(frozen, drives, xml, disk->name, error))
             return FALSE;
     return TRUE;
 }
@@ -162,6 +159,14 @@ static gboolean add_scratch(KvmFrozen *frozen, KvmFrozenDisk *disk, GError **err
                                     "node-name", node, "filename", path, "discard", "unmap",
                                     "cache", "direct", 0, "no-flush", 1),
                           error);
+}
+
+guint64 kvm_frozen_reserve(const char *scratch)
+{
+    struct statvfs status;
+    return statvfs(scratch, &status) == 0
+               ? (guint64)status.f_blocks * status.f_frsize / RESERVE_PART
+               : 0;
 }
 
 gboolean kvm_frozen_goes_on(const KvmFrozen *frozen, GError **error)

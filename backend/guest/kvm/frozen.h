@@ -58,6 +58,8 @@ gboolean kvm_agent_ensure_thawed(KvmDomain *domain);
 gboolean kvm_frozen_look(KvmFrozen *frozen, GError **error);
 /* Freezes them. The caller may set changes of a disk to FALSE before. */
 gboolean kvm_frozen_begin(KvmFrozen *frozen, GError **error);
+/* The `reserve` for scratch files in that directory. */
+guint64 kvm_frozen_reserve(const char *scratch);
 /* Whether the scratch files still have room. */
 gboolean kvm_frozen_goes_on(const KvmFrozen *frozen, GError **error);
 /* Ends it, also one that has failed to begin; the VM goes on. good: the new list counts from

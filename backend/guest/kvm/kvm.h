@@ -112,8 +112,8 @@ char *kvm_spec_definition(const GuestSettings *settings, GuestSpec *spec, const 
                           GError **error);
 gboolean kvm_volumes(const GuestSettings *settings, const char *native, GuestVolumeFound found,
                      gpointer user, GError **error);
-gboolean kvm_clone(const GuestSettings *settings, const char *source, const char *native,
-                   GuestSpec *spec, const Job *job, GError **error);
+gboolean kvm_clone(const GuestSettings *settings, const char *source, const char *snapshot,
+                   const char *native, GuestSpec *spec, const Job *job, GError **error);
 gboolean kvm_stream(const GuestSettings *settings, const char *native,
                     const GuestStreamRequest *request, int *exit_status, GError **error);
 json_t *kvm_ask_agent(const GuestSettings *settings, const char *native, const char *command,

@@ -111,66 +111,13 @@ static gboolean read_live(const KvmAct *act, KvmXml **live, GError **error)
            (*live = kvm_domain_xml(act->domain, 0, error)) != NULL;
 }
 
-/* ---- the definition as it was ---- */
-
-static KvmXml *definition_of(const Work *work)
-{
-    KvmXml *xml = xmlNewDoc((const xmlChar *)"1.0");
-    xmlNode *domain = kvm_edit_find(work->entry, "domain");
-    (void)xmlDocSetRootElement(xml, xmlDocCopyNode(domain, xml, 1));
-    return xml;
-}
-
 /* The disks that the snapshot has. */
 static gboolean open_disks(Work *work, GError **error)
 {
-    g_autoptr(KvmXml) then = definition_of(work), live = NULL;
+    g_autoptr(KvmXml) then = kvm_snapshot_definition(work->entry), live = NULL;
     if (read_live(work->act, &live, error))
         work->disks = kvm_snapshot_disks(work->act, then, live, error);
     return work->disks != NULL;
-}
-
-/* The record is not to contain itself. */
-static void strip_record(xmlNode *domain)
-{
-    xmlNode *metadata = kvm_edit_find(domain, "metadata");
-    if (!metadata)
-        return;
-    kvm_edit_remove(metadata, "snapshots", NULL, NULL);
-    if (!xmlFirstElementChild(metadata))
-        kvm_edit_remove(domain, "metadata", NULL, NULL);
-}
-
-/* Passwords are not in the record, which all may read who may look at the VM. A definition that
- * brings a password of its own keeps that one. */
-static void keep_passwords(xmlNode *domain, const KvmXml *now)
-{
-    static const char *const keys[] = {"passwd", "passwdValidTo"};
-    xmlNode *old = kvm_edit_find(domain, "devices/graphics");
-    for (; old; old = kvm_edit_next(old)) {
-        const xmlNode *new =
-            kvm_xml_child(kvm_xml_child(kvm_xml_root(now), "devices"), "graphics");
-        while (new &&g_strcmp0(kvm_xml_attribute(new, "type"),
-                               kvm_xml_attribute(old, "type")) != 0)
-            new = kvm_xml_next(new);
-        for (size_t i = 0; i < G_N_ELEMENTS(keys); i++)
-            if (kvm_xml_attribute(new, keys[i]) && !kvm_xml_attribute(old, keys[i]))
-                kvm_edit_attribute(old, keys[i], kvm_xml_attribute(new, keys[i]));
-    }
-}
-
-void kvm_definition_keep(KvmXml *xml, const KvmXml *now)
-{
-    xmlNode *domain = kvm_edit_root(xml);
-    const xmlNode *record =
-        kvm_xml_child(kvm_xml_child(kvm_xml_root(now), "metadata"), "snapshots");
-    keep_passwords(domain, now);
-    strip_record(domain);
-    if (!record)
-        return;
-    (void)xmlAddChild(kvm_edit_element(domain, "metadata"),
-                      xmlDocCopyNode((xmlNode *)(gintptr)record, xml, 1));
-    (void)xmlReconciliateNs(xml, domain);
 }
 
 /* ---- taking one ---- */
@@ -263,7 +210,7 @@ static gboolean add_entry(Work *work, KvmXml *saved, const char *description, gb
     if (description && *description)
         kvm_edit_text(work->entry, "description", "%s", description);
     xmlNode *domain = xmlDocCopyNode(kvm_edit_root(saved), work->record, 1);
-    strip_record(domain);
+    kvm_snapshots_strip(domain);
     (void)xmlAddChild(work->entry, domain);
     return set_state(work, "making", error);
 }
@@ -271,7 +218,7 @@ static gboolean add_entry(Work *work, KvmXml *saved, const char *description, gb
 static gboolean copy_variables(const Work *work, GError **error)
 {
     const char *copy = file_of(work, "nvram");
-    g_autoptr(KvmXml) xml = copy ? definition_of(work) : NULL;
+    g_autoptr(KvmXml) xml = copy ? kvm_snapshot_definition(work->entry) : NULL;
     g_autofree char *nvram = copy ? kvm_xml_nvram(xml, work->act->name) : NULL;
     return !copy || copy_file(nvram, copy, error);
 }
@@ -294,22 +241,34 @@ static gboolean needs_pause(const Work *work)
     return FALSE;
 }
 
+static guint count_in_use(const Work *work)
+{
+    guint count = 0;
+    for (guint i = 0; i < work->disks->len; i++)
+        count += disk_at(work->disks, i)->alias != NULL;
+    return count;
+}
+
+/* QEMU writes out its caches when it pauses. A single volume is of one moment by itself, so the
+ * VM need not wait for its storage. */
 static gboolean take_paused(Work *work, GError **error)
 {
     const KvmAct *act = work->act;
+    gboolean waits = count_in_use(work) > 1;
     gint64 began = g_get_monotonic_time();
     if (virDomainSuspend(act->domain) < 0) {
         kvm_error_set(error, "vm %s can't be paused for its snapshot", act->name);
         return FALSE;
     }
-    gboolean taken = take_in_use(work, error);
+    gboolean taken = waits ? take_in_use(work, error) : copy_variables(work, error);
     if (virDomainResume(act->domain) < 0)
         job_warn(act->job, "vm %s is still paused: run 'gantry guest resume %s'", act->name,
                  act->name);
     else
         job_log(act->job, "it stood still for %" G_GINT64_FORMAT " ms",
                 (g_get_monotonic_time() - began) / 1000);
-    return taken;
+    return taken &&
+           (waits || kvm_snapshot_disks_take(act, work->disks, TRUE, work->tag, error));
 }
 
 static gboolean take_at_rest(Work *work, gboolean pauses, GError **error)
@@ -456,11 +415,11 @@ static const char *own_name(const Work *work, const char *tag)
     return name && kvm_snapshot_find(work->record, name) ? name : NULL;
 }
 
-/* Whether all volumes have it. newer gets the names of their snapshots that must go. */
-static gboolean check_volumes(const Work *work, gboolean agreed, GPtrArray *newer,
+/* Whether all volumes have it. newer gets the names of their snapshots that must go, and names
+ * the same as people know them, borrowed. */
+static gboolean check_volumes(const Work *work, GPtrArray *newer, GPtrArray *names,
                               GError **error)
 {
-    g_autoptr(GPtrArray) names = g_ptr_array_new();
     for (guint i = 0; i < work->disks->len; i++) {
         const KvmSnapshotDisk *disk = work->disks->pdata[i];
         g_autoptr(GError) failure = NULL;
@@ -475,7 +434,7 @@ static gboolean check_volumes(const Work *work, gboolean agreed, GPtrArray *newe
         const char *own = own_name(work, newer->pdata[i]);
         g_ptr_array_add(names, own ? (gpointer)(gintptr)own : newer->pdata[i]);
     }
-    return storage_rollback_confirm(names, agreed, error);
+    return TRUE;
 }
 
 /* The VM's own goes as a whole, from its other disks too. */
@@ -522,7 +481,7 @@ static gboolean put_definition_back(const Work *work, GError **error)
     const KvmAct *act = work->act;
     g_autoptr(KvmXml) now =
         kvm_domain_xml(act->domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, error);
-    g_autoptr(KvmXml) then = definition_of(work);
+    g_autoptr(KvmXml) then = kvm_snapshot_definition(work->entry);
     if (!now)
         return FALSE;
     xmlNode *domain = kvm_edit_root(then);
@@ -554,7 +513,7 @@ static char *relocate_disks(const Work *work, const char *memory)
     g_autofree char *text = virDomainSaveImageGetXMLDesc(work->act->connection, memory,
                                                          VIR_DOMAIN_SAVE_IMAGE_XML_SECURE);
     g_autoptr(KvmXml) xml = text ? kvm_xml_parse(text, strlen(text), NULL) : NULL;
-    g_autoptr(KvmXml) then = definition_of(work);
+    g_autoptr(KvmXml) then = kvm_snapshot_definition(work->entry);
     g_autoptr(GuestSpec) saved = xml ? kvm_spec_read(xml) : NULL, record = kvm_spec_read(then);
     gboolean moved = FALSE;
     for (const GuestDiskSpec *disk = record->disks; disk; disk = disk->next) {
@@ -596,7 +555,7 @@ static gboolean put_back(const Work *work, const GPtrArray *newer, gboolean runs
     (void)virDomainManagedSaveRemove(act->domain, 0);
     if (!put_disks_back(work, newer, error) || !put_definition_back(work, error))
         return FALSE;
-    g_autoptr(KvmXml) then = definition_of(work);
+    g_autoptr(KvmXml) then = kvm_snapshot_definition(work->entry);
     g_autofree char *nvram = copy ? kvm_xml_nvram(then, act->name) : NULL;
     if (copy && !copy_file(copy, nvram, error))
         return FALSE;
@@ -657,35 +616,71 @@ static gboolean compare_disks(const Work *work, GHashTable *dropped, GError **er
     return TRUE;
 }
 
-static void warn_dropped(gpointer where, gpointer name, gpointer user)
+/* What a rollback costs beside the guest's newer data. */
+typedef struct {
+    GPtrArray *newer, *names; /* see check_volumes() */
+    json_t *warnings;
+} Plan;
+
+static void plan_clear(Plan *plan)
 {
-    const Work *work = user;
-    job_warn(work->act->job,
-             "%s is not in the snapshot '%s': its volume %s is detached and kept",
-             (const char *)name, work->name, (const char *)where);
+    g_clear_pointer(&plan->newer, g_ptr_array_unref);
+    g_clear_pointer(&plan->names, g_ptr_array_unref);
+    json_decref(plan->warnings);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Plan, plan_clear)
+
+static gboolean make_plan(Work *work, Plan *plan, GError **error)
+{
+    g_autoptr(GHashTable) dropped =
+        g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
+    GHashTableIter iterator;
+    gpointer where, name;
+    *plan = (Plan){g_ptr_array_new_with_free_func(g_free), g_ptr_array_new(), json_array()};
+    if (!check_entry(work, error) || !open_disks(work, error) ||
+        !check_volumes(work, plan->newer, plan->names, error) || !is_alone(work, error) ||
+        !compare_disks(work, dropped, error))
+        return FALSE;
+    g_hash_table_iter_init(&iterator, dropped);
+    while (g_hash_table_iter_next(&iterator, &where, &name)) {
+        g_autofree char *text = g_strdup_printf(
+            "%s is not in the snapshot '%s': its volume %s is detached and kept",
+            (const char *)name, work->name, (const char *)where);
+        json_array_append_new(plan->warnings, wire_string(text));
+    }
+    return TRUE;
+}
+
+json_t *kvm_rollback_plan(const KvmAct *act, const char *snapshot, GError **error)
+{
+    g_auto(Work) work = {0};
+    g_auto(Plan) plan = {0};
+    if (work_open(&work, act, snapshot, error) && make_plan(&work, &plan, error))
+        return json_pack("{s:o,s:O}", "discards", storage_rollback_list(plan.names), "warnings",
+                         plan.warnings);
+    g_prefix_error(error, "vm %s can't go back to '%s': ", act->name, snapshot);
+    return NULL;
 }
 
 /* Everything that can be known before is found out before. */
 static gboolean roll_back(const KvmAct *act, const GuestRollbackParams *params, GError **error)
 {
     g_auto(Work) work = {0};
-    g_autoptr(GPtrArray) newer = g_ptr_array_new_with_free_func(g_free);
-    g_autoptr(GHashTable) dropped =
-        g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
+    g_auto(Plan) plan = {0};
     gboolean runs = virDomainIsActive(act->domain) == 1 || params->start;
     if (!work_open(&work, act, params->snapshot ? params->snapshot : "", error))
         return FALSE;
-    if (!check_entry(&work, error) || !open_disks(&work, error) ||
-        !check_volumes(&work, params->discard_newer, newer, error) || !is_alone(&work, error) ||
-        !compare_disks(&work, dropped, error)) {
+    if (!make_plan(&work, &plan, error) ||
+        !storage_rollback_confirm(plan.names, params->discard_newer, error)) {
         g_prefix_error(error, "vm %s can't go back to '%s': ", act->name, work.name);
         return FALSE;
     }
     if (!write_journal(&work, (Journal){.runs = runs}, error) ||
         !set_state(&work, "rolling-back", error))
         return FALSE;
-    g_hash_table_foreach(dropped, warn_dropped, &work);
-    return put_back(&work, newer, runs, error);
+    for (size_t i = 0; i < json_array_size(plan.warnings); i++)
+        job_warn(act->job, "%s", json_string_value(json_array_get(plan.warnings, i)));
+    return put_back(&work, plan.newer, runs, error);
 }
 
 gboolean kvm_act_rollback(const KvmAct *act, GError **error)

@@ -127,6 +127,85 @@ gboolean kvm_snapshots_let_start(KvmDomain *domain, GError **error)
                      virDomainGetName(domain), kvm_xml_attribute(one, "name"));
 }
 
+/* ---- the definition as it was ---- */
+
+KvmXml *kvm_snapshot_definition(xmlNode *entry)
+{
+    KvmXml *xml = xmlNewDoc((const xmlChar *)"1.0");
+    (void)xmlDocSetRootElement(xml, xmlDocCopyNode(kvm_edit_find(entry, "domain"), xml, 1));
+    return xml;
+}
+
+void kvm_snapshots_strip(xmlNode *domain)
+{
+    xmlNode *metadata = kvm_edit_find(domain, "metadata");
+    if (!metadata)
+        return;
+    kvm_edit_remove(metadata, "snapshots", NULL, NULL);
+    if (!xmlFirstElementChild(metadata))
+        kvm_edit_remove(domain, "metadata", NULL, NULL);
+}
+
+/* Passwords are not in the record, which all may read who may look at the VM. A definition that
+ * brings a password of its own keeps that one. */
+static void keep_passwords(xmlNode *domain, const KvmXml *now)
+{
+    static const char *const keys[] = {"passwd", "passwdValidTo"};
+    xmlNode *old = kvm_edit_find(domain, "devices/graphics");
+    for (; old; old = kvm_edit_next(old)) {
+        const xmlNode *new =
+            kvm_xml_child(kvm_xml_child(kvm_xml_root(now), "devices"), "graphics");
+        while (new &&g_strcmp0(kvm_xml_attribute(new, "type"),
+                               kvm_xml_attribute(old, "type")) != 0)
+            new = kvm_xml_next(new);
+        for (size_t i = 0; i < G_N_ELEMENTS(keys); i++)
+            if (kvm_xml_attribute(new, keys[i]) && !kvm_xml_attribute(old, keys[i]))
+                kvm_edit_attribute(old, keys[i], kvm_xml_attribute(new, keys[i]));
+    }
+}
+
+void kvm_definition_keep(KvmXml *xml, const KvmXml *now)
+{
+    xmlNode *domain = kvm_edit_root(xml);
+    const xmlNode *record =
+        kvm_xml_child(kvm_xml_child(kvm_xml_root(now), "metadata"), "snapshots");
+    keep_passwords(domain, now);
+    kvm_snapshots_strip(domain);
+    if (!record)
+        return;
+    (void)xmlAddChild(kvm_edit_element(domain, "metadata"),
+                      xmlDocCopyNode((xmlNode *)(gintptr)record, xml, 1));
+    (void)xmlReconciliateNs(xml, domain);
+}
+
+static gboolean is_at(KvmConnection *connection, const GuestDiskSpec *disk, const char *where)
+{
+    g_auto(StorageAddress) address = kvm_disk_address(connection, disk);
+    return where && g_strcmp0(storage_address_where(&address), where) == 0;
+}
+
+gboolean kvm_snapshots_repoint(KvmConnection *connection, KvmXml *xml, const char *where,
+                               const StorageAddress *to)
+{
+    gboolean found = FALSE;
+    xmlNode *entry = kvm_edit_find(kvm_edit_root(xml), "metadata/snapshots/snapshot");
+    for (; entry; entry = kvm_edit_next(entry)) {
+        g_autoptr(KvmXml) then = kvm_snapshot_definition(entry);
+        g_autoptr(GuestSpec) spec = kvm_spec_read(then);
+        const GuestDiskSpec *disk = spec->disks;
+        while (disk && !is_at(connection, disk, where))
+            disk = disk->next;
+        found |= disk && disk->own && !disk->seed;
+        if (!disk || !to)
+            continue;
+        kvm_disk_replace_source(kvm_disk_find(then, disk->name), to);
+        xmlNode *old = kvm_edit_find(entry, "domain");
+        (void)xmlReplaceNode(old, xmlDocCopyNode(kvm_edit_root(then), xml, 1));
+        xmlFreeNode(old);
+    }
+    return found;
+}
+
 /* ---- disks ---- */
 
 static void disk_free(gpointer data)
@@ -144,8 +223,7 @@ static char *alias_of(KvmXml *live, const GuestDiskSpec *disk)
     g_autoptr(GuestSpec) spec = live ? kvm_spec_read(live) : NULL;
     for (const GuestDiskSpec *one = spec ? spec->disks : NULL; one; one = one->next)
         if (g_strcmp0(one->source, disk->source) == 0 && g_strcmp0(one->pool, disk->pool) == 0)
-            return g_strdup(kvm_xml_attribute(
-                kvm_xml_child(kvm_disk_find(live, one->name), "alias"), "name"));
+            return g_strdup(kvm_disk_alias(live, one->name));
     return NULL;
 }
 
@@ -190,20 +268,29 @@ static json_t *qemu_snapshot(const KvmAct *act, const KvmSnapshotDisk *disk, con
     return node ? json_pack("{s:s,s:o}", "device", node, "name", wire_string(tag)) : NULL;
 }
 
-gboolean kvm_snapshot_disks_take(const KvmAct *act, const GPtrArray *disks, gboolean in_use,
-                                 const char *tag, GError **error)
+typedef struct {
+    const StorageHandle *volume;
+    const char *tag;
+    const Job *job;
+} Taking;
+
+/* Frees its argument, and returns a GError or NULL. */
+static gpointer take_by_storage(gpointer user)
+{
+    g_autofree Taking *taking = user;
+    GError *error = NULL;
+    (void)taking->volume->driver->snapshot(taking->volume, taking->tag, taking->job, &error);
+    return error;
+}
+
+static gboolean take_by_qemu(const KvmAct *act, const GPtrArray *disks, const char *tag,
+                             GError **error)
 {
     g_autoptr(json_t) actions = json_array();
     for (guint i = 0; i < disks->len; i++) {
-        const KvmSnapshotDisk *disk = disks->pdata[i];
-        if ((disk->alias != NULL) != in_use)
+        if (!kvm_snapshot_disk_is_qemus(disks->pdata[i]))
             continue;
-        if (!kvm_snapshot_disk_is_qemus(disk)) {
-            if (!disk->volume.driver->snapshot(&disk->volume, tag, act->job, error))
-                return FALSE;
-            continue;
-        }
-        json_t *data = qemu_snapshot(act, disk, tag, error);
+        json_t *data = qemu_snapshot(act, disks->pdata[i], tag, error);
         if (!data)
             return FALSE;
         json_array_append_new(
@@ -213,6 +300,29 @@ gboolean kvm_snapshot_disks_take(const KvmAct *act, const GPtrArray *disks, gboo
     return !json_array_size(actions) ||
            kvm_monitor_do(act->domain, "transaction", json_pack("{s:O}", "actions", actions),
                           error);
+}
+
+/* All at once: the VM may be standing still. */
+gboolean kvm_snapshot_disks_take(const KvmAct *act, const GPtrArray *disks, gboolean in_use,
+                                 const char *tag, GError **error)
+{
+    g_autoptr(GPtrArray) threads = g_ptr_array_new();
+    for (guint i = 0; i < disks->len; i++) {
+        const KvmSnapshotDisk *disk = disks->pdata[i];
+        const Taking taking = {&disk->volume, tag, act->job};
+        if ((disk->alias != NULL) == in_use && !kvm_snapshot_disk_is_qemus(disk))
+            g_ptr_array_add(threads, g_thread_new("snapshot", take_by_storage,
+                                                  g_memdup2(&taking, sizeof taking)));
+    }
+    gboolean good = !in_use || take_by_qemu(act, disks, tag, error);
+    for (guint i = 0; i < threads->len; i++) {
+        GError *failure = g_thread_join(threads->pdata[i]);
+        if (!failure)
+            continue;
+        g_propagate_error(good ? error : NULL, failure);
+        good = FALSE;
+    }
+    return good;
 }
 
 gboolean kvm_snapshot_disk_release(const KvmAct *act, const KvmSnapshotDisk *disk,

@@ -4,9 +4,9 @@
  * Gantry takes snapshots itself: libvirt's own ones lose data when its daemon is killed, refuse
  * UEFI or stand still for seconds, depending on its version. Each disk's volume gets a snapshot
  * from its storage's driver, named KVM_SNAPSHOT_PREFIX and the snapshot's name, while the VM is
- * paused. Only a qcow2 file that QEMU has open is QEMU's to change: those are taken in one
- * transaction, which needs no pause. Memory is a live save (memory.c) that ends in the same
- * moment, into a file in a storage.
+ * paused if it has several. Only a qcow2 file that QEMU has open is QEMU's to change: those are
+ * taken in one transaction, which needs no pause. Memory is a live save (memory.c) that ends in
+ * the same moment, into a file in a storage.
  *
  * The record stands in the domain's definition, as metadata, so it goes where the VM goes:
  *
@@ -24,6 +24,7 @@
  */
 #pragma once
 
+#include "backend/guest/disks.h"
 #include "backend/guest/kvm/act.h"
 #include "backend/guest/kvm/edit.h"
 
@@ -40,6 +41,14 @@ void kvm_snapshots_describe(KvmDomain *domain, json_t *list);
 /* Paths of memory and firmware's variables that snapshots have: of char *. */
 GPtrArray *kvm_snapshot_files(KvmDomain *domain);
 
+/* The definition in a snapshot's element: a new document. */
+KvmXml *kvm_snapshot_definition(xmlNode *entry);
+/* Takes the record out of a <domain>: it is not to contain itself. */
+void kvm_snapshots_strip(xmlNode *domain);
+/* Whether a snapshot in a definition's record has the volume that is at `where`. Unless `to` is
+ * NULL, they all get that address for it. */
+gboolean kvm_snapshots_repoint(KvmConnection *connection, KvmXml *xml, const char *where,
+                               const StorageAddress *to);
 /* Puts into a definition what those who write it do not see: the passwords and the record of
  * snapshots that the VM has now. */
 void kvm_definition_keep(KvmXml *xml, const KvmXml *now);
@@ -81,6 +90,13 @@ void kvm_memory_recover(KvmDomain *domain, const Job *job);
 /* The disks have other content, or are elsewhere: what backups noted of them is gone, and the
  * next one reads everything. */
 void kvm_checkpoints_forget(KvmDomain *domain);
+
+/* As GuestDisks has them; the last two are in clone.c. */
+json_t *kvm_rollback_plan(const KvmAct *act, const char *snapshot, GError **error);
+gboolean kvm_read_snapshot(const KvmAct *act, const char *snapshot, GuestOriginsRead read,
+                           gpointer user, GError **error);
+gboolean kvm_read_running(const KvmAct *act, const char *scratch, GuestOriginsRead read,
+                          gpointer user, GError **error);
 
 /* Acts: see GuestDriver. */
 gboolean kvm_act_snapshot(const KvmAct *act, GError **error);

@@ -33,7 +33,7 @@
  */
 #pragma once
 
-#include "backend/guest/driver.h"
+#include "backend/guest/disks.h"
 #include "backend/guest/lxc/container.h"
 
 gboolean lxc_act(const GuestSettings *settings, const char *native, GuestAct act,
@@ -47,10 +47,24 @@ gboolean lxc_snapshot_act(const GuestSettings *settings, const char *native, Gue
 gboolean lxc_snapshot_recover(const GuestSettings *settings, const char *native, GuestAct which,
                               const json_t *note, const Job *job, char **outcome,
                               GError **error);
+/* As GuestDisks has them. */
+gboolean lxc_read_snapshot(const GuestSettings *settings, const char *native,
+                           const char *snapshot, GuestOriginsRead read, gpointer user,
+                           GError **error);
+json_t *lxc_rollback_plan(const GuestSettings *settings, const char *native,
+                          const char *snapshot, GError **error);
+/* snapshot_record.c. A snapshot's configuration has this name while it is not whole. */
+#define LXC_SNAPSHOT_DRAFT "config.part"
+/* The content of a file of a snapshot or a container; or NULL. The caller frees it. */
+char *lxc_snapshot_text(const char *directory, const char *name);
 /* The names of those that there are, and of what an interrupted act left: a new array. */
 GPtrArray *lxc_snapshot_names(const char *native);
 /* The snapshot that a snapshot or a container came after, by its directory; or NULL. */
 char *lxc_snapshot_parent(const char *directory);
+/* It only tells people, and no files depend on it: no act fails for it. parent may be NULL. */
+void lxc_snapshot_set_parent(const char *directory, const char *parent);
+/* What came after that snapshot comes after its parent from now on. */
+void lxc_snapshot_hand_down(const char *native, const char *snapshot);
 /* The paths of one's copies, of the root file system and of each volume. The caller frees them.
  */
 GPtrArray *lxc_snapshot_files(const char *native, const char *snapshot);
@@ -75,8 +89,8 @@ gboolean lxc_create_tidy(const GuestSettings *settings, const char *native, GErr
 /* clone.c, configure.c: see GuestDriver. */
 gboolean lxc_volumes(const GuestSettings *settings, const char *native, GuestVolumeFound found,
                      gpointer user, GError **error);
-gboolean lxc_clone(const GuestSettings *settings, const char *source, const char *native,
-                   GuestSpec *spec, const Job *job, GError **error);
+gboolean lxc_clone(const GuestSettings *settings, const char *source, const char *snapshot,
+                   const char *native, GuestSpec *spec, const Job *job, GError **error);
 GuestSpec *lxc_spec(const GuestSettings *settings, const char *native, gboolean saved,
                     GError **error);
 char *lxc_spec_definition(const GuestSettings *settings, GuestSpec *spec, const Job *job,

@@ -34,8 +34,8 @@ gboolean lxc_volumes(const GuestSettings *settings, const char *native, GuestVol
     return TRUE;
 }
 
-gboolean lxc_clone(const GuestSettings *settings, const char *source, const char *native,
-                   GuestSpec *spec, const Job *job, GError **error)
+gboolean lxc_clone(const GuestSettings *settings, const char *source, const char *snapshot,
+                   const char *native, GuestSpec *spec, const Job *job, GError **error)
 {
     g_autoptr(GuestSpec) old = lxc_spec_read(spec->definition);
     g_autoptr(GString) config = g_string_new(spec->definition);

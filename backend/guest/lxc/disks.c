@@ -94,8 +94,9 @@ static gboolean disks_find(const GuestSettings *settings, const char *native, co
 /* ---- elsewhere ---- */
 
 static gboolean disks_movable(const GuestSettings *settings, const char *native,
-                              const GuestDisk *disk, GError **error)
+                              const GuestDisk *disk, gboolean *history, GError **error)
 {
+    *history = FALSE; /* they stay where they are */
     g_autoptr(GPtrArray) snapshots = lxc_snapshot_names(native);
     for (guint i = 0; i < snapshots->len; i++) {
         const char *name = snapshots->pdata[i];
@@ -174,6 +175,8 @@ const GuestDisks guest_disks_lxc = {
     .movable = disks_movable,
     .move = disks_move,
     .settle = disks_settle,
+    .read_snapshot = lxc_read_snapshot,
+    .rollback_plan = lxc_rollback_plan,
     .read_unused = disks_read_unused,
     .write_unused = disks_write_unused,
 };

@@ -34,6 +34,7 @@ guest_sources += files(
   'rootfs.c',
   'scan.c',
   'snapshot.c',
+  'snapshot_record.c',
   'spec.c',
   'stream.c',
   'unpack.c',

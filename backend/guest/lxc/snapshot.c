@@ -21,6 +21,7 @@
 #include "backend/guest/lxc/config.h"
 
 #include "backend/guest/lxc/mounts.h"
+#include "backend/guest/lxc/spec.h"
 #include "backend/storage/handle.h"
 #include "backend/storage/snapshot.h"
 #include "backend/storage/tree.h"
@@ -33,8 +34,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
-
-#define DRAFT "config.part"
 
 /* runs: the container ran, or is to run. staged: what stage() gave for each volume. switched:
  * the volumes and the configuration are those of the snapshot. */
@@ -60,13 +59,6 @@ static void work_clear(Work *work)
         (void)close(work->directory);
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Work, work_clear)
-
-static char *read_text(const char *directory, const char *name)
-{
-    g_autofree char *file = g_build_filename(directory, name, NULL);
-    char *text = NULL;
-    return g_file_get_contents(file, &text, NULL, NULL) ? text : NULL;
-}
 
 /* The strings that it is given are borrowed. *name is the container's, to be freed. */
 static gboolean work_open(Work *work, char **name, const char *field, GError **error)
@@ -168,12 +160,6 @@ static Part *part_add(GArray *parts)
     return part_at(parts, parts->len - 1);
 }
 
-char *lxc_snapshot_origin(const char *copy, const char *snapshot)
-{
-    const char *at = strrchr(copy, '@');
-    return at && g_str_equal(at + 1, snapshot) ? g_strndup(copy, (gsize)(at - copy)) : NULL;
-}
-
 /* For a snapshot that is to be taken of the volume at path. */
 static gboolean part_plan(const Work *work, const char *path, Part *part, GError **error)
 {
@@ -206,40 +192,6 @@ static gboolean part_open(const Work *work, const char *copy, const char *path, 
     *part = (Part){.copy = g_strdup(copy), .name = g_strdup(copy)};
     storage_handle_adhoc(&address, &part->volume);
     return TRUE;
-}
-
-/* ---- which came after which ---- */
-
-char *lxc_snapshot_parent(const char *directory)
-{
-    g_autofree char *path = g_build_filename(directory, "parent", NULL);
-    return g_file_read_link(path, NULL);
-}
-
-/* It only tells people, and no files depend on it: no act fails for it. */
-static void set_parent(const char *directory, const char *parent)
-{
-    g_autofree char *path = g_build_filename(directory, "parent", NULL),
-                    *old = lxc_snapshot_parent(directory);
-    if (old)
-        (void)unlink(path);
-    if (parent)
-        (void)!symlink(parent, path);
-}
-
-/* What came after this snapshot comes after its parent from now on. */
-static void hand_down(const Work *work)
-{
-    g_autofree char *parent = lxc_snapshot_parent(work->place);
-    g_autoptr(GPtrArray) names = lxc_snapshot_names(work->native);
-    for (guint i = 0; i <= names->len; i++) {
-        g_autofree char *child =
-            i < names->len ? g_build_filename(work->native, "snaps", names->pdata[i], NULL)
-                           : g_strdup(work->native);
-        g_autofree char *its = lxc_snapshot_parent(child);
-        if (g_strcmp0(its, work->snapshot) == 0)
-            set_parent(child, parent);
-    }
 }
 
 /* ---- taking one ---- */
@@ -279,7 +231,8 @@ static gboolean write_draft(const Work *work, GArray *parts, const char *descrip
     if (g_mkdir_with_parents(work->place, 0755) < 0)
         return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be made: %s", work->place,
                          g_strerror(errno));
-    return write_text(work, DRAFT, config, error) && write_text(work, "ts", time, error) &&
+    return write_text(work, LXC_SNAPSHOT_DRAFT, config, error) &&
+           write_text(work, "ts", time, error) &&
            (!list->len || write_text(work, "volumes", list->str, error)) &&
            (!description || write_text(work, "comment", description, error));
 }
@@ -292,9 +245,9 @@ static gboolean release(const Work *work, GError **error)
     for (guint i = 0; i < copies->len; i++)
         if (!part_open(work, copies->pdata[i], NULL, part_add(parts), error))
             return FALSE;
-    if (!rename_config(work, "config", DRAFT, error))
+    if (!rename_config(work, "config", LXC_SNAPSHOT_DRAFT, error))
         return FALSE;
-    hand_down(work);
+    lxc_snapshot_hand_down(work->native, work->snapshot);
     job_progress(work->job, -1, "deleting its files");
     for (guint i = 0; i < parts->len; i++) {
         const Part *part = part_at(parts, i);
@@ -305,46 +258,6 @@ static gboolean release(const Work *work, GError **error)
         return FALSE;
     (void)rmdir(above);
     return TRUE;
-}
-
-GPtrArray *lxc_snapshot_names(const char *native)
-{
-    GPtrArray *names = g_ptr_array_new_with_free_func(g_free);
-    g_autofree char *all = g_build_filename(native, "snaps", NULL);
-    g_autoptr(GDir) listing = g_dir_open(all, 0, NULL);
-    const char *name;
-    while (listing && (name = g_dir_read_name(listing)))
-        g_ptr_array_add(names, g_strdup(name));
-    return names;
-}
-
-/* Releases before 0.2.0 had no draft: what they left half made or half deleted is beside the
- * root. */
-static char *find_root_copy(const char *native, const char *snapshot)
-{
-    g_autofree char *place = g_build_filename(native, "snaps", snapshot, NULL);
-    g_autofree char *whole = read_text(place, "config"), *draft = read_text(place, DRAFT);
-    if (whole || draft)
-        return lxc_mounts_root(whole ? whole : draft);
-    g_autofree char *config = read_text(native, "config");
-    g_autofree char *root = config ? lxc_mounts_root(config) : NULL;
-    return root ? g_strconcat(root, ".", snapshot, NULL) : NULL;
-}
-
-GPtrArray *lxc_snapshot_files(const char *native, const char *snapshot)
-{
-    GPtrArray *copies = g_ptr_array_new_with_free_func(g_free);
-    char *root = find_root_copy(native, snapshot);
-    if (root)
-        g_ptr_array_add(copies, root);
-    g_autofree char *file = g_build_filename(native, "snaps", snapshot, "volumes", NULL),
-                    *text = NULL;
-    g_auto(GStrv) lines =
-        g_strsplit(g_file_get_contents(file, &text, NULL, NULL) ? text : "", "\n", -1);
-    for (char **line = lines; *line; line++)
-        if (**line == '/')
-            g_ptr_array_add(copies, g_strdup(*line));
-    return copies;
 }
 
 gboolean lxc_snapshots_remove(const GuestSettings *settings, const char *native, const Job *job,
@@ -421,9 +334,9 @@ static gboolean take(const Work *work, const GuestSnapshotParams *params, GError
         return FALSE;
     if (write_draft(work, parts, params->description, error) &&
         take_parts(work, runs, parts, error)) {
-        set_parent(work->place, parent);
-        set_parent(work->native, work->snapshot);
-        if (rename_config(work, DRAFT, "config", error))
+        lxc_snapshot_set_parent(work->place, parent);
+        lxc_snapshot_set_parent(work->native, work->snapshot);
+        if (rename_config(work, LXC_SNAPSHOT_DRAFT, "config", error))
             return job_note(work->job, NULL, error);
     }
     if (release(work, NULL))
@@ -457,7 +370,7 @@ G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Rollback, rollback_clear)
 /* Which copy goes where, by the configuration of then. */
 static gboolean plan_rollback(const Work *work, Rollback *rollback, GError **error)
 {
-    g_autofree char *old = read_text(work->place, "config");
+    g_autofree char *old = lxc_snapshot_text(work->place, "config");
     g_autofree char *root = lxc_config_find(work->config, "lxc.rootfs.path");
     g_autofree char *root_copy = old ? lxc_mounts_root(old) : NULL;
     if (!old)
@@ -497,11 +410,10 @@ static gboolean find_newer(const Part *part, GPtrArray *newer, GError **error)
 }
 
 /* Who detaches a volume is told that it stays. One that was deleted since is there again. */
-static gboolean check_rollback(const Work *work, const Rollback *rollback, gboolean agreed,
+static gboolean check_rollback(const Work *work, const Rollback *rollback, GPtrArray *newer,
                                GError **error)
 {
     g_autoptr(GPtrArray) mounts = own_mounts(work->config), paths = g_ptr_array_new();
-    g_autoptr(GPtrArray) newer = g_ptr_array_new_with_free_func(g_free);
     for (guint i = 0; i < rollback->parts->len; i++) {
         const Part *part = part_at(rollback->parts, i);
         char *path = part->volume.address.path;
@@ -513,7 +425,7 @@ static gboolean check_rollback(const Work *work, const Rollback *rollback, gbool
             return FALSE;
         g_ptr_array_add(paths, path);
     }
-    return is_alone(work, paths, error) && storage_rollback_confirm(newer, agreed, error);
+    return is_alone(work, paths, error);
 }
 
 static gboolean stage(const Work *work, const Rollback *rollback, json_t *staged,
@@ -534,7 +446,7 @@ static gboolean stage(const Work *work, const Rollback *rollback, json_t *staged
 static gboolean discard_newer(const Work *work, const Part *part, GError **error)
 {
     g_autoptr(GPtrArray) newer = g_ptr_array_new_with_free_func(g_free);
-    if (part->volume.driver->linear && !find_newer(part, newer, error))
+    if (part->volume.driver->discards && !find_newer(part, newer, error))
         return FALSE;
     for (guint i = 0; i < newer->len; i++) {
         const char *name = newer->pdata[i];
@@ -580,16 +492,20 @@ static gboolean unstage(const Rollback *rollback, gboolean undo, GError **error)
     return good;
 }
 
-static void warn_dropped(const Work *work, const Rollback *rollback)
+/* A sentence for each volume that the container loses: a new array. */
+static json_t *list_dropped(const Work *work, const Rollback *rollback)
 {
     g_autoptr(GPtrArray) now = own_mounts(work->config), then = own_mounts(rollback->config);
+    json_t *warnings = json_array();
     for (guint i = 0; i < now->len; i++) {
         const LxcMount *mount = now->pdata[i];
+        g_autofree char *text = g_strdup_printf(
+            "%s is not in the snapshot '%s': its volume %s is detached and kept", mount->inside,
+            work->snapshot, mount->source);
         if (!lxc_mounts_find_source(then, mount->source))
-            job_warn(work->job,
-                     "%s is not in the snapshot '%s': its volume %s is detached and kept",
-                     mount->inside, work->snapshot, mount->source);
+            json_array_append_new(warnings, wire_string(text));
     }
+    return warnings;
 }
 
 static gboolean switch_over(const Work *work, Rollback *rollback, GError **error)
@@ -599,8 +515,10 @@ static gboolean switch_over(const Work *work, Rollback *rollback, GError **error
         (strcmp(work->config, rollback->config) == 0 ||
          lxc_config_write(work->directory, work->config, rollback->config, error))) {
         rollback->torn = FALSE;
-        set_parent(work->native, work->snapshot);
-        warn_dropped(work, rollback);
+        lxc_snapshot_set_parent(work->native, work->snapshot);
+        g_autoptr(json_t) dropped = list_dropped(work, rollback);
+        for (size_t i = 0; i < json_array_size(dropped); i++)
+            job_warn(work->job, "%s", json_string_value(json_array_get(dropped, i)));
         return TRUE;
     }
     rollback->torn = rollback->torn || !unstage(rollback, TRUE, NULL);
@@ -633,10 +551,12 @@ static gboolean roll_back(const Work *work, const GuestRollbackParams *params, G
 {
     g_auto(Rollback) rollback = {.parts = parts_new()};
     g_autoptr(json_t) staged = json_array();
+    g_autoptr(GPtrArray) newer = g_ptr_array_new_with_free_func(g_free);
     Journal journal = {.runs = is_running(work) || params->start};
     if (!plan_rollback(work, &rollback, error))
         return FALSE;
-    if (!check_rollback(work, &rollback, params->discard_newer, error)) {
+    if (!check_rollback(work, &rollback, newer, error) ||
+        !storage_rollback_confirm(newer, params->discard_newer, error)) {
         g_prefix_error(error, "container '%s' can't go back to '%s': ", work->name,
                        work->snapshot);
         return FALSE;
@@ -651,8 +571,14 @@ static gboolean roll_back(const Work *work, const GuestRollbackParams *params, G
 static gboolean recover_rollback(const Work *work, Journal journal, GError **error)
 {
     g_auto(Rollback) rollback = {.parts = parts_new()};
-    if (!plan_rollback(work, &rollback, error))
+    if (!plan_rollback(work, &rollback, error)) {
+        if (journal.staged && !journal.switched)
+            g_prefix_error(error,
+                           "only some volumes of container '%s' may be back at '%s': roll it "
+                           "back again before you start it: ",
+                           work->name, work->snapshot);
         return FALSE;
+    }
     for (guint i = 0; i < rollback.parts->len; i++)
         part_at(rollback.parts, i)->staged =
             json_integer_value(json_array_get(journal.staged, i));
@@ -662,6 +588,51 @@ static gboolean recover_rollback(const Work *work, Journal journal, GError **err
     return finish_rollback(work, &rollback, journal, TRUE, error);
 }
 
+json_t *lxc_rollback_plan(const GuestSettings *settings, const char *native,
+                          const char *snapshot, GError **error)
+{
+    g_autofree char *name = NULL;
+    g_auto(Work)
+        work = {.settings = settings, .native = native, .snapshot = snapshot, .directory = -1};
+    g_auto(Rollback) rollback = {.parts = parts_new()};
+    g_autoptr(GPtrArray) newer = g_ptr_array_new_with_free_func(g_free);
+    if (!work_open(&work, &name, "snapshot", error) || !plan_rollback(&work, &rollback, error))
+        return NULL;
+    if (check_rollback(&work, &rollback, newer, error))
+        return json_pack("{s:o,s:o}", "discards", storage_rollback_list(newer), "warnings",
+                         list_dropped(&work, &rollback));
+    g_prefix_error(error, "container '%s' can't go back to '%s': ", name, snapshot);
+    return NULL;
+}
+
+/* ---- for a clone ---- */
+
+/* It is what a rollback would make of the container. */
+gboolean lxc_read_snapshot(const GuestSettings *settings, const char *native,
+                           const char *snapshot, GuestOriginsRead read, gpointer user,
+                           GError **error)
+{
+    g_autofree char *name = NULL;
+    g_auto(Work)
+        work = {.settings = settings, .native = native, .snapshot = snapshot, .directory = -1};
+    g_auto(Rollback) then = {.parts = parts_new()};
+    if (!work_open(&work, &name, "snapshot", error) || !plan_rollback(&work, &then, error))
+        return FALSE;
+    g_autoptr(GuestSpec) spec = lxc_spec_read(then.config);
+    g_autoptr(GArray) origins = guest_origins_new();
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        for (guint i = 0; disk->own && i < then.parts->len; i++) {
+            Part *part = part_at(then.parts, i);
+            if (g_strcmp0(part->volume.address.path, disk->source) != 0)
+                continue;
+            GuestOrigin *origin = guest_origins_add(origins, disk->name);
+            origin->volume = part->volume;
+            origin->snapshot = g_steal_pointer(&part->name);
+            part->volume = (StorageHandle){0};
+        }
+    return read(spec, origins, user, error);
+}
+
 /* ---- the acts ---- */
 
 static gboolean forget(const Work *work, GError **error)
@@ -669,7 +640,7 @@ static gboolean forget(const Work *work, GError **error)
     if (access(work->place, F_OK) != 0)
         return fail_unknown(work, error);
     /* Nobody has come to use one that was never whole. */
-    g_autofree char *whole = read_text(work->place, "config");
+    g_autofree char *whole = lxc_snapshot_text(work->place, "config");
     g_autoptr(GPtrArray) copies = lxc_snapshot_files(work->native, work->snapshot);
     return (!whole || is_alone(work, copies, error)) &&
            write_journal(work, (Journal){0}, error) && release(work, error) &&
@@ -712,12 +683,14 @@ gboolean lxc_snapshot_recover(const GuestSettings *settings, const char *native,
     if (good && which == GUEST_ACT_SNAPSHOT) {
         if (journal.runs)
             (void)act(&work, GUEST_ACT_RESUME, NULL);
-        whole = read_text(work.place, "config");
+        whole = lxc_snapshot_text(work.place, "config");
     }
     if (good && !whole)
         good = which == GUEST_ACT_ROLLBACK ? recover_rollback(&work, journal, &failure)
                                            : forget(&work, &failure);
     if (!good && !g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND)) {
+        if (which == GUEST_ACT_ROLLBACK)
+            (void)job_note(job, NULL, NULL); /* see finish_rollback() */
         g_propagate_error(error, g_steal_pointer(&failure));
         return FALSE;
     }

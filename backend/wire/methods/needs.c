@@ -33,6 +33,12 @@ static const WireParameter removal_parameters[] = {
     {"unused", WIRE_TYPE_BOOLEAN, false, .help = "as for guest.delete"},
     END_OF_PARAMETERS};
 
+static const WireParameter rollback_plan_parameters[] = {GUEST,
+                                                         {"snapshot", WIRE_TYPE_STRING, true, 1,
+                                                          128, .names = WIRE_NAMES_SNAPSHOT,
+                                                          .help = "as for guest.rollback"},
+                                                         END_OF_PARAMETERS};
+
 const WireMethod wire_methods_needs[] = {
     {"cluster.needs", ADMIN, false, false, needs_parameters,
      "the guests, on any node, that use a path, have files in it, or are based on it",
@@ -42,5 +48,9 @@ const WireMethod wire_methods_needs[] = {
     {"guest.removal", ADMIN, false, false, removal_parameters,
      "what guest.delete would remove, and what would stay",
      "files (path, bytes) and kept (path, why); an error when it would be refused"},
+    {"guest.rollback_plan", OPERATOR, false, false, rollback_plan_parameters,
+     "what guest.rollback would delete or detach",
+     "discards (the newer snapshots that ZFS must delete) and warnings; an error when it would "
+     "be refused"},
     {.name = NULL},
 };

@@ -1,0 +1,239 @@
+#include "backend/storage/clone.h"
+
+#include "backend/storage/handle.h"
+#include "backend/storage/tool.h"
+#include "backend/storage/transfer.h"
+#include "backend/wire/error.h"
+
+#include <fcntl.h>
+#include <glib-unix.h>
+#include <unistd.h>
+
+/* The snapshot of the origin that a copy of its present state is made from. */
+static char *snapshot_for(const char *name)
+{
+    return g_strconcat("gantry:for-", name, NULL);
+}
+
+/* ---- through a stream ---- */
+
+typedef struct {
+    const StorageHandle *volume;
+    StorageSendOptions options;
+    StorageChannel channel;
+    GError *failure;
+    gint failed; /* set before the receiver can notice */
+} Sender;
+
+static gpointer run_sender(gpointer user)
+{
+    Sender *sender = user;
+    if (!storage_send(sender->volume, &sender->options, &sender->channel, &sender->failure))
+        g_atomic_int_set(&sender->failed, 1);
+    (void)close(sender->channel.descriptor);
+    return NULL;
+}
+
+/* Whichever side fails first makes the other one fail, and has the reason. */
+static gboolean stream(const StorageDriver *driver, const StoragePlace *place,
+                       const VolumeSpec *spec, const StorageOrigin *origin, const Job *job,
+                       GError **error)
+{
+    int ends[2];
+    if (!g_unix_open_pipe(ends, FD_CLOEXEC, error))
+        return FALSE;
+    Sender sender = {origin->volume,
+                     {driver->kind, spec->format, origin->snapshot, NULL, origin->history},
+                     {ends[1], storage_place_limit(place), spec->name, 0, 100, job}};
+    StorageChannel channel = {ends[0], 0, spec->name, 0, 100, job};
+    g_autoptr(GError) failure = NULL;
+    GThread *thread = g_thread_new("send", run_sender, &sender);
+    gboolean received = storage_receive(driver, place, spec, &channel, &failure);
+    gboolean by_sender = received || g_atomic_int_get(&sender.failed);
+    (void)close(ends[0]);
+    (void)g_thread_join(thread);
+    g_autoptr(GError) unsent = sender.failure;
+    if (received && !unsent)
+        return TRUE;
+    g_propagate_error(error, by_sender ? g_steal_pointer(&unsent) : g_steal_pointer(&failure));
+    return FALSE;
+}
+
+/* The stream of a snapshot brings that snapshot, which the copy is not to have. */
+static gboolean stream_snapshot(const StorageDriver *driver, const StoragePlace *place,
+                                const VolumeSpec *spec, const StorageOrigin *origin,
+                                const Job *job, GError **error)
+{
+    g_auto(StorageHandle) copy = {driver, *place, driver->name(spec)};
+    return stream(driver, place, spec, origin, job, error) &&
+           driver->locate(place, copy.volume, &copy.address, error) &&
+           driver->snapshot_release(&copy, origin->snapshot, error);
+}
+
+/* ---- by the kind's own clones ---- */
+
+static gboolean link_snapshot(const VolumeSpec *spec, const StorageOrigin *origin,
+                              GError **error)
+{
+    const StorageHandle *volume = origin->volume;
+    g_auto(StorageHandle) part = {0};
+    return volume->driver->link(volume, origin->snapshot, spec, &part, error) &&
+           volume->driver->commit(&part, spec, error);
+}
+
+/* Within a kind that has link(). Both ways start from a snapshot. */
+static gboolean copy_natively(const StoragePlace *place, const VolumeSpec *spec,
+                              StorageOrigin origin, const Job *job, GError **error)
+{
+    const StorageHandle *volume = origin.volume;
+    const StorageDriver *driver = volume->driver;
+    if (origin.snapshot)
+        return stream_snapshot(driver, place, spec, &origin, job, error);
+    g_autofree char *temporary = snapshot_for(spec->name);
+    origin.snapshot = temporary;
+    gboolean good = driver->snapshot_release(volume, temporary, error) &&
+                    driver->snapshot(volume, temporary, job, error) &&
+                    (origin.linked ? link_snapshot(spec, &origin, error)
+                                   : stream_snapshot(driver, place, spec, &origin, job, error));
+    return storage_make_sweep(volume, spec->name, good ? error : NULL) && good;
+}
+
+gboolean storage_make_sweep(const StorageHandle *origin, const char *name, GError **error)
+{
+    const StorageDriver *driver = origin->driver;
+    g_autofree char *temporary = snapshot_for(name);
+    return !driver->link || (driver->sweep(&origin->place, name, error) &&
+                             driver->snapshot_release(origin, temporary, error));
+}
+
+gboolean storage_link_check(const StorageHandle *origin, StorageFormat *format, GError **error)
+{
+    const StorageDriver *driver = origin->driver;
+    StorageFormat own = origin->address.format;
+    *format = own != STORAGE_TREE && storage_driver_ability(driver, STORAGE_QCOW2)
+                  ? STORAGE_QCOW2
+                  : own;
+    return storage_driver_permits(driver, *format, STORAGE_CAN_LINKED_CLONE, FALSE, error);
+}
+
+/* ---- by reading it ---- */
+
+/* A snapshot that has no address is read through a clone that is never committed. */
+static gboolean copy_content(const StorageDriver *driver, const StoragePlace *place,
+                             const VolumeSpec *spec, const StorageOrigin *origin,
+                             const Job *job, GError **error)
+{
+    const StorageHandle *volume = origin->volume;
+    const StorageDriver *from = volume->driver;
+    const char *snapshot = origin->snapshot;
+    g_autofree char *made = NULL;
+    if (!snapshot)
+        return driver->clone(place, &volume->address, NULL, spec, job, &made, error);
+    g_auto(StorageHandle) view = {0};
+    const VolumeSpec as_it_is = {.name = spec->name, .format = volume->address.format};
+    gboolean good =
+        (from->snapshot_locate ? from->snapshot_locate(volume, snapshot, &view.address, error)
+                               : from->link(volume, snapshot, &as_it_is, &view, error)) &&
+        driver->clone(place, &view.address,
+                      view.address.format == STORAGE_QCOW2 ? snapshot : NULL, spec, job, &made,
+                      error);
+    return (from->snapshot_locate ||
+            from->sweep(&volume->place, spec->name, good ? error : NULL)) &&
+           good;
+}
+
+static gboolean make(const StorageDriver *driver, const StoragePlace *place, VolumeSpec *spec,
+                     const StorageOrigin *origin, const Job *job, GError **error)
+{
+    g_autofree char *made = NULL;
+    if (origin && origin->linked && spec->format == STORAGE_QCOW2)
+        spec->backing = origin->volume->volume;
+    if (!origin || spec->backing)
+        return driver->allocate(place, spec, &made, error);
+    if (origin->history)
+        return stream(driver, place, spec, origin, job, error);
+    return driver == origin->volume->driver && driver->link &&
+                   origin->volume->address.format == spec->format
+               ? copy_natively(place, spec, *origin, job, error)
+               : copy_content(driver, place, spec, origin, job, error);
+}
+
+/* ---- free space ---- */
+
+static gboolean read_free(const StorageDriver *driver, const StoragePlace *place,
+                          guint64 *bytes, GError **error)
+{
+    StorageRoom room = {0};
+    if (!driver->measure(place, &room, error))
+        return FALSE;
+    g_free(room.filesystem);
+    *bytes = room.total - MIN(room.used, room.total);
+    return TRUE;
+}
+
+/* Only its storage knows how much of a thin block device is in use. */
+static gboolean read_data(const StorageHandle *volume, guint64 *bytes, GError **error)
+{
+    StorageListing listing = {0};
+    if (volume->address.kind != STORAGE_AT_BLOCK || !volume->driver->thin)
+        return storage_image_data(&volume->address, bytes, error);
+    if (!volume->driver->list(&volume->place, &listing, error))
+        return FALSE;
+    for (guint i = 0; i < listing.volumes->len; i++) {
+        const StorageVolume *one = listing.volumes->pdata[i];
+        if (g_str_equal(one->name, volume->volume))
+            *bytes = one->allocation;
+    }
+    storage_listing_clear(&listing);
+    return TRUE;
+}
+
+static void warn_thin(const char *name, guint64 size, guint64 left, const Job *job)
+{
+    g_autofree char *whole = g_format_size_full(size, G_FORMAT_SIZE_IEC_UNITS);
+    g_autofree char *free = g_format_size_full(left, G_FORMAT_SIZE_IEC_UNITS);
+    job_warn(job,
+             "%s (%s) is larger than the free space of its storage (%s): it takes space as it "
+             "is written to, and guests stop when the storage is full",
+             name, whole, free);
+}
+
+void storage_warn_grown(const StorageHandle *volume, guint64 before, guint64 size,
+                        const Job *job)
+{
+    g_autofree char *name = storage_handle_name(volume);
+    guint64 left = 0;
+    if ((volume->driver->thin || volume->address.kind == STORAGE_AT_FILE) &&
+        volume->address.format != STORAGE_TREE &&
+        read_free(volume->driver, &volume->place, &left, NULL) &&
+        size - MIN(before, size) > left)
+        warn_thin(name, size, left, job);
+}
+
+/* A pool that runs full stops all of its guests, so the data is known to fit before a copy goes
+ * there. On a file system only the copy fails. */
+gboolean storage_make(const StorageDriver *driver, const StoragePlace *place,
+                      const VolumeSpec *spec, const StorageOrigin *origin, const Job *job,
+                      GError **error)
+{
+    const StorageHandle *from = origin ? origin->volume : NULL;
+    VolumeSpec thin = *spec;
+    guint64 size = from ? from->size : 0, left = G_MAXUINT64, data = 0;
+    if (spec->format != STORAGE_TREE &&
+        (!read_free(driver, place, &left, error) ||
+         (from && !size && driver->thin && !storage_image_size(&from->address, &size, error))))
+        return FALSE;
+    size = MAX(size, spec->size);
+    if (size > left && from && driver->thin && !origin->linked &&
+        !read_data(from, &data, error))
+        return FALSE;
+    if (!thin.reserve)
+        thin.reserve = MAX(MIN(data, size), 1);
+    if (!make(driver, place, &thin, origin, job, error))
+        return FALSE;
+    g_autofree char *volume = driver->name(spec);
+    g_autofree char *name = g_strdup_printf("%s:%s", place->name, volume);
+    if (size > left)
+        warn_thin(name, size, left, job);
+    return TRUE;
+}

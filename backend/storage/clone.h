@@ -1,0 +1,36 @@
+/* storage/clone - a new volume from another one of this node, in the quickest way that the two
+ * storages have:
+ *
+ *   linked                    a qcow2 file above the origin; a clone of ZFS or Ceph; on btrfs
+ * and LVM thin the same as a full copy, which shares all blocks ZFS to ZFS, Ceph to Ceph  the
+ * kind's own stream, so that the time follows the data with its history          transfer.h
+ *   else                      the driver's clone()
+ *
+ * Any number of copies of one origin may be made at once. All functions block, and are for the
+ * process of a task.
+ */
+#pragma once
+
+#include "backend/storage/driver.h"
+
+typedef struct {
+    const StorageHandle *volume;
+    const char *snapshot; /* NULL: as it is now; nobody may write to it meanwhile */
+    gboolean linked;      /* only in its own storage, without a snapshot */
+    gboolean history;     /* its snapshots come along; see storage_send_check() */
+} StorageOrigin;
+
+/* Whether a linked clone of that volume can be made; *format is the one that it gets. */
+gboolean storage_link_check(const StorageHandle *origin, StorageFormat *format, GError **error);
+
+/* Makes the volume driver->name(spec): empty where origin is NULL. A disk may be larger than
+ * the free space: spec->reserve, or else its data, must fit, and the job is warned. */
+gboolean storage_make(const StorageDriver *driver, const StoragePlace *place,
+                      const VolumeSpec *spec, const StorageOrigin *origin, const Job *job,
+                      GError **error);
+/* Removes what a storage_make() that was killed has left at its origin. name is its spec's. */
+gboolean storage_make_sweep(const StorageHandle *origin, const char *name, GError **error);
+
+/* Warns the job if the disk's storage has less free space than the disk has grown by. */
+void storage_warn_grown(const StorageHandle *volume, guint64 before, guint64 size,
+                        const Job *job);

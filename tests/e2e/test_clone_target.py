@@ -1,0 +1,47 @@
+#!/usr/bin/env python3
+"""test_clone_target.py - clones for another node of the cluster."""
+import lib
+from lib import becomes, done, refused, same
+from making import MIB, media
+from volume_matrix import Guest, Site
+
+
+def names(lab, node):
+    return sorted(lab.sh("virsh list --all --name; lxc-ls -1", node=node).split())
+
+
+def test(lab):
+    media(lab)
+    rpc, there = lab.rpc(), lab.rpc("node2")
+    site = Site(lab, rpc, dir={"path": "/srv/local/plain"})
+    rpc.call("storage.add", storage="far", kind="dir", path="/srv/local/far", nodes=["node2"], unchecked=True)
+    lab.run("mkdir", "-p", "/srv/local/far", node="node2")
+    becomes("the target has its storage", ["available"],
+            lambda: [one["state"] for one in there.call("storage.list")["storages"] if one["id"] == "far"])
+    site.must("guest.create", type="vm", name="web", disk=8 * MIB, memory=32 * MIB, storage="dir", vga="none",
+              machine="pc", bridge="none", start=True)
+    becomes("the original runs", "running", lambda: rpc.state("web"))
+    mark, = Guest(site, "web").write(True)
+    before = site.leftovers("dir")
+
+    made = done("a running VM is cloned to another node", rpc, "guest.clone", guest="web", name="twin", target="node2",
+                storage="far", start=True)
+    same("where it runs", ("node2", "running"), (made["result"]["node"], lab.domstate("twin", "node2")))
+    lib.succeeds("in that storage, with the data", lab.try_run(
+        "sh", "-c", f"qemu-io -rU -c 'read -P {mark} 5M 4k' /srv/local/far/images/*.qcow2", node="node2"))
+
+    refused("a node that is no member gets none", None, "node9", rpc, "guest.clone", guest="web", name="lost",
+            target="node9")
+    refused("nor does a storage that is not there", None, "no clone is made on node2", rpc, "guest.clone", guest="web",
+            name="lost", target="node2", storage="nowhere")
+    same("nothing of these is left", (["web"], ["twin"], before),
+         (names(lab, "node1"), names(lab, "node2"), site.leftovers("dir")))
+
+    site.must("guest.create", type="ct", name="box", template="busybox", storage="dir", bridge="none")
+    mark, = Guest(site, "box").write(False)
+    done("a container is cloned there too", rpc, "guest.clone", guest="box", name="crate", target="node2",
+         storage="far")
+    same("with its files", str(mark), lab.sh("cat /srv/local/far/rootdir/*/mark", node="node2"))
+
+
+lib.run(test, nodes=2, cluster=True)
