@@ -35,7 +35,9 @@ life() { # STORAGE VOLUME FORMAT
     check "$storage: it is available" within 120 available "$storage" || return
     check "$storage: a volume is made" gantry volume create "$storage" vm-900-disk-0 32M || return
     check "$storage: a second of the name is refused" refused "there already" gantry volume create "$storage" vm-900-disk-0 32M
-    check "$storage: one without room, too" refused "free" gantry volume create "$storage" big 100T
+    check "$storage: a thin one may be larger than the free space" says "larger than the free space" \
+        gantry volume create "$storage" vm-899-disk-0 1T
+    gantry volume delete "$storage:${volume/900/899}" --confirm "$storage:${volume/900/899}"
     check "$storage: it grows" gantry volume resize "$storage:$volume" 64M
     check "$storage: it is written to" put "$place" 1 "$form"
     check "$storage: a snapshot is taken" gantry volume snapshot "$storage:$volume" before

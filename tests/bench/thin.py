@@ -1,0 +1,34 @@
+"""How long a VM stands still for a snapshot on a block storage, and whether a clone's time follows its data."""
+import json
+import os
+import subprocess
+import sys
+
+from place import HERE
+from table import Row
+
+STANDSTILL = 0.5  # seconds
+RATIO = 1.2       # a clone of 1 TiB to one of 2 GiB, both with 1 GiB of data
+
+
+def row(figure):
+    kind = figure['kind']
+    note = 'in the kernel lab, where programs start slowly' if kind == 'lvmthin' else ''
+    if 'standstill' not in figure:
+        return Row(f'{kind}: a clone of 1 TiB with 1 GiB of data', 's', figure['large'], None, 'of 2 GiB',
+                   figure['small'], ratio=RATIO, note=note)
+    return Row(f'{kind}: standstill for a snapshot of {("one disk", "two disks")[figure["disks"] - 1]}', 's',
+               figure['standstill'], STANDSTILL, note=note)
+
+
+def measure(place, kinds):
+    ended = subprocess.run([sys.executable, HERE / 'thin_node.py'], check=False, text=True, stdout=subprocess.PIPE,
+                           env={**os.environ, 'THIN_KINDS': kinds, 'KERNEL_LAB_MEMORY': '3G',
+                                'THIN_ROUNDS': str(min(place.rounds, 5)), 'LAB': f'b{os.getpid()}-thin'})
+    if ended.returncode:
+        raise RuntimeError(ended.stdout)
+    return [row(json.loads(line.partition(' ')[2])) for line in ended.stdout.splitlines() if line.startswith('figure ')]
+
+
+GROUPS = {'thin-files': lambda place: measure(place, 'dir btrfs'), 'thin-ceph': lambda place: measure(place, 'rbd'),
+          'thin-lvm': lambda place: measure(place, 'lvmthin')}

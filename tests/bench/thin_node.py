@@ -1,0 +1,118 @@
+"""Measures the storages in $THIN_KINDS for thin.py: lvmthin in the kernel lab, or others in a lab of one node. Prints a
+line "figure JSON" for each row."""
+import json
+import os
+import re
+import statistics
+import subprocess
+import sys
+import threading
+import time
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.realpath(__file__)), '../e2e'))
+
+import kernel_lab  # noqa: E402
+import lib  # noqa: E402
+from volume_matrix import Guest, Site, ThinSite  # noqa: E402
+
+ROUNDS = int(os.environ.get('THIN_ROUNDS', 3))
+KINDS = os.environ['THIN_KINDS'].split()
+GIB = 1 << 30
+STORAGES = {'dir': {'path': '/srv/local/plain'}, 'btrfs': {'path': '/srv/btrfs'}, 'rbd': {'pool': 'rbd'}}
+WRITE = 'qemu-monitor-command --hmp web \'qemu-io -d scsi0-0-0-0 "write 6M 4k"\'; echo written\n'
+
+
+def report(**figure):
+    print('figure', json.dumps(figure), flush=True)
+
+
+def create(site, kind, name, size):
+    site.must('guest.create', type='vm', name=name, disk=size, memory=32 << 20, storage=kind, vga='none', machine='pc',
+              bridge='none')
+    return Guest(site, name)
+
+
+def longest_write(during):
+    """Seconds that the slowest write to the VM's first disk took while that ran, and what that returned."""
+    times, begun, over = [], threading.Event(), threading.Event()
+
+    def write(virsh):
+        while not over.wait(0.02):
+            start = time.monotonic()
+            print(WRITE, end='', file=virsh.stdin, flush=True)
+            while (line := virsh.stdout.readline()) and not re.search(r'(^|# )written$', line):
+                pass
+            times.append(time.monotonic() - start)
+            begun.set()
+
+    with subprocess.Popen(lib.command_line('run', 'node1', 'virsh', '-q'), text=True, stdin=subprocess.PIPE,
+                          stdout=subprocess.PIPE) as virsh:
+        writer = threading.Thread(target=write, args=[virsh])
+        writer.start()
+        try:
+            begun.wait(lib.SLOW)
+            result = during()
+        finally:
+            over.set()
+            writer.join()
+    return max(times[1:]), result
+
+
+def standstill(site, kind):
+    """The pause, or the longest that a write waits for the storage."""
+    guest = create(site, kind, 'web', 8 << 20)
+    site.must('guest.start', guest='web')
+    for disks in (1, 2):
+        times = []
+        for number in range(ROUNDS):
+            write, task = longest_write(lambda: site.must('guest.snapshot', guest='web', name=f's{disks}-{number}'))
+            pause = re.search(r'stood still for (\d+) ms', site.lab.run('gantry', 'task', 'log', task['id']))
+            times.append(max(write, int(pause[1]) / 1000))
+        report(kind=kind, disks=disks, standstill=statistics.median(times))
+        if disks == 1:
+            site.must('guest.disk_add', guest='web', size=8 << 20)
+    site.must('guest.stop', guest='web')
+    guest.delete()
+
+
+def clone(site, kind, size):
+    """One guest at a time, so that the storage holds no more than twice the data."""
+    guest, times = create(site, kind, 'web', size), []
+    disk = guest.disks()[0]
+    site.io(disk['where'], disk['format'], *(f'write -P 7 {part * size // 16} 64M' for part in range(16)))
+    for _ in range(ROUNDS):
+        start = time.monotonic()
+        site.must('guest.clone', guest='web', name='twin')
+        times.append(time.monotonic() - start)
+        Guest(site, 'twin').delete()
+    guest.delete()
+    return statistics.median(times)
+
+
+def measure(site):
+    for kind in KINDS:
+        if kind in ('lvmthin', 'rbd'):
+            standstill(site, kind)
+        report(kind=kind, small=clone(site, kind, 2 * GIB), large=clone(site, kind, 1024 * GIB))
+
+
+def in_kernel_lab(lab):
+    lab.sh('modprobe dm-thin-pool && vgcreate -q fast "$1" && lvcreate -q --size 1200M --thinpool pool fast',
+           lab.disk('1400M'))
+    lab.start_libvirt()
+    measure(ThinSite(lab, lab.start_agent()))
+
+
+def in_lab(lab):
+    lab.sh('mkdir -p /srv/btrfs && truncate -s 4G /srv/local/btrfs.img && mkfs.btrfs -q /srv/local/btrfs.img && '
+           'mount -o loop /srv/local/btrfs.img /srv/btrfs')
+    if 'rbd' in KINDS:
+        lab('ceph', 'node1')
+        lab.run('ceph', 'tell', 'osd.0', 'config', 'set', 'memstore_device_bytes', str(4 * GIB))
+    measure(Site(lab, lab.rpc(), **{kind: STORAGES[kind] for kind in KINDS}))
+
+
+if KINDS == ['lvmthin']:
+    kernel_lab.run(in_kernel_lab)
+lib.run(in_lab)
