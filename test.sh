@@ -115,7 +115,7 @@ tests_of() { # e2e|long
 
 whole_machines() {
     tests/vmlab/readme.py &&
-        tests/vmlab/vmlab test packages node storage guests machine &&
+        tests/vmlab/vmlab test packages node storage guests zfs machine &&
         BUILD=$PWD/build-test VMLAB_SUITE=bookworm VMLAB_ZFS=no tests/vmlab/vmlab test packages ha
 }
 

@@ -43,6 +43,7 @@
     TABLE(backup_restore)                                                                      \
     TABLE(backup_run)                                                                          \
     TABLE(backup_verify)                                                                       \
+    TABLE(clone_to)                                                                            \
     TABLE(cluster)                                                                             \
     TABLE(guest)                                                                               \
     TABLE(guest_change)                                                                        \

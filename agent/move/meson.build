@@ -25,6 +25,7 @@ move_lib = static_library('move',
   include_directories: root_inc, dependencies: move_deps)
 move = declare_dependency(link_with: move_lib, dependencies: move_deps)
 agent_sources += files(
+  'clone_to.c',
   'connection.c',
   'methods.c',
   'tasks.c',

@@ -105,8 +105,8 @@ void locks_drop(Task *task);
 /* The first task that holds something that this kind needs and does not let it through; those
  * that it overrules are added to overruled. *contested is the object in question. */
 const Task *locks_find_conflict(const TaskEngine *engine, const TaskKind *kind,
-                                const GPtrArray *objects, GPtrArray *overruled,
-                                const char **contested);
+                                const TaskInfo *info, const GPtrArray *objects,
+                                GPtrArray *overruled, const char **contested);
 /* What a task needs: its object and what its kind adds. */
 GPtrArray *locks_wanted(const TaskKind *kind, const TaskInfo *info);
 /* Whether all others that came before it and are in its way have ended. */

@@ -23,8 +23,9 @@
  *
  * Locks. A task holds its object and what locks() adds, from its submission to its end. It
  * takes them all at once, so no two tasks wait for each other. The engine refuses another task
- * on one of these objects with WIRE_ERROR_BUSY, with three exceptions:
+ * on one of these objects with WIRE_ERROR_BUSY, with four exceptions:
  *
+ *   - Both only `reads` it. They run side by side.
  *   - One of the two `lets_power`, and the other is `power`. They run side by side.
  *   - The new task `overrules` the holder. The engine cancels the holder, and the new task
  * waits for its end.
@@ -74,6 +75,8 @@ typedef struct TaskKind {
     /* Adds the further objects that it needs (g_strdup). May be NULL. Also called for tasks of
      * the record, so it knows nothing but what is on record. */
     void (*locks)(const TaskInfo *info, GPtrArray *objects);
+    /* The one of these that it only reads, borrowed from info; or NULL. May be NULL. */
+    const char *(*reads)(const TaskInfo *info);
 
     /* May set *result to a new object. */
     gboolean (*run)(const TaskRequest *request, const Job *job, json_t **result,

@@ -6,9 +6,16 @@ static gboolean lets(const TaskKind *holder, const TaskKind *other)
     return holder && other && holder->lets_power && other->power;
 }
 
-static gboolean is_in_way(const TaskKind *holder, const TaskKind *other)
+static gboolean reads(const TaskKind *kind, const TaskInfo *info, const char *object)
 {
-    return !lets(holder, other) && !lets(other, holder);
+    return kind && kind->reads && g_strcmp0(kind->reads(info), object) == 0;
+}
+
+static gboolean is_in_way(const Task *holder, const TaskKind *kind, const TaskInfo *info,
+                          const char *object)
+{
+    return !lets(holder->kind, kind) && !lets(kind, holder->kind) &&
+           !(reads(holder->kind, holder->info, object) && reads(kind, info, object));
 }
 
 static gboolean overtakes(const TaskKind *kind, const Task *holder)
@@ -63,14 +70,14 @@ void locks_drop(Task *task)
 }
 
 const Task *locks_find_conflict(const TaskEngine *engine, const TaskKind *kind,
-                                const GPtrArray *objects, GPtrArray *overruled,
-                                const char **contested)
+                                const TaskInfo *info, const GPtrArray *objects,
+                                GPtrArray *overruled, const char **contested)
 {
     for (guint i = 0; i < objects->len; i++) {
         const GPtrArray *holders = g_hash_table_lookup(engine->holders, objects->pdata[i]);
         for (guint j = 0; holders && j < holders->len; j++) {
             Task *holder = holders->pdata[j];
-            if (!is_in_way(holder->kind, kind) || overtakes(kind, holder))
+            if (!is_in_way(holder, kind, info, objects->pdata[i]) || overtakes(kind, holder))
                 continue;
             *contested = objects->pdata[i];
             if (!overrules(kind, holder->info->method))
@@ -97,7 +104,9 @@ gboolean locks_are_free(const Task *task)
             g_hash_table_lookup(task->engine->holders, task->locks->pdata[i]);
         for (guint j = 0; holders && j < holders->len; j++) {
             const Task *other = holders->pdata[j];
-            if (other != task && is_in_way(other->kind, task->kind) && is_before(other, task))
+            if (other != task &&
+                is_in_way(other, task->kind, task->info, task->locks->pdata[i]) &&
+                is_before(other, task))
                 return FALSE;
         }
     }

@@ -56,7 +56,7 @@ static gboolean check_submission(const TaskEngine *engine, const TaskInfo *info,
     const TaskKind *kind = engine->find(info->method);
     g_autoptr(GPtrArray) wanted = locks_wanted(kind, info);
     const char *contested = NULL;
-    const Task *other = locks_find_conflict(engine, kind, wanted, overruled, &contested);
+    const Task *other = locks_find_conflict(engine, kind, info, wanted, overruled, &contested);
     g_autofree char *busy = other ? task_info_busy(other->info, contested) : NULL;
     if (!engine->is_loaded)
         wire_error_set(error, reason ? WIRE_ERROR_STORAGE : WIRE_ERROR_UNAVAILABLE,

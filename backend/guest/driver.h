@@ -236,9 +236,10 @@ typedef struct {
     gboolean (*volumes)(const GuestSettings *settings, const char *native,
                         GuestVolumeFound found, gpointer user, GError **error);
     /* Makes a guest that does not run, from the definition of another one. spec is that one's,
-     * with a name, MAC addresses and volumes of its own. */
-    gboolean (*clone)(const GuestSettings *settings, const char *source, const char *native,
-                      GuestSpec *spec, const Job *job, GError **error);
+     * with a name, MAC addresses and volumes of its own; as at that snapshot, unless it is
+     * NULL. */
+    gboolean (*clone)(const GuestSettings *settings, const char *source, const char *snapshot,
+                      const char *native, GuestSpec *spec, const Job *job, GError **error);
 
     /* Joins a console, shell or program to request->data until either side ends.
      * *exit_status is the program's, or -1. */

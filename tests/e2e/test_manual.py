@@ -87,6 +87,7 @@ SCENES = {
     "migration": {"guest migrate": "available nas; available tank; vm web --storage nas; vm db --storage local"},
     "nodes": {"autostart": "vm router; vm db; vm web"},
     "notifications": {"schedule add": "vm web"},
+    "snapshots": {"guest snapshot": "store fast; vm web --storage local --start"},
     "storage": {"storage add": "store fast; vm web --storage local --start", "guest delete": "gantry guest stop web"},
 }
 

@@ -16,12 +16,11 @@ from lib import becomes, check, done, holds, refused, same
 from volume_matrix import MIB, Guest
 
 QEMU = "64055"  # Debian's libvirt-qemu
-volume_matrix.TABLE += [volume_matrix.Row("lvm", "vm", "raw", "thick LVM", "thick LVM", None),
-                        volume_matrix.Row("cifs", "vm", "qcow2", None, None, None)]
-volume_matrix.FORMATS["cifs"] = "qcow2"
 
 
 class SanSite(volume_matrix.Site):
+    slow = True
+
     def __init__(self, lab, rpc):
         super().__init__(
             lab, rpc, iscsi=dict(portals=["127.0.0.1", "127.0.0.2"], target=TARGET, user="gantry", password=SECRET),
