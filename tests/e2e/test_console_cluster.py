@@ -55,7 +55,7 @@ def joining(lab):
         with proves("and the events say who let it in"):
             console.go("7", r"node3 joined the cluster +root|root.*node3 joined the cluster")
         with proves("the cluster's own page shows votes, nodes and links"):
-            console.go("C", "^╭─ Cluster ", r"Votes +3 of 3, 2 are needed", r"node2 +2 +member", r"node3 +1 connected|node3 +\d +connected")
+            console.go("C", "^╭─ Cluster ", r"Votes +3 of 3, 2 are needed", r"node2 +2 +● member", r"node3 +1 connected|node3 +\d +connected")
         with proves("a member that leaves goes from the console"):
             console.go("7", "^╭─ Events ")
             gantry("-H", "node3", "cluster", "leave", "--confirm", "node3")

@@ -108,7 +108,7 @@ def edited(console):
     def edit(change):
         with open(script, "w", encoding="utf-8") as file:
             file.write(change)
-        console.go(",", "^╭─ Settings ", "Keys and commands")
+        console.go(",", "^╭─ Settings of this console ", "Keys and commands")
         console.type("G")
         until(lambda: "Keys and commands" in console.selected(), console.screen)
         console.type("Enter")

@@ -29,7 +29,7 @@ def in_console():
     """The guest is taken out, and put back."""
     with Terminal("node1") as console:
         console.shows("3/3 nodes")
-        console.go("V", r"db +node1 +running +running +5")
+        console.go("V", r"db +node1 +running +● running .* 5 ")
         console.type(":", "end high", "Enter")
         console.shows("no longer fails over")
         console.go("y", "No guest is under high availability")

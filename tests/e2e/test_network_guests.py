@@ -6,6 +6,7 @@ import subprocess
 import host_network
 import lib
 from host_network import FILE, kept, state
+from console_steps import select
 from lib import becomes, done, holds, proves, refused, same
 from terminal import Terminal
 
@@ -29,10 +30,11 @@ def console_makes_bridge(lab):
     with Terminal("node1") as console, proves("the setup view turns the NIC into a bridge"):
         console.shows("node1")
         console.go("I", "^╭─ Set up .*node1", "Network +eth0", "Bridge +none yet")
-        console.go(["Down"] * 6 + ["Enter"], r"\+\s+bridge-ports eth0", "Go on")
-        console.go(["y", "Enter"], "Keep it")
-        console.go(["y", "Enter"], "vmbr0 is changed, and stays so")
-        console.go("C-]", "Bridge +vmbr0")
+        select(console, "Bridge")
+        console.go("Enter", r"\+\s+bridge-ports eth0", "Go on")
+        console.go("y", "Keep it")
+        console.go("y", "vmbr0 is changed, and stays so")
+        console.shows("Bridge +vmbr0")
     same("the NIC is its port", "vmbr0", state(lab)["eth0"]["master"])
 
 

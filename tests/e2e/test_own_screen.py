@@ -4,6 +4,7 @@ console after it, and the way back; also while the agent is down."""
 import re
 
 import lib
+from console_steps import form, select, submit
 from lib import LAB_COMMAND, Failed, proves
 from terminal import Terminal
 
@@ -53,45 +54,52 @@ def set_up(lab, screen):
         into = ["run", "node1", "ssh", "-oBatchMode=yes", "-oIdentitiesOnly=yes", "-i/tmp/anna", "root@node1", "echo in"]
         if "in" in lab.command(*into).stdout:
             raise Failed("it is in before the key is known")
-        screen.go(["Down", "Down", "Down", "Down", "Enter"], "╭─ Add an SSH key")
-        screen.type(lab.run("cat", "/tmp/anna.pub"), "Enter")
-        screen.go("Enter", "SSH keys +lab.*, anna")
+        select(screen, "SSH key")
+        form(screen, "Enter", "Add an SSH key")
+        screen.type(lab.run("cat", "/tmp/anna.pub"))
+        submit(screen, "SSH key +lab", "SSH key +anna")
         if lab(*into) != "in":
             raise Failed("the key opens nothing")
-        screen.go(["Down", "Enter"], "╭─ Remove an SSH key", "SHA256:.* anna")
-        screen.type(lab.run("ssh-keygen", "-lf", "/tmp/anna").split()[1], "Enter")
-        screen.type("Enter")
-        screen.lacks("SSH keys .*anna", "╭─ Remove")
+        select(screen, "SSH key +anna")
+        screen.go("-", "─ Remove .*SSH key", "^ y ")
+        screen.type("y")
+        screen.no_dialog()
+        screen.lacks("SSH key +anna")
         if "in" in lab.command(*into).stdout:
             raise Failed("the key still opens it")
     with proves("so do the keys at a web address"):
         lab.run("sh", "-c", WEB + "\nuntil ss -Htln sport = :8443 | grep -q .; do sleep 0.1; done")
         lab.run("gantry", "node", "key-add", "https://localhost:8443/bert.keys")
-        screen.shows("SSH keys +lab.*, bert")
+        screen.shows("SSH key +bert")
     with proves("the time zone and the host name are changed by their forms"):
-        screen.go(["Up", "Up", "Enter"], "╭─ Set the time", "Choices: .*Africa/Abidjan")
-        screen.go(["Europe/Berlin", "Tab", "Tab", "Enter"], "Time zone +Europe/Berlin")
-        screen.go(["Up", "Up", "Enter"], "╭─ Change the network: vmbr0 of node1", "Ports +eth0")
-        screen.go("PageDown", "Configured +< static >", r"Addresses +10\.77\.")
-        screen.escape()
+        select(screen, "Time zone")
+        form(screen, "Enter", "Set the time")
+        screen.go(["C-u", "Africa/Ab"], "Choices: .*Africa/Abidjan")
+        screen.type("C-u", "Europe/Berlin")
+        submit(screen, "Time zone +Europe/Berlin")
+        select(screen, "Network")
+        form(screen, "Enter", "Change the network: vmbr0")
+        screen.shows(r"Ports +\[ eth0")
+        screen.go("PageDown", r"Configured +\[ static", r"Addresses +\[ 10\.77\.")
+        screen.type("Escape")
+        screen.no_dialog()
     with proves("a bridge is made by a form, and stays when it is confirmed"):
-        screen.go([":", "add a network", "Enter"], "╭─ Add a network: node1", "Type +bridge")
-        screen.go(["vmbr1", "PageDown", "Tab", "10.9.9.1/24", "PageDown"],
-                  "network add vmbr1 bridge-ports=none method=static", r"address=10\.9\.9\.1/24")
-        screen.go("Enter", r"\+iface vmbr1 inet static", "Go on")
-        screen.go(["n", "Enter"], "any other key")
-        screen.go(["Space"], "^╭─ Set up .*node1")
-        screen.go([":", "add a network", "Enter"], "what you typed last time", "Name +vmbr1")
-        screen.go(["PageDown", "PageDown"], r"address=10\.9\.9\.1/24")
-        screen.go("Enter", r"\+iface vmbr1 inet static", "Go on")
-        screen.go(["y", "Enter"], "Keep it")
-        screen.go(["y", "Enter"], "vmbr1 is changed, and stays so")
+        screen.go([":", "add a network", "Enter"], "─ Add a network", r"Type +\[ bridge")
+        screen.go(["vmbr1", "PageDown", "Tab", "10.9.9.1/24"], r"Addresses +\[ 10\.9\.9\.1/24")
+        screen.go("F10", r"\+iface vmbr1 inet static", "Go on")
+        screen.go("n", "nothing was changed")
+        screen.no_dialog()
+        screen.go([":", "add a network", "Enter"], r"Name +\[ vmbr1")
+        screen.go("F10", r"\+iface vmbr1 inet static", r"address 10\.9\.9\.1/24", "Go on")
+        screen.go("y", "Keep it")
+        screen.go("y", "vmbr1 is changed, and stays so")
         if "10.9.9.1/24" not in lab.run("ip", "address", "show", "dev", "vmbr1"):
             raise Failed("it has no address")
-        screen.go(["C-]"], "^╭─ Set up .*node1")
-        screen.go(["Up", "Enter"], "╭─ Change the host name")
-        screen.type("alpha", "Enter")
-        screen.go("Enter", "^╭─ Set up .*alpha", "Host name +alpha")
+        screen.no_dialog()
+        select(screen, "Host name")
+        form(screen, "Enter", "Change the host name")
+        screen.type("C-u", "alpha")
+        submit(screen, "^.─ Set up .*alpha", "Host name +alpha")
 
 
 def agent_down(lab, screen):
@@ -118,7 +126,7 @@ def test(lab):
         with proves("root finds the console after the log-in, and in it what sets the machine up"):
             screen.go(["root", "Enter"], "Password:")
             screen.type("secret", "Enter")
-            screen.shows("^╭─ Set up .*node1", "Host name +node1", "Network .*vmbr0 10.77.", "Cluster +none")
+            screen.shows("^.─ Set up .*node1", "Host name +node1", "Network .*vmbr0 10.77.", "Cluster +none")
         set_up(lab, screen)
         with proves("leaving the console leads back to the first page, which knows the new name"):
             screen.escape()

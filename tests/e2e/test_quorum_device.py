@@ -65,12 +65,11 @@ def by_console():
         console.shows(r"quorate 2/2")
         console.go("C", r"Quorum device +none")
         console.go("a", r"add a quorum device")
-        console.go("d", r"Machine with corosync-qnetd")
-        console.type(HOST, "Enter", "Enter", "Enter")
-        console.shows(r"Go on\?")
-        console.type("y", "Enter")
-        console.shows(r"votes in", "any key leaves", patience=CLUSTER)
-        console.go("Enter", r"Quorum device +\S+: votes, 1 vote, ffsplit, Connected, TLS")
+        console.go("d", r"Machine +\[")
+        console.go([HOST, "F10"], r"Go on\?", "^ y ")
+        console.type("y")
+        console.shows(r"votes in", patience=CLUSTER)
+        console.shows(r"Quorum device +\S+: votes, 1 vote, ffsplit, Connected, TLS")
     return True
 
 

@@ -23,7 +23,6 @@ static const struct {
     {.label = "open", .action = "open", .needs = IN_TABLE},
     {.label = "actions", .action = "menu"},
     {.label = "new guest", .action = "guest.create", .needs = IN_CHARTS},
-    {.label = "tabs"}, /* Tab, which is no action */
     {.label = "filter", .action = "filter"},
     {.label = "console", .action = "console"},
     {.label = "shell", .action = "shell"},
@@ -62,18 +61,15 @@ static void draw_hints(Console *console, int row, int *column, int end)
     for (const char *const *each = own; each && *each; each += 2)
         key_hint(console, row, column, end, each[0], each[1]);
     for (size_t i = 0; i < G_N_ELEMENTS(hints); i++) {
-        const Action *action = hints[i].action ? action_find(hints[i].action) : NULL;
+        const Action *action = action_find(hints[i].action);
         char key[32];
-        if (!action) {
-            if (where & IN_DASHBOARD || frame_has_tabs(console))
-                key_hint(console, row, column, end, "Tab",
-                         where & IN_DASHBOARD ? "panels" : hints[i].label);
-            continue;
-        }
         action_key_text(console->keys, action, key, sizeof key);
         if (*key && action->where & where && (!hints[i].needs || hints[i].needs & where) &&
-            !is_own(own, key) && (top || action->command != DO_FORM))
+            !is_own(own, key) && (top || action->command != DO_FORM) &&
+            !(where & IN_DASHBOARD && action->where == IN_TABLE))
             key_hint(console, row, column, end, key, hints[i].label);
+        if (action->command == DO_FORM && where & IN_DASHBOARD)
+            key_hint(console, row, column, end, "Tab", "panels");
     }
 }
 

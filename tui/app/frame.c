@@ -6,7 +6,15 @@
 
 #include <string.h>
 
-enum { BAR_ROW = 1, BODY_ROW = 2, DETAIL_FROM = 120 /* columns */, DETAIL_MAX = 90 };
+enum {
+    BAR_ROW = 1,
+    BODY_ROW = 2,
+    DETAIL_FROM = 120 /* columns */,
+    DETAIL_MAX = 90,
+    BELOW_FROM = 30 /* rows */,
+    LIST_MIN = 16,
+    AROUND_LIST = 3 /* borders and tabs */
+};
 
 typedef struct {
     char texts[SECTION_COUNT][48];
@@ -75,12 +83,17 @@ static Box body_box(const Console *console)
                  screen_columns(console->screen)};
 }
 
-/* The view's own panel: what the detail leaves. */
+/* The view's own panel: what the detail and the panels below leave. */
 static Box panel_box(const Console *console, const View *view)
 {
     Box box = body_box(console);
     if (view->class->detail && box.columns >= DETAIL_FROM)
         box.columns -= MIN(box.columns * 2 / 5, DETAIL_MAX);
+    if (view->class->below && box.rows >= BELOW_FROM) {
+        int rows = table_rows_wanted(view->class->table(view->self)) + AROUND_LIST;
+        if (rows <= box.rows * 2 / 3)
+            box.rows = MAX(rows, LIST_MIN);
+    }
     return box;
 }
 
@@ -118,6 +131,17 @@ static void draw_panel(const View *view, const ViewHeading *heading, Screen *scr
                &(Panel){heading->title, note->str, heading->note_role, foot->str, true});
 }
 
+/* With their key: the last line often has no room for it. */
+static void draw_tabs(const ViewHeading *heading, Screen *screen, Box line)
+{
+    enum { HINT = sizeof "Tab next" - 1 };
+    int column = line.column + line.columns - HINT;
+    if (tabs_draw_in(screen, line, heading->tabs, heading->tab) <= HINT)
+        return;
+    column += draw_text(screen, line.row, column, HINT, ROLE_ACCENT, "Tab");
+    draw_text(screen, line.row, column, HINT, ROLE_DIM, " next");
+}
+
 void frame_draw(Console *console)
 {
     Screen *screen = console->screen;
@@ -134,7 +158,7 @@ void frame_draw(Console *console)
     }
     fill_heading(view, &heading);
     if (heading.heading.tabs) {
-        tabs_draw_in(screen, tabs_box(panel), heading.heading.tabs, heading.heading.tab);
+        draw_tabs(&heading.heading, screen, tabs_box(panel));
         inside.row++;
         inside.rows--;
     }
@@ -145,7 +169,11 @@ void frame_draw(Console *console)
     if (panel.columns < body.columns)
         view->class->detail(
             view->self, screen,
-            (Box){body.row, panel.columns, body.rows, body.columns - panel.columns});
+            (Box){body.row, panel.columns, panel.rows, body.columns - panel.columns});
+    if (panel.rows < body.rows)
+        view->class->below(
+            view->self, screen,
+            (Box){body.row + panel.rows, 0, body.rows - panel.rows, body.columns});
 }
 
 static void open_tab(Console *console, const Heading *heading, guint tab)
@@ -155,13 +183,6 @@ static void open_tab(Console *console, const Heading *heading, guint tab)
         console_replace_view(console, heading->rows[tab]->view);
     else if (view->class->open_tab)
         view->class->open_tab(view->self, tab);
-}
-
-bool frame_has_tabs(Console *console)
-{
-    Heading heading;
-    fill_heading(console_view(console), &heading);
-    return heading.heading.tabs != NULL;
 }
 
 void frame_step_tab(Console *console, int by)

@@ -1,6 +1,7 @@
 #include "tui/view/get_started.h"
 
 #include "tui/app/console_private.h"
+#include "tui/view/summary.h"
 #include "tui/widget/panel.h"
 
 #include <string.h>
@@ -21,16 +22,13 @@ static char *say_count(guint count, const char *one)
     return count ? g_strdup_printf("%u %s%s", count, one, count == 1 ? "" : "s") : NULL;
 }
 
-/* libvirt, LXC and Docker make bridges for themselves, which other machines do not reach. */
 static char *say_network(const HomeFacts *facts)
 {
     const GPtrArray *links = model_objects(model_of(facts), OBJECT_LINK);
     for (guint i = 0; i < links->len; i++) {
         const ModelLink *link = links->pdata[i];
-        const char *name = link->base.id;
-        if (g_strcmp0(link->type, "bridge") == 0 && !g_str_has_prefix(name, "virbr") &&
-            !g_str_has_prefix(name, "lxcbr") && !g_str_has_prefix(name, "docker"))
-            return g_strdup_printf("guests join your network by the bridge %s", name);
+        if (g_strcmp0(link->type, "bridge") == 0 && !link_is_private(link))
+            return g_strdup_printf("guests join your network by the bridge %s", link->base.id);
     }
     return NULL;
 }

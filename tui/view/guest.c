@@ -1,61 +1,57 @@
 /* One guest: its tabs. */
 #include "tui/app/console_private.h"
 
-#include "backend/wire/message.h"
 #include "tui/view/describe_guest.h"
 #include "tui/view/guest_pages.h"
 #include "tui/view/object_summary.h"
 #include "tui/view/tabbed.h"
+#include "tui/view/text.h"
 #include "tui/widget/panel.h"
 
 enum { DEADLINE = 20000 /* ms */ };
 
-/* ---- tabs that are a text ---- */
+/* ---- all that its definition says, in words ---- */
 
 typedef struct {
     Console *console;
     Pager *pager;
     Ask *ask;
-    void (*show)(Page *page, const json_t *answer); /* NULL: the answer's text */
-} TextTab;
+} DetailsTab;
 
-static void on_text(const json_t *result, const GError *error, gpointer user)
+static void on_details(const json_t *result, const GError *error, gpointer user)
 {
-    TextTab *tab = user;
+    DetailsTab *tab = user;
     g_autoptr(Page) page = page_new(screen_glyphs(tab->console->screen));
     tab->ask = NULL;
-    if (error || !tab->show) {
-        pager_set(tab->pager, error ? error->message : wire_get_string(result, "text", ""));
-    } else {
-        tab->show(page, result);
-        page_show(page, tab->pager);
-    }
+    if (error)
+        page_line(page, ROLE_ERROR, error->message);
+    else
+        describe_hardware(page, result);
+    page_show(page, tab->pager);
     console_changed(tab->console);
 }
 
-static TextTab *text_open(Console *console, const Subject *subject, const char *method,
-                          const char *parameter)
+static gpointer details_open(Console *console, const Subject *subject)
 {
-    TextTab *tab = g_new0(TextTab, 1);
+    DetailsTab *tab = g_new0(DetailsTab, 1);
     tab->console = console;
     tab->pager = pager_new(false);
-    tab->ask = cluster_ask(console_cluster(console),
-                           model_node_spokesman(console_model(console), subject->node), method,
-                           json_pack("{s:s}", parameter, subject->id), DEADLINE, on_text, tab);
+    tab->ask = cluster_ask(console_cluster(console), subject->node, "guest.show",
+                           json_pack("{s:s}", "guest", subject->id), DEADLINE, on_details, tab);
     return tab;
 }
 
-static void text_close(gpointer data)
+static void details_close(gpointer data)
 {
-    TextTab *tab = data;
+    DetailsTab *tab = data;
     ask_drop(&tab->ask);
     pager_free(tab->pager);
     g_free(tab);
 }
 
-static void text_draw(gpointer data, Screen *screen, Box box)
+static void details_draw(gpointer data, Screen *screen, Box box)
 {
-    const TextTab *tab = data;
+    const DetailsTab *tab = data;
     if (tab->ask)
         panel_say_empty(screen, box, "loading");
     else
@@ -63,35 +59,23 @@ static void text_draw(gpointer data, Screen *screen, Box box)
                    (Box){box.row, box.column + 1, box.rows, box.columns - 2});
 }
 
-static bool text_key(gpointer data, Key key)
+static bool details_key(gpointer data, Key key)
 {
-    const TextTab *tab = data;
+    const DetailsTab *tab = data;
     return pager_key(tab->pager, key);
 }
 
-static void text_describe(gpointer data, GString *out)
+static void details_describe(gpointer data, GString *out)
 {
-    const TextTab *tab = data;
+    const DetailsTab *tab = data;
     pager_describe(tab->pager, out);
 }
 
-#define TEXT_TAB                                                                               \
-    .close = text_close, .draw = text_draw, .key = text_key, .describe = text_describe
-
-static gpointer definition_open(Console *console, const Subject *subject)
-{
-    return text_open(console, subject, "guest.definition", "guest");
-}
-
-static gpointer details_open(Console *console, const Subject *subject)
-{
-    TextTab *tab = text_open(console, subject, "guest.show", "guest");
-    tab->show = describe_hardware;
-    return tab;
-}
-
-static const ViewClass definition_tab = {.open = definition_open, TEXT_TAB};
-static const ViewClass details_tab = {.open = details_open, TEXT_TAB};
+static const ViewClass details_tab = {.open = details_open,
+                                      .close = details_close,
+                                      .draw = details_draw,
+                                      .key = details_key,
+                                      .describe = details_describe};
 
 /* ---- its tasks ---- */
 
@@ -145,7 +129,7 @@ static gpointer guest_open(Console *console, const Subject *subject)
         {"Backups", &view_guest_backups},
         {"Tasks", &tasks_tab},
         {"Details", &details_tab},
-        {"Definition", &definition_tab},
+        {"Definition", &view_definition},
         {NULL, NULL},
     };
     return tabbed_open(console, subject, tabs);

@@ -3,6 +3,7 @@
 #include "backend/wire/message.h"
 #include "tui/app/console_private.h"
 #include "tui/model/units.h"
+#include "tui/view/storage.h"
 
 #include <string.h>
 
@@ -44,7 +45,7 @@ static void on_volumes(const json_t *result, const GError *error, gpointer user)
     facts->images = 0;
     json_array_foreach(json_object_get(result, "volumes"), index, volume)
     {
-        facts->images += !json_object_get(volume, "owner");
+        facts->images += volume_is_image(volume);
     }
 }
 

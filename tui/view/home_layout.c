@@ -11,8 +11,9 @@ enum {
     BOTTOM_MIN = 5,
     LISTS_MIN = 12,
     NODES_SURE = 5,
-    WIDE = 140,
+    WIDE = 144,
     TALL = 30,
+    NODES_COLUMNS = 76,
     STORAGE_COLUMNS = 34,
 };
 
@@ -93,7 +94,7 @@ static void spread(Box box, const HomeNeeds *needs, Box *out)
     int lists = MAX(needs->nodes + needs->guests + 2 * TABLE, box.rows / 2);
     int charts = MIN(MAX(box.rows - lists, box.rows / 4), box.rows - LISTS_MIN);
     out[HOME_CHARTS] = cut_top(&box, charts >= CHARTS_MIN ? charts : 0);
-    Box first = cut_left(&box, box.columns / 2);
+    Box first = cut_left(&box, MAX(box.columns / 2, NODES_COLUMNS));
     out[HOME_NODES] = cut_top(&first, MIN(MAX(needs->nodes, 1) + TABLE, first.rows / 2));
     out[HOME_GUESTS] = first;
     out[HOME_STORAGE] = cut_top(&box, MIN(MAX(needs->storages, 1) + TABLE, box.rows * 2 / 5));

@@ -12,5 +12,9 @@ static gpointer open_nodes(Console *console, const Subject *subject)
             .sort = "name"});
 }
 
-const ViewClass view_nodes = {
-    .name = "nodes", .title = "Nodes", .where = IN_CHARTS, .open = open_nodes, TABLE_VIEW};
+const ViewClass view_nodes = {.name = "nodes",
+                              .title = "Nodes",
+                              .where = IN_CHARTS,
+                              .open = open_nodes,
+                              .below = table_view_below,
+                              TABLE_VIEW};

@@ -145,24 +145,35 @@ static guint charts_of_node(const ModelNode *node, Chart *out)
     return CHARTS_MAX - !(node->swap_total > 0);
 }
 
-/* Draws at most so many charts, and fills in the facts. Those say what had no room for a chart.
- */
-static void draw_charts(ObjectSummary *summary, const ModelObject *object, Box box, guint most)
+static guint charts_of(const ModelObject *object, Chart *out)
+{
+    return object->kind == OBJECT_GUEST ? charts_of_guest((const ModelGuest *)object, out)
+                                        : charts_of_node((const ModelNode *)object, out);
+}
+
+/* Returns how many had room. */
+static guint draw_charts(const ObjectSummary *summary, const ModelObject *object, Box box,
+                         guint most)
 {
     Chart charts[CHARTS_MAX];
-    bool is_guest = object->kind == OBJECT_GUEST;
-    guint count = is_guest ? charts_of_guest((const ModelGuest *)object, charts)
-                           : charts_of_node((const ModelNode *)object, charts);
-    guint drawn = charts_draw(summary->console, box, charts, MIN(count, most),
-                              &(ChartSource){summary->history, 1}, summary->history != NULL);
+    guint count = charts_of(object, charts);
+    return charts_draw(summary->console, box, charts, MIN(count, most),
+                       &(ChartSource){summary->history, 1}, summary->history != NULL);
+}
+
+/* They also have the figures whose charts had no room. */
+static void fill_facts(ObjectSummary *summary, const ModelObject *object, guint charts_drawn)
+{
+    Chart charts[CHARTS_MAX];
+    guint count = charts_of(object, charts);
     g_autoptr(Page) page = page_new(screen_glyphs(summary->console->screen));
     if (summary->show_error)
         page_line(page, ROLE_WARNING, summary->show_error);
-    if (is_guest)
+    if (object->kind == OBJECT_GUEST)
         describe_guest_facts(page, (const ModelGuest *)object, summary->shown);
     else
         describe_node_facts(page, (const ModelNode *)object);
-    for (guint i = drawn; i < MIN(count, USUAL_CHARTS + 1); i++)
+    for (guint i = charts_drawn; i < MIN(count, USUAL_CHARTS + 1); i++)
         page_fact(page, charts[i].label, *charts[i].full ? charts[i].full : charts[i].brief);
     page_show(page, summary->facts);
 }
@@ -185,19 +196,35 @@ static void draw_facts_panel(ObjectSummary *summary, Box box, Panel panel)
     panel_draw(summary->console->screen, box, &panel);
 }
 
-void object_summary_draw_detail(ObjectSummary *summary, const ModelObject *object, Box box)
+static void follow(ObjectSummary *summary, const ModelObject *object)
 {
-    ViewHeading heading = {0};
     if (find(summary) != object || (!summary->resting && !summary->history)) {
         forget(summary);
         subject_set(&summary->subject, object);
         summary->resting = g_timeout_add(REST, on_rest, summary);
     }
+}
+
+void object_summary_draw_charts(ObjectSummary *summary, const ModelObject *object, Box box)
+{
+    follow(summary, object);
+    (void)draw_charts(summary, object, box, USUAL_CHARTS);
+}
+
+void object_summary_draw_detail(ObjectSummary *summary, const ModelObject *object, Box box,
+                                bool with_charts)
+{
+    ViewHeading heading = {0};
+    guint drawn = USUAL_CHARTS;
+    follow(summary, object);
     refresh(summary);
-    int charts = box.rows >= ROOMY_ROWS ? box.rows * 2 / 3 : box.rows >= 20 ? 10 : 5;
-    box.rows -= charts;
-    draw_charts(summary, object, (Box){box.row + box.rows, box.column, charts, box.columns},
-                USUAL_CHARTS);
+    if (with_charts) {
+        int rows = box.rows >= ROOMY_ROWS ? box.rows * 2 / 3 : box.rows >= 20 ? 10 : 5;
+        box.rows -= rows;
+        drawn = draw_charts(summary, object,
+                            (Box){box.row + box.rows, box.column, rows, box.columns}, drawn);
+    }
+    fill_facts(summary, object, drawn);
     object_heading(summary->console, object, &heading);
     draw_facts_panel(
         summary, box,
@@ -236,11 +263,6 @@ static void draw_tasks(ObjectSummary *summary, Box box)
     panel_draw(screen, box, &(Panel){.title = "Latest tasks", .foot = more->str});
 }
 
-static bool is_roomy(Box box)
-{
-    return box.rows >= ROOMY_ROWS && box.columns >= ROOMY_COLUMNS;
-}
-
 static void tab_draw(gpointer data, Screen *screen, Box box)
 {
     ObjectSummary *summary = data;
@@ -248,10 +270,12 @@ static void tab_draw(gpointer data, Screen *screen, Box box)
     if (!object)
         return;
     int charts = box.rows >= ROOMY_ROWS ? box.rows * 2 / 3 : MAX(box.rows - FACT_ROWS, 5);
+    bool roomy = box.rows >= ROOMY_ROWS && box.columns >= ROOMY_COLUMNS;
     Box rest = {box.row + charts, box.column, box.rows - charts, box.columns};
-    draw_charts(summary, object, (Box){box.row, box.column, charts, box.columns},
-                is_roomy(box) ? CHARTS_MAX : USUAL_CHARTS);
-    if (!is_roomy(box)) {
+    box.rows = charts;
+    fill_facts(summary, object,
+               draw_charts(summary, object, box, roomy ? CHARTS_MAX : USUAL_CHARTS));
+    if (!roomy) {
         pager_draw(summary->facts, screen,
                    (Box){rest.row, rest.column + 1, rest.rows, rest.columns - 2});
         return;

@@ -10,6 +10,8 @@ typedef struct ObjectSummary ObjectSummary;
 
 ObjectSummary *object_summary_new(Console *console);
 void object_summary_free(ObjectSummary *summary);
-/* Draws what the model knows at once. The node is asked for the rest only when the object has
- * stayed the same for a moment, so that a cursor can run through a list for nothing. */
-void object_summary_draw_detail(ObjectSummary *summary, const ModelObject *object, Box box);
+/* These draw what the model knows at once. The node is asked for the rest only when the object
+ * has stayed the same for a moment, so that a cursor can run through a list for nothing. */
+void object_summary_draw_detail(ObjectSummary *summary, const ModelObject *object, Box box,
+                                bool with_charts);
+void object_summary_draw_charts(ObjectSummary *summary, const ModelObject *object, Box box);

@@ -149,6 +149,13 @@ GPtrArray *troubles_of(const Model *model)
     return troubles;
 }
 
+bool link_is_private(const ModelLink *link)
+{
+    const char *name = link->base.id;
+    return g_str_has_prefix(name, "virbr") || g_str_has_prefix(name, "lxcbr") ||
+           g_str_has_prefix(name, "docker");
+}
+
 int busiest_guests(const Model *model, const ModelGuest **out, guint count)
 {
     const GPtrArray *guests = model_objects(model, OBJECT_GUEST);

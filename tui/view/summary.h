@@ -23,6 +23,9 @@ typedef struct {
  * the last minutes, gravest first; Trouble pointers, owned. */
 GPtrArray *troubles_of(const Model *model);
 
+/* libvirt, LXC and Docker make bridges for themselves; other machines do not reach them. */
+bool link_is_private(const ModelLink *link);
+
 /* At most count; returns how many. */
 int busiest_guests(const Model *model, const ModelGuest **out, guint count);
 /* Those that run first, then by age. */

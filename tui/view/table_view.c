@@ -48,7 +48,8 @@ void table_view_detail(gpointer data, Screen *screen, Box box)
     const Model *model = console_model(view->console);
     const ModelObject *object = table_current(view->table);
     if (object && (object->kind == OBJECT_GUEST || object->kind == OBJECT_NODE)) {
-        object_summary_draw_detail(view->summary, object, box);
+        bool nothing_below = box.row + box.rows >= screen_rows(screen) - 1;
+        object_summary_draw_detail(view->summary, object, box, nothing_below);
         return;
     }
     box = panel_draw(screen, box, &(Panel){.title = "Details"});
@@ -61,6 +62,17 @@ void table_view_detail(gpointer data, Screen *screen, Box box)
     page_show(page, view->preview);
     box.columns--;
     pager_draw(view->preview, screen, box);
+}
+
+void table_view_below(gpointer data, Screen *screen, Box box)
+{
+    TableView *view = data;
+    const ModelObject *object = table_current(view->table);
+    if (object)
+        object_summary_draw_charts(view->summary, object, box);
+    else
+        panel_say_empty(screen, panel_draw(screen, box, &(Panel){.title = "Charts"}),
+                        "The charts of the selected row are shown here.");
 }
 
 void table_view_draw(gpointer data, Screen *screen, Box box)

@@ -17,6 +17,8 @@ gpointer table_view_open(Console *console, const TableSetup *setup);
 void table_view_close(gpointer view);
 void table_view_draw(gpointer view, Screen *screen, Box box);
 void table_view_detail(gpointer view, Screen *screen, Box box);
+/* The charts of the selected guest or node. */
+void table_view_below(gpointer view, Screen *screen, Box box);
 Table *table_view_table(gpointer view);
 
 #define TABLE_VIEW                                                                             \

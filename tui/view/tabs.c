@@ -20,7 +20,7 @@ static guint first_shown(Box line, const char *const *names, guint chosen)
     return chosen < g_strv_length((char **)(gintptr)names) ? first : 0;
 }
 
-void tabs_draw_in(Screen *screen, Box line, const char *const *names, guint chosen)
+int tabs_draw_in(Screen *screen, Box line, const char *const *names, guint chosen)
 {
     int column = line.column, end = line.column + line.columns;
     guint first = first_shown(line, names, chosen), i = first;
@@ -32,11 +32,7 @@ void tabs_draw_in(Screen *screen, Box line, const char *const *names, guint chos
         draw_glyph(screen, line.row, line.column, ROLE_DIM, GLYPH_MORE);
     if (names[i])
         draw_glyph(screen, line.row, MIN(column, end - 1), ROLE_DIM, GLYPH_MORE);
-}
-
-void tabs_draw(Screen *screen, int row, const char *const *names, guint chosen)
-{
-    tabs_draw_in(screen, (Box){row, 2, 1, screen_columns(screen) - 4}, names, chosen);
+    return names[i] ? 0 : end - column;
 }
 
 int tabs_at(Box line, const char *const *names, guint chosen, int column)
@@ -50,16 +46,4 @@ int tabs_at(Box line, const char *const *names, guint chosen, int column)
             return (int)i;
     }
     return -1;
-}
-
-bool tabs_key(const char *const *names, guint *chosen, Key key)
-{
-    guint count = g_strv_length((char **)(gintptr)names);
-    if (key == K_TAB || key == K_RIGHT)
-        *chosen = (*chosen + 1) % count;
-    else if (key == K_BACK_TAB || key == K_LEFT)
-        *chosen = (*chosen + count - 1) % count;
-    else
-        return false;
-    return true;
 }

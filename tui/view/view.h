@@ -54,6 +54,9 @@ struct ViewClass {
     void (*open_tab)(gpointer view, guint tab);
     /* On a wide screen: draws panels about the selected row beside the view. May be NULL. */
     void (*detail)(gpointer view, Screen *screen, Box box);
+    /* On a tall screen: draws panels below a table that needs less than half of it. The detail
+     * then ends where the table's panel does. May be NULL. */
+    void (*below)(gpointer view, Screen *screen, Box box);
     /* Where there is no table: selects the row at that place of the screen, or says FALSE. A
      * double click is then Enter; the wheel is the arrows. May be NULL. */
     bool (*click)(gpointer view, int row, int column);

@@ -386,6 +386,12 @@ char *table_columns_text(const Table *table)
     return g_string_free(names, FALSE);
 }
 
+int table_rows_wanted(Table *table)
+{
+    table_settle(table);
+    return 1 + (int)MAX(table->lines->len, table->all->len + g_hash_table_size(table->groups));
+}
+
 guint table_shown(Table *table)
 {
     table_settle(table);

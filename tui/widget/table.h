@@ -93,6 +93,8 @@ void table_set_sort_text(Table *table, const char *sort);
 void table_describe(Table *table, GString *out);
 void table_describe_hidden(const Table *table, GString *out);
 
+/* With its headings, and at least what it needs without its filter. */
+int table_rows_wanted(Table *table);
 guint table_shown(Table *table);
 guint table_total(Table *table);
 
