@@ -29,16 +29,20 @@ static const struct Kind *kind_of(const char *file, const char *content)
     return NULL;
 }
 
+bool volume_is_image(const json_t *volume)
+{
+    return !json_object_get(volume, "owner") &&
+           kind_of(wire_get_string(volume, "name", ""), NULL);
+}
+
 static void shape_stored(const ListPage *page, const json_t *answer, json_t *rows)
 {
     size_t index;
     const json_t *volume;
     json_array_foreach(json_object_get(answer, "volumes"), index, volume)
     {
-        const struct Kind *kind = json_object_get(volume, "owner")
-                                      ? NULL
-                                      : kind_of(wire_get_string(volume, "name", ""), NULL);
-        if (!kind)
+        const struct Kind *kind = kind_of(wire_get_string(volume, "name", ""), NULL);
+        if (!kind || !volume_is_image(volume))
             continue;
         json_t *row = volume_row(page, volume);
         json_object_update_new(

@@ -41,22 +41,3 @@ bool list_key(List *list, guint count, Key key)
         }
     return false;
 }
-
-Role list_draw_cursor(const List *list, Screen *screen, int row, guint entry)
-{
-    if (entry != list->at)
-        return ROLE_TEXT;
-    draw_glyph(screen, row, 0, ROLE_ACCENT, GLYPH_CURSOR);
-    return ROLE_ACCENT;
-}
-
-void list_draw_cells(Screen *screen, Box box, const int *widths, Role first, Role rest,
-                     const char *const *cells)
-{
-    int column = 2, i = 0;
-    for (; widths[i]; i++) {
-        draw_field(screen, box.row, column, widths[i], i ? rest : first, ALIGN_LEFT, cells[i]);
-        column += widths[i] + 1;
-    }
-    draw_text(screen, box.row, column, box.columns - column - 1, rest, cells[i]);
-}

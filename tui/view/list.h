@@ -18,8 +18,3 @@ void list_settle(List *list, guint count, int rows);
 bool list_click(List *list, guint count, Box rows, int row);
 /* Arrows, j k, PgUp PgDn, g G, Home End; true when it was one of them. */
 bool list_key(List *list, guint count, Key key);
-/* The mark before the row, and the role that its first column has. */
-Role list_draw_cursor(const List *list, Screen *screen, int row, guint entry);
-/* Cells in the first row of the box. The last width is 0: that cell gets the rest. */
-void list_draw_cells(Screen *screen, Box box, const int *widths, Role first, Role rest,
-                     const char *const *cells);

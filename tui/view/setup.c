@@ -2,6 +2,7 @@
  * cluster. Each row shows what there is; Enter changes it, by the same actions as everywhere.
  */
 #include "tui/view/list_page.h"
+#include "tui/view/summary.h"
 
 #include "backend/wire/message.h"
 #include "tui/app/console_private.h"
@@ -31,12 +32,6 @@ static char *say_networks(const Model *model, guint node)
     return g_strdup(text->len ? text->str : "no address yet");
 }
 
-/* libvirt, LXC and Docker make these for themselves; other machines do not reach them. */
-static gboolean is_private(const ModelLink *link)
-{
-    return g_regex_match_simple("^(virbr|lxcbr|docker)", link->base.id, G_REGEX_RAW, 0);
-}
-
 static char *say_bridges(const Model *model, guint node)
 {
     const GPtrArray *links = model_objects(model, OBJECT_LINK);
@@ -44,7 +39,7 @@ static char *say_bridges(const Model *model, guint node)
     for (guint i = 0; i < links->len; i++) {
         const ModelLink *link = links->pdata[i];
         if (link->base.node == node && g_strcmp0(link->type, "bridge") == 0 &&
-            !is_private(link))
+            !link_is_private(link))
             g_string_append_printf(text, "%s%s", text->len ? ", " : "", link->base.id);
     }
     return g_strdup(text->len ? text->str : "none yet: guests need one to join your network");
@@ -136,7 +131,8 @@ static int worth_of(const ModelLink *link, const Action *action)
     gboolean port =
         g_strcmp0(link->type, "physical") == 0 || g_strcmp0(link->type, "bond") == 0;
     gboolean reached = link->addresses && is_for_others(link->addresses);
-    if (link->master || is_private(link) || (bridge && action == action_find("network.bridge")))
+    if (link->master || link_is_private(link) ||
+        (bridge && action == action_find("network.bridge")))
         return 0;
     return (bridge || port) + 2 * reached + (bridge && reached);
 }

@@ -12,6 +12,8 @@ json_t *storage_row(const ListPage *page, const json_t *row, const char *storage
 
 /* A copy of a volume of volume.list, with "storage" and "file", the last part of its name. */
 json_t *volume_row(const ListPage *page, const json_t *volume);
+/* Whether guests can be made from that volume of volume.list. */
+bool volume_is_image(const json_t *volume);
 /* A ListSetup.head that names the storages which volume.list could not read. */
 void volumes_put_silent(const ListPage *page, const json_t *answer, Page *out);
 /* A ListAction.loss. */
