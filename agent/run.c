@@ -12,6 +12,7 @@
 #include "agent/core/pages.h"
 #include "agent/guest/boot.h"
 #include "agent/guest/guests.h"
+#include "agent/guest/mappings.h"
 #include "agent/ha/manager.h"
 #include "agent/history/history.h"
 #include "agent/net/links.h"
@@ -212,6 +213,7 @@ static void on_store_loaded(gpointer user)
     run->agent.guests = guest_table_new(&run->agent);
     run->agent.console_settings = console_settings_new(&run->agent);
     storage_table_follow(run->agent.storages);
+    mappings_follow(&run->agent);
     run->agent.ha = ha_manager_new(&run->agent);
     run->agent.schedules = schedule_table_new(&run->agent);
     run->agent.notifier = notifier_new(&run->agent);

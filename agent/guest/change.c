@@ -1,9 +1,11 @@
 #include "agent/guest/change.h"
 
 #include "agent/guest/marks.h"
+#include "agent/guest/protection.h"
 #include "agent/guest/provide.h"
 #include "backend/guest/cloud_init.h"
 #include "backend/guest/fields.h"
+#include "backend/guest/pending.h"
 #include "backend/guest/spec_check.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
@@ -85,6 +87,19 @@ static gboolean is_for_operators(const GuestChange *change, const char *field)
             g_strv_contains((const char *const[]){"volume", "size", "format", NULL}, base));
 }
 
+/* On another bus, or at another path, it is still there. */
+static gboolean loses_disk(const GuestChange *change)
+{
+    for (const GuestDiskSpec *before = change->old->disks; before; before = before->next) {
+        const GuestDiskSpec *disk = change->spec->disks;
+        while (disk && g_strcmp0(disk->volume, before->volume) != 0)
+            disk = disk->next;
+        if (!disk && !before->cdrom && !before->seed && !before->passthrough)
+            return TRUE;
+    }
+    return FALSE;
+}
+
 static gboolean check_limits(const GuestChange *change, GError **error)
 {
     const TaskRequest *request = change->task.request;
@@ -108,6 +123,8 @@ static gboolean check_limits(const GuestChange *change, GError **error)
         return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, forbidden,
                                "changing %s needs the role admin, %s is operator", forbidden,
                                request->owner);
+    if (limits.protection && loses_disk(change))
+        return guest_protection_refuse(request->object, "can't lose a disk", error);
     return !disks || !limits.disks_refusal ||
            wire_fail(error, WIRE_ERROR_STATE, "%s %s can't be given other disks: it %s",
                      request->object, request->name, limits.disks_refusal);
@@ -208,7 +225,7 @@ static gboolean part_with_volumes(const GuestChange *change, const GuestChangeVa
         if (!disk && before->source && before->seed && !variant->keeps_seed)
             g_free(guest_volumes_name(task->volumes.catalog, &before->address,
                                       json_object_get(seeds, "volumes")));
-        else if (!disk && before->volume && !before->cdrom)
+        else if (!disk && before->volume && !before->cdrom && !before->passthrough)
             guest_creation_keep_unused(task, before->volume);
     }
     if (change->detached)
@@ -242,10 +259,30 @@ static gboolean rename_guest(const GuestCreation *task, const char *name, GError
     return FALSE;
 }
 
-static json_t *tell_pending(const GuestChange *change)
+/* What this change has added to all that waits. */
+static void warn_of_pending(const GuestChange *change, const GuestSpec *running,
+                            const GuestSpec *saved)
 {
-    g_autoptr(GuestSpec) saved = read_spec(&change->task, TRUE, NULL);
-    g_autoptr(GuestSpec) running = saved ? read_spec(&change->task, FALSE, NULL) : NULL;
+    g_autoptr(json_t) before = guest_pending(change->running, change->old);
+    g_autoptr(json_t) now = guest_pending(running, saved);
+    g_autoptr(GString) items = g_string_new(NULL);
+    for (size_t i = 0; i < json_array_size(now); i++) {
+        const json_t *one = json_array_get(now, i);
+        size_t k = 0;
+        while (k < json_array_size(before) && !json_equal(one, json_array_get(before, k)))
+            k++;
+        if (k == json_array_size(before))
+            g_string_append_printf(items, "%s%s", items->len ? ", " : "",
+                                   wire_get_string(one, "item", ""));
+    }
+    if (items->len > 0)
+        job_warn(change->task.job, "pending until %s is shut down and started again: %s",
+                 saved->name, items->str);
+}
+
+static json_t *tell_pending(const GuestChange *change, const GuestSpec *running,
+                            const GuestSpec *saved)
+{
     g_autoptr(json_t) waiting =
         running ? guest_fields_diff(running, saved, !change->asked) : NULL;
     g_autoptr(json_t) changed = change->asked
@@ -261,6 +298,24 @@ static json_t *tell_pending(const GuestChange *change)
         job_log(change->task.job, "%s: %s", field, waits ? "from the next start on" : "is set");
     }
     return json_pack("{s:o}", "pending", pending);
+}
+
+static json_t *make_result(const GuestChange *change)
+{
+    g_autoptr(GuestSpec) saved = read_spec(&change->task, TRUE, NULL);
+    g_autoptr(GuestSpec) running = saved ? read_spec(&change->task, FALSE, NULL) : NULL;
+    if (!change->result && !change->added && !change->added_device)
+        return tell_pending(change, running, saved);
+    if (running)
+        warn_of_pending(change, running, saved);
+    if (change->result)
+        return json_incref(change->result);
+    if (change->added_device)
+        return json_pack("{s:o}", "device", wire_string(change->added_device->name));
+    job_log(change->task.job, "%s has the disk %s", change->task.request->object,
+            change->added->name);
+    return json_pack("{s:o}", change->added->passthrough ? "device" : "disk",
+                     wire_string(change->added->name));
 }
 
 /* ---- the task ---- */
@@ -281,11 +336,7 @@ static gboolean run(const TaskRequest *request, const GuestChangeVariant *varian
     }
     if (!finish(&change, variant, error))
         return FALSE;
-    if (change.added)
-        job_log(job, "%s has the disk %s", request->object, change.added->name);
-    *result = change.result  ? json_incref(change.result)
-              : change.added ? json_pack("{s:o}", "disk", wire_string(change.added->name))
-                             : tell_pending(&change);
+    *result = make_result(&change);
     return (g_str_equal(change.spec->name, change.old->name) ||
             rename_guest(&change.task, change.spec->name, error)) &&
            job_note(job, NULL, error);

@@ -21,7 +21,8 @@ typedef struct {
     GuestSpec *old, *running; /* as saved and as it runs; the same when it is off */
     GuestSpec *spec;          /* what edit() changes or replaces */
     json_t *asked; /* edit() may set it: the flat fields that were named, changed or not */
-    const GuestDiskSpec *added; /* edit() may set it: the result names this disk */
+    const GuestDiskSpec *added;          /* edit() may set it: the result names this disk */
+    const GuestDeviceSpec *added_device; /* the same */
     const char *detached; /* edit() may set it: a volume that only the running guest had */
     json_t *result;       /* edit() may set it; else it is {"pending": [field, ...]} */
 } GuestChange;
@@ -37,6 +38,7 @@ typedef struct {
 #define GUEST_CHANGE_LIMITS(X)                                                                 \
     X(BOOLEAN, by_operator)  /* only media, onboot and `remembered` may change */              \
     X(BOOLEAN, transient)    /* it has no saved definition, so nothing can be pending */       \
+    X(BOOLEAN, protection)   /* it may lose no disk */                                         \
     X(STRING, disks_refusal) /* why no disk may come or go in its state */
 WIRE_STRUCT(GuestChangeLimits, guest_change_limits, GUEST_CHANGE_LIMITS)
 

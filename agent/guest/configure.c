@@ -2,12 +2,15 @@
 
 #include "agent/guest/bridge.h"
 #include "agent/guest/change.h"
+#include "agent/guest/devices.h"
 #include "agent/guest/marks.h"
+#include "agent/guest/protection.h"
 #include "agent/guest/provide.h"
 #include "agent/guest/subject.h"
 #include "agent/guest/supervisor.h"
 #include "agent/guest/tasks.h"
 #include "backend/guest/fields.h"
+#include "backend/guest/pending.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
@@ -211,6 +214,13 @@ static gboolean add_nic(GuestChange *change, GError **error)
                            GUEST_NICS_MAX);
 }
 
+static gboolean revert(GuestChange *change, GError **error)
+{
+    change->result = json_object();
+    return guest_pending_revert(change->spec, change->running,
+                                guest_revert_params(change->task.request->params).items, error);
+}
+
 /* ---- disks and drives ---- */
 
 /* The parameters of disk_add, disk_import and disk_attach together. */
@@ -287,13 +297,17 @@ static gboolean detach_disk(GuestChange *change, GError **error)
         return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "disk",
                                "%s has no disk '%s'; 'gantry guest disks' lists them",
                                change->old->name, name);
+    if (guest_change_limits(change->task.request->params).protection && !disk->cdrom &&
+        !disk->seed && !disk->passthrough)
+        return guest_protection_refuse(change->task.request->object, "can't lose a disk",
+                                       error);
     change->result = json_pack("{s:o}", "volume",
                                wire_string(disk->volume ? disk->volume : "an empty drive"));
     guest_spec_remove(change->spec, saved);
     guest_spec_remove(wanted, running);
     if (!hotplug_first(change, wanted, error))
         return FALSE;
-    if (!saved && disk->volume && !disk->cdrom)
+    if (!saved && disk->volume && !disk->cdrom && !disk->passthrough)
         change->detached = disk->volume;
     return TRUE;
 }
@@ -411,6 +425,7 @@ static void end_change(Agent *agent, const TaskInfo *info)
 
 static void add_limits(TaskStart *start, GuestChangeLimits limits)
 {
+    limits.protection = guest_is_protected(start->agent, guest_of_task(start)->number);
     (void)json_object_update_new(start->params, guest_change_limits_json(&limits));
 }
 
@@ -449,6 +464,16 @@ static gboolean check_disk(TaskStart *start, GError **error)
     return guest_permits(guest_of_task(start), GUEST_ACT_DISK, error);
 }
 
+/* For an edit that may add or remove a disk, among other things. */
+static gboolean check_parts(TaskStart *start, GError **error)
+{
+    const Guest *guest = guest_of_task(start);
+    add_limits(start, (GuestChangeLimits){
+                          .disks_refusal = guest_act_refusal(
+                              guest->summary->kind, guest_state(guest), GUEST_ACT_DISK)});
+    return check_fields(start, error);
+}
+
 static gboolean check_whole(TaskStart *start, GError **error)
 {
     const Guest *guest = guest_of_task(start);
@@ -463,6 +488,10 @@ static gboolean check_whole(TaskStart *start, GError **error)
     add_limits(start, (GuestChangeLimits){.by_operator = by_operator,
                                           .disks_refusal = guest_act_refusal(
                                               kind, guest_state(guest), GUEST_ACT_DISK)});
+    if (!guest_protection_check_change(start->request,
+                                       guest_is_protected(start->agent, guest->number),
+                                       guest_marks_changes(start->params), error))
+        return FALSE;
     if (by_operator && guest_marks_make_template(start->params))
         return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "is_template",
                                "making a template needs the role admin, %s is operator",
@@ -486,6 +515,10 @@ const TaskKind guest_change_task_kinds[] = {
     CHANGE("nic_add", POWER, check_new_nic, add_nic, .adds_seed = TRUE),
     CHANGE("nic_set", POWER, check_fields, edit_nic, .adds_seed = TRUE),
     CHANGE("nic_remove", POWER, check_fields, remove_nic, .adds_seed = TRUE),
+    CHANGE("device_add", PATIENT, check_parts, guest_device_add),
+    CHANGE("device_set", PATIENT, check_parts, guest_device_set),
+    CHANGE("device_remove", PATIENT, check_parts, guest_device_remove),
+    CHANGE("revert", POWER, check_parts, revert),
     CHANGE("disk_set", POWER, check_fields, edit_disk),
     CHANGE("disk_add", POWER, check_disk, add_disk),
     CHANGE("disk_import", BULK, check_disk, add_disk),

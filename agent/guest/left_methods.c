@@ -2,6 +2,7 @@
  * guests of a node that was lost. */
 #include "agent/guest/guests_private.h"
 #include "agent/guest/left.h"
+#include "agent/guest/mappings.h"
 #include "agent/rpc/handlers.h"
 #include "agent/store/paths.h"
 #include "backend/guest/driver.h"
@@ -22,6 +23,7 @@ typedef struct {
     json_t *definitions; /* id -> text */
     char *uri;
     GStrv paths;
+    json_t *mappings;
 } Look;
 
 static void look_free(gpointer data)
@@ -29,6 +31,7 @@ static void look_free(gpointer data)
     Look *look = data;
     json_decref(look->guests);
     json_decref(look->definitions);
+    json_decref(look->mappings);
     g_free(look->uri);
     g_strfreev(look->paths);
     g_free(look);
@@ -37,7 +40,8 @@ static void look_free(gpointer data)
 static gpointer run_look(gpointer data, GError **error)
 {
     const Look *look = data;
-    const GuestSettings settings = {look->uri, (const char *const *)look->paths};
+    const GuestSettings settings = {look->uri, (const char *const *)look->paths,
+                                    .mappings = look->mappings};
     const char *id;
     json_t *definition;
     g_autoptr(GuestNeeds) here = guest_needs_here(&settings, NULL, GUEST_KIND_VM, NULL, error);
@@ -99,7 +103,7 @@ static void serve_look(Request *request)
     size_t index;
     json_t *guest;
     *look = (Look){json_object(), json_object(), g_strdup(agent->config->libvirt_uri),
-                   g_strdupv(agent->config->lxc_paths)};
+                   g_strdupv(agent->config->lxc_paths), mappings_here(agent)};
     json_array_foreach(all, index, guest)
     {
         const char *id = wire_get_string(guest, "id", ""), *obstacle;

@@ -3,6 +3,7 @@
 
 #include "agent/guest/configure.h"
 #include "agent/guest/pools.h"
+#include "agent/guest/protection.h"
 #include "agent/guest/task_needs.h"
 #include "agent/guest/tasks.h"
 #include "backend/guest/spec_check.h"
@@ -18,7 +19,8 @@ enum { TAGS_MAX = 64 };
 #define DOCUMENT(X)                                                                            \
     X(STRINGS, tags)                                                                           \
     X(STRING, notes)                                                                           \
-    X(STRING, description) X(STRING, pool) X(BOOLEAN, template) X(JSON, startup)
+    X(STRING, description)                                                                     \
+    X(STRING, pool) X(BOOLEAN, template) X(JSON, startup) X(BOOLEAN, protection)
 WIRE_STRUCT(Document, document_of, DOCUMENT)
 
 /* What checks add to a task's parameters. before: see fingerprint(). */
@@ -94,13 +96,17 @@ static json_t *read_changes(const Agent *agent, const json_t *document, GuestSet
                : NULL;
     if ((tagged && !tags) || !pools_check(agent->store, params.pool ? params.pool : "", error))
         return NULL;
-    return document_of_json(
-        &(Document){wire_strings(tags), params.notes, params.description, params.pool});
+    return document_of_json(&(Document){wire_strings(tags), params.notes, params.description,
+                                        params.pool, .protection = params.protection,
+                                        .given.protection = params.given.protection});
 }
 
 static json_t *edit_set(const json_t *document, gpointer user, GError **error)
 {
     const Request *request = user;
+    if (!guest_protection_check_change(request, document_of(document).protection,
+                                       request->params, error))
+        return NULL;
     return read_changes(request->agent, document, guest_set_params(request->params), error);
 }
 
@@ -141,6 +147,7 @@ json_t *guest_marks_show(const Agent *agent, const Guest *guest)
                             .description = unless_empty(document.description),
                             .pool = unless_empty(document.pool),
                             .is_template = document.template,
+                            .protection = document.protection,
                             .onboot = json_is_object(document.startup),
                             .start_order = turn.order,
                             .start_delay = turn.delay,
@@ -183,8 +190,9 @@ static gboolean check_marks(const Guest *guest, const GuestSpec *spec, const Gue
 gboolean guest_marks_take(const Agent *agent, const Guest *guest, GuestSpec *spec,
                           json_t *params, GError **error)
 {
-    static const char *const names[] = {"tags",        "notes",       "description", "pool",
-                                        "is_template", "start_order", "start_delay"};
+    static const char *const names[] = {"tags",        "notes",       "description",
+                                        "pool",        "is_template", "start_order",
+                                        "start_delay", "protection"};
     g_autoptr(json_t) document =
         guest ? guest_table_document(agent->guests, guest) : json_object();
     Document old = document_of(document);
@@ -201,7 +209,9 @@ gboolean guest_marks_take(const Agent *agent, const Guest *guest, GuestSpec *spe
                           .given.tags = tagged,
                           .notes = changed_text(old.notes, marks.notes),
                           .description = changed_text(old.description, marks.description),
-                          .pool = changed_text(old.pool, marks.pool)};
+                          .pool = changed_text(old.pool, marks.pool),
+                          .protection = marks.protection && !old.protection,
+                          .given.protection = marks.protection != old.protection};
     json_t *changes =
         check_marks(guest, &wanted, &marks, error)
             ? guest_spec_take_json(spec, read_changes(agent, document, set, error))
@@ -221,6 +231,11 @@ gboolean guest_marks_take(const Agent *agent, const Guest *guest, GuestSpec *spe
     g_autofree char *before = fingerprint(guest);
     (void)json_object_update_new(params, added_json(&(Added){changes, before}));
     return TRUE;
+}
+
+const json_t *guest_marks_changes(const json_t *params)
+{
+    return added(params).marks;
 }
 
 gboolean guest_marks_make_template(const json_t *params)

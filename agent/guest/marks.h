@@ -2,7 +2,7 @@
  * its pool, that it is a template, and its place in the start order. It stands in the guest's
  * own document (documents.h), so all nodes know it:
  *
- *   {"template": true, "startup": {"order": N, "delay": SECONDS}}
+ *   {"template": true, "protection": true, "startup": {"order": N, "delay": SECONDS}}
  *
  * A template never starts, so that clones may stand on its disks (guest.clone with `linked`).
  * It is one before its task begins, and one until the task has ended that makes it a guest
@@ -25,6 +25,8 @@ json_t *guest_marks_show(const Agent *agent, const Guest *guest);
  * in the task's parameters what is to change. guest is NULL for a new one. */
 gboolean guest_marks_take(const Agent *agent, const Guest *guest, GuestSpec *spec,
                           json_t *params, GError **error);
+/* What it has left there: members for the document, or NULL. */
+const json_t *guest_marks_changes(const json_t *params);
 /* Whether the task with these parameters makes the guest a template; and the part of that which
  * is for its process, if so. */
 gboolean guest_marks_make_template(const json_t *params);

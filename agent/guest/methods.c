@@ -14,6 +14,8 @@
 #include "agent/task/board.h"
 #include "backend/guest/driver.h"
 #include "backend/guest/fields.h"
+#include "backend/guest/passthrough.h"
+#include "backend/guest/pending.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/cluster.h"
@@ -83,7 +85,7 @@ typedef struct {
     char *uri;
     GStrv paths;
     char *native, *id;
-    gboolean saved, runs, is_admin;
+    gboolean saved, runs, differs, is_admin;
     json_t *params, *catalog;
 } Reading;
 
@@ -116,6 +118,7 @@ static void read_in_worker(Request *request, const Guest *guest, WorkerFunction 
     reading->params = json_deep_copy(request->params);
     reading->id = g_strdup(guest->id);
     reading->runs = guest_state_is_active(guest->summary->state);
+    reading->differs = guest->summary->pending;
     reading->is_admin = wire_role_permits(request->role, WIRE_ROLE_ADMIN);
     reading->catalog = run == run_spec ? storage_catalog(request->agent) : NULL;
     /* A container, a storage or a guest's agent that hangs must not keep the others from being
@@ -136,10 +139,28 @@ static void read_in_worker(Request *request, const Guest *guest, WorkerFunction 
                                                         .user = request});
 }
 
+/* A definition may also have been edited in what no spec says. */
+static json_t *read_pending(const Reading *reading, GError **error)
+{
+    const GuestDriver *driver = reading->driver;
+    g_autoptr(GuestSpec) saved = driver->spec(&reading->settings, reading->native, TRUE, error);
+    g_autoptr(GuestSpec) running =
+        saved ? driver->spec(&reading->settings, reading->native, !reading->runs, error) : NULL;
+    json_t *pending = running ? guest_pending(running, saved) : NULL;
+    if (pending && reading->differs && json_array_size(pending) == 0)
+        json_array_append_new(pending,
+                              json_pack("{s:s,s:s}", "item", "definition", "next",
+                                        "as 'gantry guest definition --saved' prints it"));
+    return pending;
+}
+
 static gpointer run_describe(gpointer data, GError **error)
 {
     const Reading *reading = data;
-    return reading->driver->describe(&reading->settings, reading->native, error);
+    json_t *detail = reading->driver->describe(&reading->settings, reading->native, error);
+    if (json_is_true(json_object_get(detail, "pending")))
+        (void)json_object_set_new(detail, "pending_changes", read_pending(reading, NULL));
+    return detail;
 }
 
 static gpointer run_definition(gpointer data, GError **error)
@@ -186,6 +207,8 @@ static void on_described(gpointer result, const GError *error, gpointer user)
     json_object_set_new(answer, "notes", json_incref(json_object_get(document, "notes")));
     json_object_set_new(answer, "description",
                         json_incref(json_object_get(document, "description")));
+    json_object_set_new(answer, "protection",
+                        json_boolean(guest_set_params(document).protection));
     json_decref(document);
     guint64 revision = guest_table_document_revision(request->agent->guests, guest);
     json_object_set_new(answer, "revision", json_integer((json_int_t)revision));
@@ -226,8 +249,11 @@ static void serve_show(Request *request)
 
 /* ---- what it is set to ---- */
 
-static void hide_password(json_t *fields)
+/* User data may have passwords and keys. */
+static void hide_secrets(json_t *fields, gboolean is_admin)
 {
+    if (!is_admin && json_is_string(json_object_get(fields, "userdata")))
+        json_object_set_new(fields, "userdata", json_string(GUEST_PASSWORD_HIDDEN));
     if (json_is_string(json_object_get(fields, "password")))
         json_object_set_new(fields, "password", json_string(GUEST_PASSWORD_HIDDEN));
 }
@@ -243,8 +269,8 @@ static gpointer run_fields(gpointer data, GError **error)
         return NULL;
     g_autoptr(json_t) fields = guest_fields_of(saved, FALSE);
     json_t *pending = guest_fields_diff(running, saved, FALSE);
-    hide_password(fields);
-    hide_password(pending);
+    hide_secrets(fields, reading->is_admin);
+    hide_secrets(pending, reading->is_admin);
     return json_pack("{s:O,s:o}", "fields", fields, "pending", pending);
 }
 
@@ -273,6 +299,51 @@ static void serve_fields(Request *request)
         request_fail(request, error);
 }
 
+/* {KEY: list, "offers": {PARAMETER: each entry's member}}; the list is taken over. */
+static json_t *list_with_offers(const char *key, json_t *list, const char *member,
+                                const char *parameter)
+{
+    json_t *names = json_array();
+    for (size_t i = 0; i < json_array_size(list); i++)
+        json_array_append(names, json_object_get(json_array_get(list, i), member));
+    return json_pack("{s:o,s:{s:o}}", key, list, "offers", parameter, names);
+}
+
+static gpointer run_devices(gpointer data, GError **error)
+{
+    const Reading *reading = data;
+    g_autoptr(GuestSpec) spec =
+        reading->driver->spec(&reading->settings, reading->native, TRUE, error);
+    return spec ? list_with_offers("devices", guest_passthrough_list(spec), "device", "device")
+                : NULL;
+}
+
+static gpointer run_pending(gpointer data, GError **error)
+{
+    json_t *pending = read_pending(data, error);
+    return pending ? list_with_offers("pending", pending, "item", "items") : NULL;
+}
+
+static void serve_list_of(Request *request, WorkerFunction run)
+{
+    GError *error = NULL;
+    const Guest *guest = asked_guest(request, &error);
+    if (guest && guest_answers(guest, &error))
+        read_in_worker(request, guest, run, request_on_worked);
+    else
+        request_fail(request, error);
+}
+
+static void serve_devices(Request *request)
+{
+    serve_list_of(request, run_devices);
+}
+
+static void serve_pending(Request *request)
+{
+    serve_list_of(request, run_pending);
+}
+
 /* People keep passwords in a container's other lines. */
 static json_t *show_spec(const GuestDriver *driver, GuestSpec *spec, const json_t *catalog,
                          gboolean is_admin)
@@ -285,7 +356,7 @@ static json_t *show_spec(const GuestDriver *driver, GuestSpec *spec, const json_
             wire_strings(guest_spec_take_json(spec, json_deep_copy(shown->unknown.items)));
     guest_spec_name_volumes(spec, catalog);
     json_t *json = guest_spec_to_json(spec);
-    hide_password(json);
+    hide_secrets(json, is_admin);
     return json;
 }
 
@@ -521,6 +592,8 @@ const HandlerRow handlers_guest[] = {
     {"guest.create", guest_create_serve},
     {"guest.clone", guest_clone_serve},
     {"guest.fields", serve_fields},
+    {"guest.devices", serve_devices},
+    {"guest.pending", serve_pending},
     {"guest.spec", serve_spec},
     {"guest.media", guest_media_serve},
     {"guest.disks", guest_disks_serve},

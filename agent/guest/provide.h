@@ -1,7 +1,8 @@
 /* guest/provide - the volumes that a spec asks for, in the process of a task.
  *
  * A new volume is in the task's journal before it is created (volumes.h). A path on the node is
- * taken only from root, and only as an image, a template or a CD.
+ * taken only from root, and only as an image, a template, a CD, or a disk that
+ * says `passthrough`.
  */
 #pragma once
 

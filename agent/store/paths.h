@@ -5,6 +5,7 @@
  *
  *   guest/NUMBER, .../gantry, .../definition   guest/documents.h
  *   pool/NAME                                  guest/pools.h
+ *   mapping/NAME                               guest/mappings.h
  *   nodes/NAME                                 cluster/nodes.h
  *   cluster/settings                           cluster/settings.h
  *   console/settings                           cluster/console_settings.h

@@ -123,7 +123,9 @@ json_t *cloud_init_files(const GuestSpec *spec, const char *native)
     json_t *files = json_object();
     g_autoptr(json_t) user = user_data(spec), nics = json_object();
     renew_identity(user, native);
-    put(files, "user-data", "#cloud-config\n", user);
+    put(files, spec->userdata ? "vendor-data" : "user-data", "#cloud-config\n", user);
+    if (spec->userdata)
+        json_object_set_new(files, "user-data", wire_string(spec->userdata));
     for (int index = 0; index < GUEST_NICS_MAX; index++) {
         const GuestNicSpec *nic = guest_spec_nic(spec, index);
         g_autofree char *key = g_strdup_printf("net%d", index);

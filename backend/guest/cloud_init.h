@@ -2,7 +2,9 @@
  *
  * The data source is NoCloud: a CD named "cidata" with meta-data, user-data and network-config.
  * The files are JSON, which is YAML too, so no text of anybody's can break out of its place.
- * Format: https://cloudinit.readthedocs.io/en/latest/reference/datasources/nocloud.html
+ * A VM's own user data is passed on as it is. Gantry's settings are then in vendor-data, so
+ * they hold for each key that the user data does not have. Format:
+ * https://cloudinit.readthedocs.io/en/latest/reference/datasources/nocloud.html
  *
  * Pure: a spec in, texts out.
  */

@@ -39,6 +39,7 @@ typedef struct GuestSettings {
     const char *const *lxc_paths; /* absolute, NULL-terminated */
     const GuestNeedsDoor *needs;  /* for acts that remove files; NULL: this machine is all */
     const json_t *storages;       /* the catalog (backend/storage/handle.h); may be NULL */
+    const json_t *mappings;       /* this node's side of them (passthrough.h); may be NULL */
 } GuestSettings;
 
 /* What is known of a guest without asking it anything; see object.h. */

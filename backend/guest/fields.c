@@ -27,8 +27,9 @@ gboolean guest_field_is_address(const char *name)
 
 gboolean guest_field_is_inside(const char *name)
 {
-    static const char *const inside[] = {"nameserver", "searchdomain", "user",  "password",
-                                         "sshkeys",    "upgrade",      "shell", NULL};
+    static const char *const inside[] = {"nameserver", "searchdomain", "user",
+                                         "password",   "sshkeys",      "upgrade",
+                                         "shell",      "userdata",     NULL};
     return guest_field_is_address(name) || g_strv_contains(inside, guest_field_base(name));
 }
 
@@ -147,6 +148,21 @@ static gboolean check_keys(WireStrings keys, GError **error)
     return TRUE;
 }
 
+/* cloud-init passes over user data whose first line it does not know, and says nothing. */
+static gboolean check_user_data(const char *text, GError **error)
+{
+    static const char known[] =
+        "^\\s*(#cloud-(config|boothook)|#!|#include|#part-handler|## ?template: ?jinja|"
+        "Content-Type:|MIME-Version:)";
+    return !text || g_str_equal(text, GUEST_PASSWORD_HIDDEN) ||
+           g_regex_match_simple(known, text, G_REGEX_CASELESS, 0) ||
+           wire_fail_field(error, WIRE_ERROR_PARAMS, "userdata",
+                           "user data must be a file that begins with #cloud-config, #! or "
+                           "another first line that cloud-init knows");
+}
+
+#define NUMBERS "^[0-9]{1,4}(-[0-9]{1,4})?(,[0-9]{1,4}(-[0-9]{1,4})?)*$"
+
 gboolean guest_fields_check(const json_t *fields, GError **error)
 {
     static const struct {
@@ -161,7 +177,12 @@ gboolean guest_fields_check(const json_t *fields, GError **error)
         {"nameserver", "192.0.2.1", are_servers},
         {"uuid", "0c5e8f2a-6a35-4d0c-9d55-0123456789ab", g_uuid_string_is_valid},
         /* The lowest bit of the first byte would make it the address of a group. */
-        {"mac", "52:54:00:12:34:56", .pattern = "^[0-9a-f][02468ace](:[0-9a-f]{2}){5}$"},
+        {"mac", "52:54:00:12:34:56",
+         .pattern = "^(?![0:]*$)[0-9a-f][02468ace](:[0-9a-f]{2}){5}$"},
+        {"user", "anna", .pattern = "^[a-z0-9_][a-z0-9_.@$-]*$"},
+        {"affinity", "0-3,8", .pattern = NUMBERS},
+        {"hostnodes", "0 or 0-1", .pattern = NUMBERS},
+        {"machine_type", "pc-q35-7.2 or pc-i440fx-7.2", .pattern = "^[a-z][\\w.-]*$"},
         {"ifname", "eth1", .pattern = "^[a-z][a-z0-9_-]*$"},
         {"label", "data or scsi1",
          .pattern = "^(?!(cloudinit|net[0-9]+|[hsv]d[a-z]{1,2}|/.*)$)"},
@@ -179,7 +200,8 @@ gboolean guest_fields_check(const json_t *fields, GError **error)
                                    ? "; for IPv6 use address6 and gateway6"
                                    : "");
     }
-    return check_keys(wire_strings(json_object_get(fields, "sshkeys")), error);
+    return check_user_data(wire_get_string(fields, "userdata", NULL), error) &&
+           check_keys(wire_strings(json_object_get(fields, "sshkeys")), error);
 }
 
 char *guest_mac_new(void)
@@ -238,6 +260,12 @@ json_t *guest_fields_of(const GuestSpec *spec, gboolean all)
                  all ? NULL : "guest.disk_set");
         first = FALSE;
     }
+    for (const GuestDeviceSpec *device = all ? spec->devices : NULL; device;
+         device = device->next) {
+        g_autofree char *prefix = g_strconcat(device->name, ".", NULL);
+        if (prefix)
+            add_part(fields, spec, &guest_spec_part_device, device, prefix, NULL);
+    }
     return fields;
 }
 
@@ -277,6 +305,9 @@ static gboolean set_field(GuestSpec *spec, const char *name, json_t *value, GErr
     } else if (index >= 0 && guest_spec_field(&guest_spec_part_nic, base)) {
         part = &guest_spec_part_nic;
         object = guest_spec_nic(spec, index);
+    } else if (!object && guest_spec_device(spec, device)) {
+        part = &guest_spec_part_device;
+        object = guest_spec_device(spec, device);
     }
     const WireMember *field = guest_spec_field(part, base);
     if (!field || !guest_field_applies(part, field, spec->kind))
@@ -330,8 +361,15 @@ static void follow(GuestSpec *spec, const GuestSpec *before, const json_t *chang
         GUEST_UNSET(spec, vcpus);
         GUEST_UNSET(spec, threads);
     }
-    if (g_strcmp0(spec->machine, before->machine) != 0)
+    /* A version says its chipset. Without one, libvirt pins the newest. */
+    if (spec->machine_type && g_strcmp0(spec->machine_type, before->machine_type) != 0)
+        spec->machine = strstr(spec->machine_type, "q35") ? "q35" : "pc";
+    else if (g_strcmp0(spec->machine, before->machine) != 0)
         GUEST_UNSET(spec, machine_type);
+    else if (!spec->machine_type && before->machine_type)
+        spec->machine_type = spec->machine;
+    if (!spec->scsi_controller && before->scsi_controller)
+        spec->scsi_controller = "virtio-scsi";
     if (g_strcmp0(spec->ostype, before->ostype) != 0)
         GUEST_UNSET(spec, localtime);
 }

@@ -4,50 +4,15 @@
 #include "backend/guest/kvm/xml.h"
 #include "backend/guest/lxc/cpuset.h"
 #include "backend/guest/needs.h"
-#include "backend/guest/spec.h"
+#include "backend/guest/passthrough.h"
 
 #include <libvirt/virterror.h>
 #include <net/if.h>
 #include <unistd.h>
 
-#define USB_DEVICES "/sys/bus/usb/devices"
-
 static void add(GString *lacks, const char *what, const char *name)
 {
     g_string_append_printf(lacks, "%s%s%s", lacks->len ? ", " : "", what, name);
-}
-
-static guint64 read_usb_id(const char *device, const char *name)
-{
-    g_autofree char *path = g_build_filename(USB_DEVICES, device, name, NULL), *text = NULL;
-    return g_file_get_contents(path, &text, NULL, NULL) ? g_ascii_strtoull(text, NULL, 16) : 0;
-}
-
-/* id: "0x046d:0xc52b". */
-static gboolean has_usb(const char *id)
-{
-    char *rest;
-    guint64 vendor = g_ascii_strtoull(id, &rest, 16);
-    guint64 product = *rest ? g_ascii_strtoull(rest + 1, NULL, 16) : 0;
-    g_autoptr(GDir) devices = g_dir_open(USB_DEVICES, 0, NULL);
-    const char *device;
-    while (devices && (device = g_dir_read_name(devices)))
-        if (read_usb_id(device, "idVendor") == vendor &&
-            read_usb_id(device, "idProduct") == product)
-            return TRUE;
-    return FALSE;
-}
-
-static void check_device(const GuestDeviceSpec *device, GString *lacks)
-{
-    g_autofree char *path =
-        g_build_filename("/sys/bus", device->kind, "devices", device->source, NULL);
-    if (g_str_equal(device->kind, "usb") && !has_usb(device->source))
-        add(lacks, "the USB device ", device->source);
-    else if (g_str_equal(device->kind, "pci") && access(path, F_OK) != 0)
-        add(lacks, "the PCI device ", device->source);
-    else if (*device->source == '/' && !guest_needs_reaches(NULL, device->source))
-        add(lacks, "", device->source);
 }
 
 /* Without a check, libvirt starts the VM with the features that there are. */
@@ -105,16 +70,17 @@ char *guest_lacks(const GuestSettings *settings, GuestKind kind, const char *def
         return NULL;
     GString *lacks = g_string_new(NULL);
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
-        if (disk->source && *disk->source == '/' && !disk->optional &&
+        if (disk->source && *disk->source == '/' && !disk->optional && !disk->passthrough &&
             !g_ptr_array_find_with_equal_func(unreached, disk->source, g_str_equal, NULL) &&
             !guest_needs_reaches(NULL, disk->source))
             add(lacks, "", disk->source);
     for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
         if (nic->bridge && *nic->bridge && !nic->network && !if_nametoindex(nic->bridge))
             add(lacks, "the bridge ", nic->bridge);
-    for (const GuestDeviceSpec *device = spec->devices; device; device = device->next)
-        if (device->kind && device->source && !device->optional)
-            check_device(device, lacks);
+    g_autoptr(GPtrArray) devices = g_ptr_array_new_with_free_func(g_free);
+    guest_passthrough_lacks(settings, spec, devices);
+    for (guint i = 0; i < devices->len; i++)
+        add(lacks, "", devices->pdata[i]);
     if (kind == GUEST_KIND_VM)
         check_vm(settings, spec, lacks);
     else

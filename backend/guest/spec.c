@@ -14,10 +14,11 @@
 #define GuestNicSpec_ROW(type, member)    GUEST_FIELD(GuestNicSpec, member),
 #define GuestDeviceSpec_ROW(type, member) GUEST_FIELD(GuestDeviceSpec, member),
 
-PART(guest, GuestSpec, SPEC_GUEST_FIELDS, "arch", "nvram", "numa", "osinfo", "unknown");
+PART(guest, GuestSpec, SPEC_GUEST_FIELDS, "arch", "nvram", "shared_memory", "osinfo",
+     "unknown");
 PART(disk, GuestDiskSpec, SPEC_DISK_FIELDS, "shareable");
 PART(nic, GuestNicSpec, SPEC_NIC_FIELDS, "connection", "network");
-PART(device, GuestDeviceSpec, SPEC_DEVICE_FIELDS, "kind", "source", "target", "managed");
+PART(device, GuestDeviceSpec, SPEC_DEVICE_FIELDS, "id", "managed");
 
 /* Every item begins with the pointer to the next. */
 typedef struct {
@@ -133,6 +134,42 @@ GuestDiskSpec *guest_spec_disk(const GuestSpec *spec, const char *name)
     return labelled;
 }
 
+GuestDeviceSpec *guest_spec_device(const GuestSpec *spec, const char *name)
+{
+    GuestDeviceSpec *device = spec && name ? spec->devices : NULL;
+    while (device && g_strcmp0(device->name, name) != 0)
+        device = device->next;
+    return device;
+}
+
+const char *guest_device_stem(const char *kind)
+{
+    static const char *const stems[][2] = {
+        {"pci", "hostpci"}, {"usb", "usb"}, {"directory", "virtiofs"}, {"device", "dev"}};
+    for (size_t i = 0; i < G_N_ELEMENTS(stems); i++)
+        if (g_strcmp0(kind, stems[i][0]) == 0)
+            return stems[i][1];
+    return "hostdev";
+}
+
+void guest_spec_name_devices(GuestSpec *spec)
+{
+    for (GuestDeviceSpec *device = spec->devices; device; device = device->next)
+        for (int number = 0; !device->name; number++) {
+            g_autofree char *name =
+                g_strdup_printf("%s%d", guest_device_stem(device->kind), number);
+            if (!guest_spec_device(spec, name))
+                device->name = guest_spec_keep(spec, name);
+        }
+}
+
+gint64 guest_spec_page_size(const GuestSpec *spec)
+{
+    return g_strcmp0(spec->hugepages, "1G") == 0   ? 1 << 30
+           : g_strcmp0(spec->hugepages, "2M") == 0 ? 2 << 20
+                                                   : 0;
+}
+
 GuestDiskSpec *guest_spec_seed(const GuestSpec *spec)
 {
     GuestDiskSpec *disk = spec ? spec->disks : NULL;
@@ -227,6 +264,16 @@ gboolean guest_field_differs(const WireMember *field, const void *old, const voi
         return !json_equal(before, after);
     return json_is_string(before) || json_is_true(before) || json_integer_value(before) != 0 ||
            json_array_size(before) > 0;
+}
+
+gboolean guest_device_differs(const GuestDeviceSpec *old, const GuestDeviceSpec *device)
+{
+    const WireMember *field = guest_spec_part_device.fields;
+    while (
+        old && device && field->name &&
+        !(guest_field_differs(field, old, device) && guest_field_differs(field, device, old)))
+        field++;
+    return field->name != NULL;
 }
 
 /* ---- the JSON form ---- */

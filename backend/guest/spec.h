@@ -24,7 +24,8 @@
 
 #define GUEST_NICS_MAX  32
 #define GUEST_DISKS_MAX 256
-/* What clients read in the place of a password's hash. Sent back, it changes nothing. */
+/* What clients read in the place of a password's hash, and those who are no admins in the place
+ * of user data. Sent back, it changes nothing. */
 #define GUEST_PASSWORD_HIDDEN "**********"
 
 #define GUEST_SPEC_MEMBERS(FIELDS)                                                             \
@@ -62,11 +63,12 @@ typedef struct GuestNicSpec {
     gint64 boot_order;
 } GuestNicSpec;
 
-/* Something of the node that the guest uses: a PCI or USB device, a shared directory. */
+/* Something of the node that the guest uses: a PCI or USB device, a directory that a VM shares,
+ * a container's device file. See passthrough.h. */
 typedef struct GuestDeviceSpec {
     struct GuestDeviceSpec *next;
     GUEST_SPEC_MEMBERS(SPEC_DEVICE_FIELDS);
-    bool optional; /* as a disk's; not in the JSON form */
+    bool located; /* a definition has had its source already; not in the JSON form */
 } GuestDeviceSpec;
 
 typedef struct GuestSpec {
@@ -109,6 +111,7 @@ void guest_spec_remove(GuestSpec *spec, const void *item);
 /* NULL when there is none, or spec or name is NULL. A disk goes by its name or else its label.
  */
 GuestDiskSpec *guest_spec_disk(const GuestSpec *spec, const char *name);
+GuestDeviceSpec *guest_spec_device(const GuestSpec *spec, const char *name);
 GuestDiskSpec *guest_spec_seed(const GuestSpec *spec);
 GuestNicSpec *guest_spec_nic(const GuestSpec *spec, gint64 index);
 GuestNicSpec *guest_spec_nic_by_mac(const GuestSpec *spec, const char *mac);
@@ -118,6 +121,13 @@ int guest_nic_index(const char *name);
  * with its index, unless that has moved elsewhere in spec. */
 GuestNicSpec *guest_spec_nic_before(const GuestSpec *old, const GuestSpec *spec,
                                     const GuestNicSpec *nic);
+
+/* "hostpci" of "pci": how the names of such devices begin. */
+const char *guest_device_stem(const char *kind);
+/* Gives each device without a name the first free one. */
+void guest_spec_name_devices(GuestSpec *spec);
+/* Of its huge pages, in bytes; 0: it has none. */
+gint64 guest_spec_page_size(const GuestSpec *spec);
 
 /* Sets address (a copy), source and volume. NULL empties a drive. */
 void guest_spec_set_address(GuestSpec *spec, GuestDiskSpec *disk,
@@ -157,6 +167,9 @@ json_t *guest_field_get(const WireMember *field, const void *object);
 gboolean guest_field_set(GuestSpec *spec, const WireMember *field, void *object, json_t *value);
 /* Whether a writer has to write it. Unsetting what was 0, false or empty is no difference. */
 gboolean guest_field_differs(const WireMember *field, const void *old, const void *object);
+
+/* Whether any of its fields does. One of the two may be NULL. */
+gboolean guest_device_differs(const GuestDeviceSpec *old, const GuestDeviceSpec *device);
 
 /* ---- the JSON form: the fields that are set, and the lists disks, nics and devices ---- */
 

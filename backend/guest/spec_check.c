@@ -21,6 +21,7 @@ static gboolean continues(const GuestDiskSpec *disk, const GuestDiskSpec *old)
     if (disk->cdrom)
         return disk->name ? is_same(disk->name, old->name) : is_same(disk->label, old->label);
     return disk->seed || is_same(disk->volume, old->volume) ||
+           (!disk->volume && is_same(disk->mapping, old->mapping)) ||
            (!disk->volume && !old->volume && is_same(disk->name, old->name));
 }
 
@@ -73,7 +74,12 @@ static void complete_disk(GuestSpec *spec, GuestDiskSpec *disk, const GuestSpec 
     else if (before || guest_spec_disk(old, disk->name))
         disk->name = before ? guest_spec_keep(spec, before->name) : NULL;
     inherit(spec, &guest_spec_part_disk, guest_spec_part_disk.fixed, before, disk);
-    inherit(spec, &guest_spec_part_disk, NAMES("bus", "format", "size"), before, disk);
+    inherit(spec, &guest_spec_part_disk,
+            NAMES("bus", "format", "size", "passthrough", "mapping"), before, disk);
+    if (disk->mapping) {
+        disk->passthrough = true;
+        inherit(spec, &guest_spec_part_disk, NAMES("volume"), before, disk);
+    }
     if ((disk->cdrom || disk->seed) && !disk->given.readonly)
         GUEST_SET(disk, readonly, true);
     if (!before || !is_same(disk->volume, before->volume))
@@ -100,6 +106,16 @@ static void complete_nic(GuestSpec *spec, GuestNicSpec *nic, const GuestSpec *ol
     fill(spec, &guest_spec_part_nic, NAMES("model"), before, nic);
 }
 
+static void complete_device(GuestSpec *spec, GuestDeviceSpec *device, const GuestSpec *old)
+{
+    const GuestDeviceSpec *before = guest_spec_device(old, device->name);
+    if (!before)
+        return;
+    inherit(spec, &guest_spec_part_device, NAMES("kind", "id", "managed"), before, device);
+    if (is_same(device->mapping, before->mapping))
+        inherit(spec, &guest_spec_part_device, NAMES("source", "target"), before, device);
+}
+
 static void complete_vm(GuestSpec *spec, const GuestSpec *old)
 {
     if (!spec->machine && spec->machine_type)
@@ -123,6 +139,8 @@ void guest_spec_complete(GuestSpec *spec, const GuestSpec *old)
             old, spec);
     if (is_same(spec->password, GUEST_PASSWORD_HIDDEN))
         spec->password = old ? guest_spec_keep(spec, old->password) : NULL;
+    if (is_same(spec->userdata, GUEST_PASSWORD_HIDDEN))
+        spec->userdata = old ? guest_spec_keep(spec, old->userdata) : NULL;
     if (spec->kind == GUEST_KIND_VM)
         complete_vm(spec, old);
     else
@@ -131,6 +149,9 @@ void guest_spec_complete(GuestSpec *spec, const GuestSpec *old)
         complete_disk(spec, disk, old);
     for (GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
         complete_nic(spec, nic, old);
+    for (GuestDeviceSpec *device = spec->devices; device; device = device->next)
+        complete_device(spec, device, old);
+    guest_spec_name_devices(spec);
 }
 
 /* ---- checking ---- */
@@ -218,6 +239,13 @@ static gboolean check_new_disk(const GuestSpec *spec, const GuestDiskSpec *disk,
                       error);
     if (disk->path && !is_same(disk->path, clean))
         return refuse(item, "path", "its mount point must be a whole path, as /srv", error);
+    if (disk->passthrough &&
+        (disk->cdrom || disk->seed || disk->image || is_same(disk->path, "/")))
+        return refuse(item, "passthrough", "that is only for a further disk or mount point",
+                      error);
+    if (disk->passthrough)
+        return disk->mapping || (disk->volume && *disk->volume == '/') ||
+               refuse(item, "volume", "give a path on the node, or a mapping", error);
     if (disk->volume || disk->cdrom || disk->seed)
         return TRUE;
     if (disk->size > 0 && disk->size < DISK_MIN)
@@ -254,6 +282,9 @@ static gboolean check_disk(const GuestSpec *spec, const GuestSpec *old,
                       error);
     if (!before)
         return check_new_disk(spec, disk, item, error);
+    if (disk->passthrough != before->passthrough ||
+        g_strcmp0(disk->mapping, before->mapping) != 0)
+        return refuse(item, "passthrough", "remove the disk, and add it again", error);
     if (!drive && disk->size != before->size)
         return refuse(item, "size", "change it with 'gantry guest disk-resize'", error);
     return drive || g_strcmp0(disk->format, before->format) == 0 ||
@@ -283,13 +314,71 @@ static gboolean check_root(const GuestSpec *spec, const GuestSpec *old, GError *
         "container '%s' can't part with /, its root file system, or change it", old->name);
 }
 
-static gboolean check_devices(const GuestSpec *spec, const GuestSpec *old, GError **error)
+static gboolean check_target(const GuestSpec *spec, const GuestDeviceSpec *device,
+                             GError **error)
 {
-    g_autoptr(json_t) before = guest_spec_to_json(old), after = guest_spec_to_json(spec);
-    return !spec->devices ||
-           json_equal(json_object_get(before, "devices"), json_object_get(after, "devices")) ||
-           refuse(NULL, "devices",
-                  "Gantry only reads them; change them with 'gantry guest edit'", error);
+    const char *pattern = is_same(device->kind, "device") ? "^/dev(/[\\w:+@-][\\w.:+@-]*)+$"
+                          : is_same(device->kind, "directory") ? "^[\\w.-]{1,36}$"
+                                                               : NULL;
+    for (const GuestDeviceSpec *other = spec->devices; other; other = other->next)
+        if (other != device && is_same(other->target, device->target))
+            return refuse(device->name, "target", "another device has this target", error);
+    if (!pattern)
+        return refuse(device->name, "target", "a PCI or USB device has no target", error);
+    return g_regex_match_simple(pattern, device->target, G_REGEX_RAW, 0) ||
+           refuse(device->name, "target",
+                  spec->kind == GUEST_KIND_CT
+                      ? "it must be a path in /dev"
+                      : "a virtiofs tag has at most 36 letters, digits, '.', '-' and '_'",
+                  error);
+}
+
+static gboolean check_device(const GuestSpec *spec, const GuestSpec *old,
+                             const GuestDeviceSpec *device, GError **error)
+{
+    const GuestDeviceSpec *before = guest_spec_device(old, device->name);
+    const char *item = device->name;
+    g_autofree char *form =
+        g_strconcat("^", guest_device_stem(device->kind), "[0-9]{1,3}$", NULL);
+    if (guest_spec_device(spec, item) != device)
+        return refuse(item, "name", "two devices have this name", error);
+    if (!guest_device_differs(before, device))
+        return TRUE;
+    if (!check_fields(spec, &guest_spec_part_device,
+                      device->located ? device
+                      : before        ? before
+                                      : &(GuestDeviceSpec){0},
+                      device, item, error))
+        return FALSE;
+    if (g_str_equal(guest_device_stem(device->kind), "hostdev"))
+        return refuse(item, "kind", "it must be pci, usb, directory or device", error);
+    if (is_same(device->kind, "device") != (spec->kind == GUEST_KIND_CT))
+        return refuse(item, "kind",
+                      spec->kind == GUEST_KIND_CT
+                          ? "a container gets a PCI or USB device by its file in /dev"
+                          : "a VM gets a character device by its PCI or USB address",
+                      error);
+    if (!g_regex_match_simple(form, item, 0, 0))
+        return refuse(item, "name",
+                      "it must be as hostpci0, usb0, virtiofs0 or dev0, by its kind", error);
+    if (!device->source && !device->mapping)
+        return refuse(item, "source", "a device needs a source or a mapping", error);
+    if (device->readonly && !is_same(device->kind, "directory"))
+        return refuse(item, "readonly", "that is only for a disk or a directory", error);
+    if (device->optional && !is_same(device->kind, "usb") && !(before && before->optional))
+        return refuse(item, "optional", "that is only for a USB device", error);
+    return !device->target || check_target(spec, device, error);
+}
+
+/* QEMU would only say so at the next start. */
+static gboolean check_pages(const GuestSpec *spec, GError **error)
+{
+    gint64 unit = guest_spec_page_size(spec) * (spec->numa ? MAX(spec->sockets, 1) : 1);
+    return !unit || spec->memory % unit == 0 ||
+           refuse(NULL, "hugepages",
+                  spec->numa ? "each socket's memory must be a whole number of huge pages"
+                             : "the memory must be a whole number of huge pages",
+                  error);
 }
 
 #define DIFFERS(member)                                                                        \
@@ -299,7 +388,9 @@ gboolean guest_spec_check(const GuestSpec *spec, const GuestSpec *old, GError **
 {
     const GuestSpec *before = old ? old : &(const GuestSpec){0};
     if (!check_fields(spec, &guest_spec_part_guest, before, spec, NULL, error) ||
-        !check_devices(spec, before, error) || (DIFFERS(boot) && !check_boot(spec, error)))
+        ((DIFFERS(memory) || DIFFERS(hugepages) || DIFFERS(numa) || DIFFERS(sockets)) &&
+         !check_pages(spec, error)) ||
+        (DIFFERS(boot) && !check_boot(spec, error)))
         return FALSE;
     if (old && (DIFFERS(uuid) || spec->unprivileged != old->unprivileged))
         return refuse(NULL, DIFFERS(uuid) ? "uuid" : "unprivileged",
@@ -308,6 +399,9 @@ gboolean guest_spec_check(const GuestSpec *spec, const GuestSpec *old, GError **
         return refuse(NULL, "balloon", "it cannot be more than the memory", error);
     for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
         if (!check_nic(spec, old, nic, error))
+            return FALSE;
+    for (const GuestDeviceSpec *device = spec->devices; device; device = device->next)
+        if (!check_device(spec, old, device, error))
             return FALSE;
     if (spec->kind == GUEST_KIND_CT && old && !check_root(spec, old, error))
         return FALSE;

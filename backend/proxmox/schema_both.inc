@@ -12,7 +12,7 @@ GROUP("startup", 0)
     OPTION("down", NUMBER)
 KEY("nameserver", WORDS, GUEST(nameserver))
 KEY("searchdomain", WORDS, GUEST(searchdomain))
-KEY("protection", SWITCH, .read = read_elsewhere) /* proxmox_guest_permits() */
+KEY("protection", SWITCH, GUEST(protection))
 KEY("hookscript", TEXT, NONE)
 KEY("lock", TEXT, NONE)
 KEY("unused[n]", TEXT, NONE)

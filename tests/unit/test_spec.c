@@ -42,6 +42,9 @@ static json_t *random_value(const WireParameter *row)
                  {"cpu", "host|host-model|x86-64-v3|Nehalem"},
                  {"genid", "43dc0cf8-809b-4adb-9bea-a9abb5f3d90e"},
                  {"keyboard", "de|en-us"},
+                 {"affinity", "0|2-5,7"},
+                 {"hostnodes", "0|0-1"},
+                 {"userdata", "#cloud-config\na: <b>\n|#!/bin/sh\n"},
                  {"remembered", "{\"a\":\"<b> & \\\\ ä\"}|two\nlines"}};
     const char *values = row->choices ? row->choices : "one|b2|x-y_z";
     for (size_t i = 0; i < G_N_ELEMENTS(forms); i++)
@@ -88,7 +91,7 @@ static void add_disk(GuestSpec *spec, int number)
         return;
     }
     fill(spec, &guest_spec_part_disk, disk,
-         " name label seed volume storage size format image path bus ");
+         " name label seed volume storage size format image path bus passthrough mapping ");
     if (g_test_rand_bit())
         disk->label =
             guest_spec_take(spec, g_strdup_printf("%s%d", ONE_OF("mp", "scsi"), number));
@@ -108,6 +111,8 @@ static void add_disk(GuestSpec *spec, int number)
 static void choose_vm(GuestSpec *spec)
 {
     json_t *boot = guest_spec_take_json(spec, json_array());
+    if (spec->hugepages)
+        GUEST_SET(spec, memory, (gint64)MAX(spec->sockets, 1) << 30);
     if (spec->balloon >= spec->memory)
         GUEST_UNSET(spec, balloon);
     if (g_strcmp0(spec->bios, "ovmf") != 0)
@@ -136,7 +141,7 @@ static GuestSpec *random_spec(GuestKind kind, const GuestSpec *old)
     g_autoptr(GError) error = NULL;
     g_autofree char *but = g_strconcat(
         " name uuid boot vcpus machine_type unprivileged start_order start_delay tags notes "
-        "description pool is_template ",
+        "description pool is_template protection ",
         kind == GUEST_KIND_VM ? "onboot " : "password sshkeys ", NULL);
     fill(spec, &guest_spec_part_guest, spec, but);
     spec->name = "web";
@@ -381,7 +386,7 @@ static void test_refusals(void)
         {GUEST_KIND_VM, "{'swap': 1}", "swap"},
         {GUEST_KIND_VM, "{'nvram': '/etc/shadow'}", "nvram"},
         {GUEST_KIND_VM, "{'boot': ['sdb']}", "boot"},
-        {GUEST_KIND_VM, "{'devices': [{'kind': 'pci'}]}", "devices"},
+        {GUEST_KIND_VM, "{'devices': [{'kind': 'pci'}]}", "hostpci0.source"},
         {GUEST_KIND_VM, "{'disks': [{'source': '/etc/shadow'}]}", "disks[0].source"},
         {GUEST_KIND_VM, "{'disks': [{'label': 'a', 'size': 32}]}", "a.size"},
         {GUEST_KIND_VM, "{'disks': [{'volume': 'a:b'}, {'volume': 'a:b'}]}", "disks[0].volume"},

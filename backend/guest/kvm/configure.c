@@ -11,6 +11,49 @@ GuestSpec *kvm_domain_spec(KvmDomain *domain, gboolean saved, GError **error)
     return text ? kvm_spec_parse(text, error) : NULL;
 }
 
+/* libvirt spells out the CPU of a running VM. For a migration it tells what was asked for, but
+ * of host-model only the node's model, with its vendor. */
+static void read_started_cpu(KvmDomain *domain, GuestSpec *spec, const GuestSpec *next)
+{
+    g_autoptr(KvmXml) xml = g_strcmp0(spec->cpu, next->cpu) != 0
+                                ? kvm_domain_xml(domain, VIR_DOMAIN_XML_MIGRATABLE, NULL)
+                                : NULL;
+    if (xml && g_strcmp0(next->cpu, "host-model") == 0 &&
+        kvm_edit_find(kvm_edit_root(xml), "cpu/vendor"))
+        spec->cpu = "host-model";
+    else if (xml && kvm_cpu_read(kvm_edit_root(xml)))
+        spec->cpu = guest_spec_keep(spec, kvm_cpu_read(kvm_edit_root(xml)));
+}
+
+/* What only the saved definition knows, and what libvirt fills in at a start, is no change. */
+static void align(GuestSpec *spec, const GuestSpec *next)
+{
+    spec->remembered = guest_spec_keep(spec, next->remembered);
+    if (spec->memory == next->memory) { /* the system inside decides how far it follows */
+        spec->balloon = next->balloon;
+        spec->given.balloon = next->given.balloon;
+    }
+    for (GuestNicSpec *nic = spec->nics; nic; nic = nic->next) {
+        const GuestNicSpec *same = guest_spec_nic_by_mac(next, nic->mac);
+        if (!same || !nic->network || g_strcmp0(nic->network, same->network) != 0)
+            continue;
+        nic->connection = guest_spec_keep(spec, same->connection);
+        GUEST_UNSET(nic, bridge);
+    }
+    for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        const GuestDiskSpec *same = guest_spec_disk(next, disk->name);
+        if (same && g_strcmp0(same->source, disk->source) == 0)
+            disk->mapping = guest_spec_keep(spec, same->mapping);
+    }
+    for (GuestDeviceSpec *device = spec->devices; device; device = device->next) {
+        const GuestDeviceSpec *same = guest_spec_device(next, device->name);
+        if (!same || g_strcmp0(same->source, device->source) != 0)
+            continue;
+        device->mapping = guest_spec_keep(spec, same->mapping);
+        device->id = guest_spec_keep(spec, same->id);
+    }
+}
+
 GuestSpec *kvm_spec(const GuestSettings *settings, const char *native, gboolean saved,
                     GError **error)
 {
@@ -29,8 +72,10 @@ GuestSpec *kvm_spec(const GuestSettings *settings, const char *native, gboolean 
         if (same && !guest_spec_nic(spec, index))
             same->index = index;
     }
-    if (next)
-        spec->remembered = guest_spec_keep(spec, next->remembered);
+    if (next) {
+        read_started_cpu(domain, spec, next);
+        align(spec, next);
+    }
     return spec;
 }
 

@@ -1,5 +1,6 @@
 /* Giving a VM a definition as a whole: one of Gantry's, or as somebody has written it. */
 #include "backend/guest/kvm/snapshots.h"
+#include "backend/guest/kvm/vlans.h"
 
 #include "backend/storage/credentials.h"
 #include "backend/wire/error.h"
@@ -40,7 +41,10 @@ KvmDomain *kvm_define(KvmConnection *connection, const char *text, unsigned flag
 {
     g_autoptr(KvmXml) xml = kvm_xml_parse(text, strlen(text), NULL);
     char *mark = xml ? mark_make(kvm_xml_text(kvm_xml_child(kvm_xml_root(xml), "uuid"))) : NULL;
-    KvmDomain *domain = virDomainDefineXMLFlags(connection, text, flags);
+    gboolean packs = xml && strstr(text, "<vlan") && !kvm_vlans_are_native(connection) &&
+                     kvm_vlans_pack(kvm_edit_root(xml));
+    g_autofree char *packed = packs ? kvm_edit_print(xml) : NULL;
+    KvmDomain *domain = virDomainDefineXMLFlags(connection, packed ? packed : text, flags);
     mark_remove(mark);
     return domain;
 }

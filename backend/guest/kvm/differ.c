@@ -12,8 +12,14 @@
 enum { DEPTH_MAX = 64 };
 
 /* Elements that say nothing of what somebody wanted. */
-static gboolean skip_element(const char *parent, const char *name)
+static gboolean skip_element(const xmlNode *node, const char *parent, const char *name)
 {
+    /* This address says which device of the node it is, unless libvirt has looked it up. */
+    if (strcmp(parent, "source") == 0 && strcmp(name, "address") == 0)
+        return kvm_xml_child(node->parent, "vendor") != NULL;
+    if ((strcmp(parent, "hostdev") == 0 && strcmp(name, "driver") == 0) ||
+        (strcmp(parent, "iotune") == 0 && strcmp(name, "group_name") == 0))
+        return TRUE;
     static const char *const always[] = {
         "alias",         "seclabel", "backingStore", "mirror",  "resource",
         "currentMemory", "metadata", "privateData",  "address", "actual",
@@ -49,6 +55,9 @@ static gboolean skip_attribute(const char *parent, const char *element, const ch
         {"channel", "source", "mode"},
         {"parallel", "source", "path"},
         {"rng", "source", "path"},
+        {"hostdev", "source", "missing"},
+        {"hostdev", "source", "autoAddress"},
+        {"filesystem", "binary", "path"},
         {"tpm", "backend", "version"},
         {"disk", "target", "tray"},
         {"video", "model", "ram"},
@@ -75,11 +84,14 @@ static gboolean has_medium(const xmlNode *disk)
     return FALSE;
 }
 
-/* Ports that libvirt chose, and the format of a drive without medium, which QEMU
+/* Ports and sockets that libvirt chose, and the format of a drive without medium, which QEMU
  * is not told. */
 static gboolean is_made_up(const xmlNode *node, const char *attribute)
 {
     const char *name = (const char *)node->name;
+    if (strcmp(name, "graphics") == 0 && strcmp(attribute, "socket") == 0)
+        return g_strcmp0(kvm_xml_attribute(kvm_xml_child(node, "listen"), "type"), "socket") ==
+               0;
     if (strcmp(name, "graphics") == 0)
         return (strcmp(attribute, "port") == 0 || strcmp(attribute, "tlsPort") == 0 ||
                 strcmp(attribute, "websocket") == 0) &&
@@ -102,6 +114,12 @@ static const char *text_or_empty(const char *text)
     return text ? text : "";
 }
 
+static const char *user_alias(const xmlNode *device)
+{
+    const char *alias = kvm_xml_attribute(kvm_xml_child(device, "alias"), "name");
+    return alias && g_str_has_prefix(alias, KVM_ALIAS_PREFIX) ? alias : NULL;
+}
+
 /* What tells this element from its siblings of the same name. */
 static char *identity(const xmlNode *node)
 {
@@ -110,6 +128,9 @@ static char *identity(const xmlNode *node)
         key = kvm_xml_attribute(kvm_xml_child(node, "target"), "dev");
     else if (strcmp((const char *)node->name, "interface") == 0)
         key = kvm_xml_attribute(kvm_xml_child(node, "mac"), "address");
+    else if (strcmp((const char *)node->name, "hostdev") == 0 ||
+             strcmp((const char *)node->name, "filesystem") == 0)
+        key = user_alias(node);
     else if (strcmp((const char *)node->name, "controller") == 0)
         return g_strdup_printf("%s %s", text_or_empty(kvm_xml_attribute(node, "type")),
                                text_or_empty(kvm_xml_attribute(node, "index")));
@@ -127,7 +148,7 @@ static void flatten(const xmlNode *node, const char *above, int depth, GPtrArray
     const char *parent = node->parent && node->parent->type == XML_ELEMENT_NODE
                              ? (const char *)node->parent->name
                              : "";
-    if (depth > DEPTH_MAX || skip_element(parent, name))
+    if (depth > DEPTH_MAX || skip_element(node, parent, name))
         return;
     g_autofree char *which = identity(node);
     g_autofree char *path = g_strdup_printf("%s/%s[%s]", above, name, which);

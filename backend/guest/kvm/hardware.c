@@ -47,7 +47,7 @@ static json_t *spec_of(const GuestSpec *spec)
     for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
         json_array_append_new(nics, nic_of(nic));
     for (const GuestDeviceSpec *device = spec->devices; device; device = device->next)
-        if (g_strcmp0(device->kind, "filesystem") != 0)
+        if (g_strcmp0(device->kind, "directory") != 0)
             json_array_append_new(hostdevs,
                                   json_pack("{s:s*,s:s*,s:b}", "type", device->kind, "source",
                                             device->source, "managed", device->managed));

@@ -3,6 +3,8 @@
 #include "backend/guest/kvm/disk.h"
 #include "backend/guest/kvm/monitor.h"
 #include "backend/guest/kvm/spec.h"
+#include "backend/guest/kvm/vlans.h"
+#include "backend/guest/vlan.h"
 
 enum { NIC_SECONDS = 20, DISK_SECONDS = 60, POLL_US = 200000 };
 
@@ -14,13 +16,25 @@ typedef struct {
     const Job *job;
 } Hotplug;
 
-/* The element of a disk by its name, or of a NIC by its MAC address. xml may be NULL. */
-static xmlNode *find_device(KvmXml *xml, const char *disk, const char *mac)
+/* A disk by its name, a NIC by its MAC address, or a device of the node by its source. */
+typedef struct {
+    enum { DISK, NIC, DEVICE } kind;
+    const char *name;
+    const GuestDeviceSpec *device;
+} Part;
+
+static const char *const nouns[] = {[DISK] = "disk", [NIC] = "NIC", [DEVICE] = "device"};
+
+/* xml may be NULL. */
+static xmlNode *find_device(KvmXml *xml, Part part)
 {
-    if (!xml || disk)
-        return xml ? kvm_disk_find(xml, disk) : NULL;
+    if (!xml || part.kind == DISK)
+        return xml ? kvm_disk_find(xml, part.name) : NULL;
+    if (part.kind == DEVICE)
+        return kvm_spec_find_host(xml, part.device, part.name);
     xmlNode *nic = kvm_edit_find(kvm_edit_root(xml), "devices/interface");
-    while (nic && g_strcmp0(kvm_xml_attribute(kvm_xml_child(nic, "mac"), "address"), mac) != 0)
+    while (nic &&
+           g_strcmp0(kvm_xml_attribute(kvm_xml_child(nic, "mac"), "address"), part.name) != 0)
         nic = kvm_edit_next(nic);
     return nic;
 }
@@ -32,18 +46,24 @@ static gboolean tell_qemu(const Hotplug *work, xmlNode *element,
     return call(work->domain, text, VIR_DOMAIN_AFFECT_LIVE) == 0;
 }
 
-static gboolean plug(const Hotplug *work, const char *disk, const char *mac, GError **error)
+static gboolean plug(const Hotplug *work, Part part, GError **error)
 {
     g_autoptr(KvmXml) live = kvm_domain_xml(work->domain, 0, error);
-    xmlNode *element = find_device(work->saved, disk, mac);
+    xmlNode *element = find_device(work->saved, part);
     static const char scsi[] = "devices/controller[@type=scsi]";
-    if (!live || !element || find_device(live, disk, mac))
+    if (!live || !element || find_device(live, part))
         return live != NULL;
     if (kvm_edit_find(element, "target[@bus=sata]") ||
         kvm_edit_find(element, "target[@bus=ide]"))
         return wire_fail(
             error, WIRE_ERROR_STATE,
-            "the disk %s is on a bus where nothing can be plugged in while the VM runs", disk);
+            "the disk %s is on a bus where nothing can be plugged in while the VM runs",
+            part.name);
+    if (kvm_edit_find(element, "driver[@type=virtiofs]") &&
+        !kvm_edit_find(kvm_edit_root(live), "memoryBacking/access[@mode=shared]"))
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "the VM was started without the shared memory that %s needs",
+                         part.name);
     if (kvm_edit_find(element, "target[@bus=scsi]") &&
         !kvm_edit_find(kvm_edit_root(live), scsi))
         (void)tell_qemu(work, kvm_edit_find(kvm_edit_root(work->saved), scsi),
@@ -59,31 +79,30 @@ static gboolean plug(const Hotplug *work, const char *disk, const char *mac, GEr
             break;
         kvm_edit_remove(element, "address", NULL, NULL);
     }
-    kvm_error_set(error, "the %s %s can't be plugged in now", disk ? "disk" : "NIC",
-                  disk ? disk : mac);
+    kvm_error_set(error, "the %s %s can't be plugged in now", nouns[part.kind], part.name);
     return FALSE;
 }
 
 /* The system inside has to let go of it, takes its time, and may refuse. */
-static gboolean unplug(const Hotplug *work, const char *disk, const char *mac, GError **error)
+static gboolean unplug(const Hotplug *work, Part part, GError **error)
 {
-    gint64 end =
-        g_get_monotonic_time() + (gint64)(disk ? DISK_SECONDS : NIC_SECONDS) * G_USEC_PER_SEC;
+    gint64 end = g_get_monotonic_time() +
+                 (gint64)(part.kind == NIC ? NIC_SECONDS : DISK_SECONDS) * G_USEC_PER_SEC;
     for (gboolean asked = FALSE; job_continue(work->job, error); asked = TRUE) {
         g_autoptr(KvmXml) live = kvm_domain_xml(work->domain, 0, error);
-        xmlNode *element = find_device(live, disk, mac);
+        xmlNode *element = find_device(live, part);
         if (!element || virDomainIsActive(work->domain) == 0)
             return live != NULL;
         if (!asked && !tell_qemu(work, element, virDomainDetachDeviceFlags)) {
-            kvm_error_set(error, "vm %s keeps the %s %s", work->old->name,
-                          disk ? "disk" : "NIC", disk ? disk : mac);
+            kvm_error_set(error, "vm %s keeps the %s %s", work->old->name, nouns[part.kind],
+                          part.name);
             return FALSE;
         }
         if (g_get_monotonic_time() > end)
             return wire_fail(error, WIRE_ERROR_TIMEOUT,
                              "the system in vm %s does not part with the %s %s: stop using it "
                              "there, or shut the VM down",
-                             work->old->name, disk ? "disk" : "NIC", disk ? disk : mac);
+                             work->old->name, nouns[part.kind], part.name);
         job_progress(work->job, -1, "waiting for the guest to part with a device");
         g_usleep(asked ? POLL_US : 0);
     }
@@ -104,7 +123,7 @@ static void move_tray(const Hotplug *work, const char *alias, gboolean open)
 static gboolean change_medium(const Hotplug *work, const GuestDiskSpec *drive, GError **error)
 {
     g_autoptr(KvmXml) live = kvm_domain_xml(work->domain, 0, error);
-    xmlNode *element = find_device(live, drive->name, NULL);
+    xmlNode *element = find_device(live, (Part){DISK, drive->name});
     if (!element)
         return live != NULL;
     const char *alias = kvm_xml_attribute(kvm_xml_child(element, "alias"), "name");
@@ -136,7 +155,7 @@ static void update_nic(const Hotplug *work, const GuestNicSpec *old, const Guest
         g_autoptr(KvmXml) live = guest_field_differs(&fields[i], old, nic)
                                      ? kvm_domain_xml(work->domain, 0, NULL)
                                      : NULL;
-        xmlNode *element = find_device(live, NULL, old->mac);
+        xmlNode *element = find_device(live, (Part){NIC, old->mac});
         GuestNicSpec step = *old;
         if (!element)
             continue;
@@ -144,6 +163,64 @@ static void update_nic(const Hotplug *work, const GuestNicSpec *old, const Guest
         kvm_spec_write_nic(element, old, &step);
         (void)tell_qemu(work, element, virDomainUpdateDeviceFlags);
     }
+}
+
+/* Its cable is out until its port is in the VLAN. */
+static gboolean plug_nic(const Hotplug *work, const GuestNicSpec *nic, GError **error)
+{
+    const Part part = {NIC, nic->mac};
+    xmlNode *element = find_device(work->saved, part);
+    if (!guest_vlan_check_nic(nic, error))
+        return FALSE;
+    if (!element || !kvm_vlans_find(kvm_edit_root(work->saved), nic->mac))
+        return plug(work, part, error);
+    GuestNicSpec unplugged = *nic;
+    GUEST_SET(&unplugged, disconnect, true);
+    kvm_spec_write_nic(element, nic, &unplugged);
+    if (!plug(work, part, error) || !kvm_vlans_set(work->domain, nic->mac, nic->vlan, error))
+        return FALSE;
+    update_nic(work, &unplugged, nic);
+    return TRUE;
+}
+
+/* On another bridge a port begins in the default VLAN. */
+static gboolean change_nic(const Hotplug *work, const GuestNicSpec *old,
+                           const GuestNicSpec *nic, GError **error)
+{
+    gboolean moves = old->vlan != nic->vlan || g_strcmp0(old->bridge, nic->bridge) != 0;
+    if (moves && !guest_vlan_check_nic(nic, error))
+        return FALSE;
+    update_nic(work, old, nic);
+    g_autoptr(KvmXml) live = moves ? kvm_domain_xml(work->domain, 0, NULL) : NULL;
+    if (!live || kvm_xml_child(find_device(live, (Part){NIC, old->mac}), "vlan") ||
+        kvm_xml_child(find_device(work->saved, (Part){NIC, nic->mac}), "vlan"))
+        return TRUE;
+    return kvm_vlans_set(work->domain, old->mac, nic->vlan, error);
+}
+
+static void update_disk_limits(const Hotplug *work, const GuestDiskSpec *old,
+                               const GuestDiskSpec *disk)
+{
+    const struct {
+        const char *name;
+        gint64 before, after;
+    } limits[] = {{VIR_DOMAIN_BLOCK_IOTUNE_READ_BYTES_SEC, old->read_bps, disk->read_bps},
+                  {VIR_DOMAIN_BLOCK_IOTUNE_WRITE_BYTES_SEC, old->write_bps, disk->write_bps},
+                  {VIR_DOMAIN_BLOCK_IOTUNE_READ_IOPS_SEC, old->read_iops, disk->read_iops},
+                  {VIR_DOMAIN_BLOCK_IOTUNE_WRITE_IOPS_SEC, old->write_iops, disk->write_iops}};
+    virTypedParameterPtr parameters = NULL;
+    int count = 0, room = 0;
+    gboolean differs = FALSE;
+    /* All of them: libvirt clears a limit on writing when it is told only of reading. */
+    for (size_t i = 0; i < G_N_ELEMENTS(limits); i++) {
+        differs |= limits[i].before != limits[i].after;
+        (void)virTypedParamsAddULLong(&parameters, &count, &room, limits[i].name,
+                                      (guint64)limits[i].after);
+    }
+    if (differs)
+        (void)virDomainSetBlockIoTune(work->domain, disk->name, parameters, count,
+                                      VIR_DOMAIN_AFFECT_LIVE);
+    virTypedParamsFree(parameters, count);
 }
 
 static void update_limits(const Hotplug *work)
@@ -206,6 +283,24 @@ static gboolean is_renamed(const GuestSpec *from, const GuestSpec *to,
     return FALSE;
 }
 
+/* Plugs or unplugs the elements that the devices of one spec have and those of the other lack.
+ */
+static void change_devices(const Hotplug *work, const GuestSpec *spec, const GuestSpec *other,
+                           gboolean (*how)(const Hotplug *, Part, GError **), GError **first)
+{
+    for (const GuestDeviceSpec *device = spec->devices; device; device = device->next) {
+        const GuestDeviceSpec *same = other->devices;
+        while (same && (g_strcmp0(same->source, device->source) != 0 ||
+                        g_strcmp0(same->target, device->target) != 0))
+            same = same->next;
+        g_auto(GStrv) sources = same ? NULL : kvm_spec_host_sources(device);
+        GError *failure = NULL;
+        for (char **source = sources; source && *source && !failure; source++)
+            (void)how(work, (Part){DEVICE, *source, device}, &failure);
+        collect(work, &failure, first);
+    }
+}
+
 static GError *apply(const Hotplug *work)
 {
     GError *failure = NULL, *first = NULL;
@@ -213,25 +308,27 @@ static GError *apply(const Hotplug *work)
     for (const GuestDiskSpec *disk = work->old->disks; disk; disk = disk->next)
         if (disk->name && !guest_spec_disk(work->spec, disk->name) &&
             !is_renamed(work->old, work->spec, disk) &&
-            !unplug(work, disk->name, NULL, &failure))
+            !unplug(work, (Part){DISK, disk->name}, &failure))
             collect(work, &failure, &first);
     for (const GuestNicSpec *nic = work->old->nics; nic; nic = nic->next)
-        if (!stays(work, nic) && !unplug(work, NULL, nic->mac, &failure))
+        if (!stays(work, nic) && !unplug(work, (Part){NIC, nic->mac}, &failure))
             collect(work, &failure, &first);
+    change_devices(work, work->old, work->spec, unplug, &first);
+    change_devices(work, work->spec, work->old, plug, &first);
     for (const GuestDiskSpec *disk = work->spec->disks; disk; disk = disk->next) {
         const GuestDiskSpec *before = guest_spec_disk(work->old, disk->name);
         if (!before && !is_renamed(work->spec, work->old, disk))
-            (void)plug(work, disk->name, NULL, &failure);
+            (void)plug(work, (Part){DISK, disk->name}, &failure);
         else if (before && (disk->cdrom || disk->seed) &&
                  g_strcmp0(before->source, disk->source) != 0)
             (void)change_medium(work, disk, &failure);
+        else if (before)
+            update_disk_limits(work, before, disk);
         collect(work, &failure, &first);
     }
     for (const GuestNicSpec *nic = work->spec->nics; nic; nic = nic->next) {
         const GuestNicSpec *before = guest_spec_nic_before(work->old, work->spec, nic);
-        if (before)
-            update_nic(work, before, nic);
-        else if (!plug(work, NULL, nic->mac, &failure))
+        if (before ? !change_nic(work, before, nic, &failure) : !plug_nic(work, nic, &failure))
             collect(work, &failure, &first);
     }
     return first;

@@ -213,6 +213,7 @@ static char *find_privilege(const char *definition)
         {"filesystem", "/*/devices/filesystem"},
         {"hostdev", "/*/devices/hostdev | /*/devices/interface[@type='hostdev']"},
         {"a shared disk", "/*/devices/disk[shareable or @device='lun']"},
+        {"a disk of the node", "/*/devices/disk[@type='block' and @snapshot='no']"},
         {"a device on a file", "/*/devices/*[not(self::disk)][@type='file' or @type='dev' or "
                                "@type='pipe' or source/path]"},
         {"a log file",

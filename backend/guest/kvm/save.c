@@ -5,6 +5,7 @@
  * before it begins, and what became of the guest is read from libvirt in the end,
  * not concluded from who asked for what. */
 #include "backend/guest/kvm/act.h"
+#include "backend/guest/passthrough.h"
 
 #include "backend/wire/message.h"
 
@@ -87,6 +88,9 @@ gboolean kvm_act_save(const KvmAct *act, GError **error)
         return wire_fail(error, WIRE_ERROR_STATE,
                          "vm %s can't be saved: it has no saved definition to start from again",
                          act->name);
+    g_autoptr(GuestSpec) running = kvm_domain_spec(act->domain, FALSE, error);
+    if (!running || !guest_passthrough_lets_save(running, error))
+        return FALSE;
     g_autoptr(json_t) note = json_pack("{s:o}", "name", wire_string(act->name));
     if (!job_continue(act->job, error) || !job_note(act->job, note, error))
         return FALSE;

@@ -2,6 +2,7 @@
 
 #include "backend/guest/fields.h"
 #include "backend/guest/kvm/cpu.h"
+#include "backend/guest/kvm/vlans.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
@@ -69,6 +70,13 @@ static void write_topology(xmlNode *domain, const GuestSpec *spec)
     write_number(topology, "dies", 0);
     write_number(topology, "clusters", 0);
     kvm_edit_text(domain, "vcpu", "%" G_GINT64_FORMAT, sockets * cores * threads);
+}
+
+/* With placement='auto' libvirt passes over the list. */
+static void write_affinity(xmlNode *domain, const GuestSpec *spec)
+{
+    kvm_edit_attribute(kvm_edit_element(domain, "vcpu"), "placement", "static");
+    kvm_edit_attribute(kvm_edit_find(domain, "vcpu"), "cpuset", spec->affinity);
 }
 
 static void read_cpu(xmlNode *domain, GuestSpec *spec)
@@ -326,7 +334,8 @@ static void write_rng(xmlNode *domain, const GuestSpec *spec)
 static gboolean is_in_metadata(const char *name)
 {
     return guest_field_is_inside(name) || g_str_equal(name, "ostype") ||
-           g_str_equal(name, "remembered");
+           g_str_equal(name, "remembered") || g_str_has_suffix(name, ".mapping") ||
+           g_str_has_suffix(name, ".id");
 }
 
 static xmlNode *find_metadata(xmlNode *domain)
@@ -351,6 +360,11 @@ static void write_metadata(xmlNode *domain, const GuestSpec *spec)
     xmlNodeAddContent(element, BAD_CAST text);
 }
 
+/* For a field that kvm_memory_write() sees to. */
+static void write_later(xmlNode *domain, const GuestSpec *spec)
+{
+}
+
 /* ---- the whole ---- */
 
 #define AT(member) GUEST_FIELD(GuestSpec, member)
@@ -366,7 +380,11 @@ static const KvmRow rows[] = {
     {AT(cores), "cpu/topology", "cores", .read = read_topology, .write = write_topology},
     {AT(vcpus), "vcpu", "current"},
     {AT(cpu), .read = read_cpu, .write = write_cpu},
-    {AT(numa), "cpu/numa", .form = KVM_PRESENT},
+    {AT(numa), "cpu/numa", .form = KVM_PRESENT, .write = write_later},
+    {AT(affinity), "vcpu", "cpuset", .write = write_affinity},
+    {AT(hostnodes), "numatune/memory", "nodeset", .write = kvm_hostnodes_write},
+    {AT(hugepages), .read = kvm_pages_read, .write = kvm_pages_write},
+    {AT(shared_memory), "memoryBacking/access", "mode", .yes = "shared"},
     {AT(millicpus), .read = read_limit, .write = write_limit},
     {AT(cpuunits), .read = read_units, .write = write_units},
     {AT(ostype), .write = write_ostype},
@@ -399,6 +417,10 @@ GuestSpec *kvm_spec_read(const KvmXml *xml)
     kvm_devices_read(domain, spec);
     kvm_rows_read(rows, domain, spec, spec);
     guest_fields_unpack(spec, kvm_xml_text(find_metadata(domain)), is_in_metadata);
+    /* Somebody may have given the name to another disk since. */
+    for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        if (!disk->passthrough)
+            GUEST_UNSET(disk, mapping);
     return spec;
 }
 
@@ -414,8 +436,10 @@ GuestSpec *kvm_spec_parse(const char *definition, GError **error)
 void kvm_spec_write(KvmXml *xml, const GuestSpec *old, const GuestSpec *spec)
 {
     xmlNode *domain = kvm_edit_root(xml);
+    (void)kvm_vlans_unpack(domain);
     kvm_devices_write(domain, old, spec);
     kvm_rows_write(rows, &guest_spec_part_guest, domain, old, spec);
+    kvm_memory_write(domain, old, spec);
     write_metadata(domain, spec);
 }
 

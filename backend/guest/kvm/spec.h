@@ -6,7 +6,8 @@
  * metadata, so it goes with every migration, snapshot, clone and backup.
  *
  * A disk's label is its alias ua-LABEL. A NIC's index is its place among the NICs, unless an
- * alias ua-netN says otherwise. Whether the VM starts with the node is not in the XML.
+ * alias ua-netN says otherwise. A disk of the node is a block device that says snapshot='no'.
+ * Whether the VM starts with the node is not in the XML.
  *
  * Format: https://libvirt.org/formatdomain.html
  */
@@ -30,6 +31,10 @@ void kvm_spec_name_disks(GuestSpec *spec, const GuestSpec *old, const GuestSpec 
 void kvm_spec_write(KvmXml *xml, const GuestSpec *old, const GuestSpec *spec);
 /* The same for one <interface>. */
 void kvm_spec_write_nic(xmlNode *element, const GuestNicSpec *old, const GuestNicSpec *nic);
+/* A device has one element for each of these, to be freed: the functions of a PCI card. */
+GStrv kvm_spec_host_sources(const GuestDeviceSpec *device);
+/* That element, or NULL. */
+xmlNode *kvm_spec_find_host(KvmXml *xml, const GuestDeviceSpec *device, const char *source);
 /* The definition of a new VM. */
 KvmXml *kvm_spec_write_new(GuestSpec *spec);
 

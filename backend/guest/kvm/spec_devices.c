@@ -1,6 +1,7 @@
-/* Disks, NICs, the node's devices and the boot order in libvirt's XML: see spec.h. */
+/* Disks, NICs and the boot order in libvirt's XML: see spec.h. */
 #include "backend/guest/kvm/disk.h"
 #include "backend/guest/kvm/spec_row.h"
+#include "backend/guest/kvm/vlans.h"
 #include "backend/storage/credentials.h"
 #include "backend/wire/message.h"
 
@@ -151,6 +152,17 @@ static bool is_optional(xmlNode *device)
     return policy && !g_str_equal(policy, "mandatory");
 }
 
+/* libvirt leaves out that a read-only disk has no snapshots. */
+static bool is_passthrough(xmlNode *element, const GuestDiskSpec *disk)
+{
+    if (g_strcmp0(disk->type, "block") != 0 || !g_str_equal(disk->device, "disk") ||
+        !disk->source)
+        return false;
+    return disk->readonly
+               ? !g_regex_match_simple("/vm-[0-9]+-[^/]*$", disk->source, G_REGEX_RAW, 0)
+               : g_strcmp0(kvm_xml_attribute(element, "snapshot"), "no") == 0;
+}
+
 static void read_disk(xmlNode *element, GuestSpec *spec)
 {
     GuestDiskSpec *disk = guest_spec_add_disk(spec);
@@ -161,51 +173,24 @@ static void read_disk(xmlNode *element, GuestSpec *spec)
     disk->seed = g_strcmp0(attribute_at(element, "alias", "name"), KVM_SEED_ALIAS) == 0;
     disk->cdrom = !disk->seed &&
                   (g_str_equal(disk->device, "cdrom") || g_str_equal(disk->device, "floppy"));
-    disk->own = disk->seed || (!disk->readonly && g_str_equal(disk->device, "disk"));
+    disk->passthrough = is_passthrough(element, disk);
+    disk->own = disk->seed ||
+                (!disk->readonly && !disk->passthrough && g_str_equal(disk->device, "disk"));
     disk->label = disk->seed ? NULL : guest_spec_keep(spec, label_of(element));
     disk->optional = is_optional(element);
     disk->boot_order = boot_order_of(element);
 }
 
-static void read_nic(xmlNode *element, int index, GuestSpec *spec)
+static void read_nic(xmlNode *domain, xmlNode *element, int index, GuestSpec *spec)
 {
     static const char *const sources[] = {"dev", "name", "path", "network", "bridge", NULL};
     GuestNicSpec *nic = guest_spec_add_nic(spec, index);
     kvm_rows_read(nic_rows, element, spec, nic);
+    if (!nic->vlan)
+        nic->vlan = kvm_vlans_find(domain, nic->mac);
     nic->source = guest_spec_keep(spec, source_of(element, sources));
     nic->tap = guest_spec_keep(spec, attribute_at(element, "target", "dev"));
     nic->boot_order = boot_order_of(element);
-}
-
-/* 0000:01:00.0 of a PCI device, vendor:product of a USB device, or a mediated one's UUID. */
-static char *host_address(xmlNode *hostdev)
-{
-    static const char *const names[] = {"domain", "bus", "slot", "function"};
-    guint numbers[G_N_ELEMENTS(names)], count = 0;
-    for (const char *text; count < G_N_ELEMENTS(names) &&
-                           (text = attribute_at(hostdev, "source/address", names[count]));)
-        numbers[count++] = (guint)g_ascii_strtoull(text, NULL, 0);
-    if (count == G_N_ELEMENTS(names))
-        return g_strdup_printf("%04x:%02x:%02x.%x", numbers[0], numbers[1], numbers[2],
-                               numbers[3]);
-    if (attribute_at(hostdev, "source/vendor", "id"))
-        return g_strconcat(attribute_at(hostdev, "source/vendor", "id"), ":",
-                           attribute_at(hostdev, "source/product", "id"), NULL);
-    return g_strdup(attribute_at(hostdev, "source/address", "uuid"));
-}
-
-static void read_device(xmlNode *element, GuestSpec *spec)
-{
-    static const char *const sources[] = {"file", "dev", "dir", "name", "volume", NULL};
-    GuestDeviceSpec *device = guest_spec_add_device(spec);
-    gboolean shared = xmlStrEqual(element->name, BAD_CAST "filesystem");
-    device->kind =
-        shared ? "filesystem" : guest_spec_keep(spec, kvm_xml_attribute(element, "type"));
-    device->source = guest_spec_take(spec, shared ? g_strdup(source_of(element, sources))
-                                                  : host_address(element));
-    device->target = guest_spec_keep(spec, attribute_at(element, "target", "dir"));
-    device->optional = is_optional(element);
-    device->managed = g_strcmp0(kvm_xml_attribute(element, "managed"), "yes") == 0;
 }
 
 void kvm_devices_read(xmlNode *domain, GuestSpec *spec)
@@ -215,13 +200,11 @@ void kvm_devices_read(xmlNode *domain, GuestSpec *spec)
     for (; one; one = xmlNextElementSibling(one))
         if (xmlStrEqual(one->name, BAD_CAST "disk"))
             read_disk(one, spec);
-        else if (xmlStrEqual(one->name, BAD_CAST "hostdev") ||
-                 xmlStrEqual(one->name, BAD_CAST "filesystem"))
-            read_device(one, spec);
+    kvm_host_read(domain, spec);
     find_nics(domain, nics);
     for (int index = 0; index < GUEST_NICS_MAX; index++)
         if (nics[index])
-            read_nic(nics[index], index, spec);
+            read_nic(domain, nics[index], index, spec);
 }
 
 /* ---- disks ---- */
@@ -316,6 +299,10 @@ static void write_disks(xmlNode *domain, const GuestSpec *old, const GuestSpec *
             kvm_disk_replace_source(element, disk->source ? &disk->address : NULL);
         if (g_strcmp0(before->label, disk->label) != 0)
             write_label(element, disk->label);
+        if (disk->passthrough && !disk->readonly)
+            kvm_edit_attribute(element, "snapshot", "no");
+        else if (before->passthrough && !disk->passthrough)
+            kvm_edit_attribute(element, "snapshot", NULL);
         kvm_rows_write(disk_rows, &guest_spec_part_disk, element, before, disk);
     }
 }
@@ -363,6 +350,7 @@ void kvm_devices_write(xmlNode *domain, const GuestSpec *old, const GuestSpec *s
 {
     write_disks(domain, old, spec);
     write_nics(domain, old, spec);
+    kvm_host_write(domain, old, spec);
 }
 
 /* ---- the boot order ---- */

@@ -31,3 +31,14 @@ void kvm_devices_read(xmlNode *domain, GuestSpec *spec);
 void kvm_devices_write(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec);
 void kvm_boot_read(xmlNode *domain, GuestSpec *spec);
 void kvm_boot_write(xmlNode *domain, const GuestSpec *spec);
+
+/* spec_host.c */
+void kvm_host_read(xmlNode *domain, GuestSpec *spec);
+void kvm_host_write(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec);
+
+/* spec_memory.c */
+void kvm_hostnodes_write(xmlNode *domain, const GuestSpec *spec);
+void kvm_pages_read(xmlNode *domain, GuestSpec *spec);
+void kvm_pages_write(xmlNode *domain, const GuestSpec *spec);
+/* What follows from several fields; after the rows. */
+void kvm_memory_write(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec);

@@ -3,6 +3,9 @@
 #include "backend/guest/kvm/cpu.h"
 #include "backend/guest/kvm/disk.h"
 #include "backend/guest/kvm/snapshots.h"
+#include "backend/guest/kvm/vlans.h"
+#include "backend/guest/passthrough.h"
+#include "backend/guest/vlan.h"
 
 #include "backend/storage/credentials.h"
 #include "backend/wire/params/guest.h"
@@ -23,12 +26,39 @@ static gboolean repair(const KvmAct *act, gboolean (*change)(xmlNode *domain), c
     return defined != NULL;
 }
 
+/* libvirt's hook has done it, unless libvirtd has run since before Gantry was installed. A VM
+ * must not run in the wrong network. */
+static gboolean tag_ports(const KvmAct *act, GError **error)
+{
+    g_autoptr(KvmXml) live = kvm_domain_xml(act->domain, 0, NULL);
+    if (!live || kvm_vlans_apply(live, error))
+        return TRUE;
+    (void)virDomainDestroy(act->domain);
+    g_prefix_error(error, "vm %s is stopped again: ", act->name);
+    return FALSE;
+}
+
 static gboolean create(const KvmAct *act, gboolean paused, GError **error)
 {
     if (virDomainCreateWithFlags(act->domain, paused ? VIR_DOMAIN_START_PAUSED : 0) == 0)
-        return TRUE;
+        return tag_ports(act, error);
     kvm_error_set(error, "vm %s can't be %s", act->name, guest_act_participle(act->act));
     return FALSE;
+}
+
+static gboolean prepare_hardware(const KvmAct *act, GError **error)
+{
+    g_autoptr(GuestSpec) spec = kvm_domain_spec(act->domain, TRUE, NULL);
+    if (!spec)
+        return TRUE;
+    if (!guest_vlans_check(spec, error) ||
+        !guest_passthrough_follow(act->settings, act->native, spec, TRUE, act->job, error)) {
+        g_prefix_error(error, "vm %s can't be started: ", act->name);
+        return FALSE;
+    }
+    if (strstr(spec->definition, "<vlan") && !kvm_vlans_are_native(act->connection))
+        (void)repair(act, kvm_vlans_pack, "Gantry sets its VLAN tags, as this libvirt cannot");
+    return TRUE;
 }
 
 gboolean kvm_act_start(const KvmAct *act, GError **error)
@@ -42,6 +72,8 @@ gboolean kvm_act_start(const KvmAct *act, GError **error)
         job_log(act->job, "restoring the saved memory of %s", act->name);
     } else {
         (void)repair(act, kvm_cpu_repair, "its CPU no longer asks for AMD's svm");
+        if (!prepare_hardware(act, error))
+            return FALSE;
         job_log(act->job, "starting %s%s", act->name, paused ? ", paused" : "");
     }
     if (!storage_credentials_publish(act->connection, &failure))

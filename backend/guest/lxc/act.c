@@ -3,6 +3,8 @@
 #include "backend/guest/lxc/config.h"
 #include "backend/guest/lxc/cpuset.h"
 #include "backend/guest/lxc/inspect.h"
+#include "backend/guest/passthrough.h"
+#include "backend/guest/vlan.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
@@ -212,6 +214,18 @@ void lxc_act_settle(const char *path, const char *name)
 
 /* ---- acts ---- */
 
+/* What is wrong with the configuration itself, the start says. */
+static gboolean prepare_hardware(const GuestSettings *settings, const char *native,
+                                 const Job *job, GError **error)
+{
+    g_autoptr(GuestSpec) spec = guest_driver_lxc.spec(settings, native, TRUE, NULL);
+    if (!spec || (guest_vlans_check(spec, error) &&
+                  guest_passthrough_follow(settings, native, spec, TRUE, job, error)))
+        return TRUE;
+    g_prefix_error(error, "container '%s' can't be started: ", spec->name);
+    return FALSE;
+}
+
 static gboolean start(const char *path, const char *name, const json_t *params, const Job *job,
                       GError **error)
 {
@@ -395,7 +409,9 @@ gboolean lxc_act(const GuestSettings *settings, const char *native, GuestAct act
         return FALSE;
     switch (act) {
     case GUEST_ACT_START:
-        return start(path, name, params, job, error);
+        return (lxc_monitor_listens(path, name) ||
+                prepare_hardware(settings, native, job, error)) &&
+               start(path, name, params, job, error);
     case GUEST_ACT_SHUTDOWN:
         return shut_down(path, name, params, job, error);
     case GUEST_ACT_STOP:

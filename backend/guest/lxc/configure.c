@@ -11,6 +11,7 @@
 #include "backend/guest/lxc/network.h"
 #include "backend/guest/lxc/process.h"
 #include "backend/guest/lxc/spec.h"
+#include "backend/guest/lxc/spec_devices.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
@@ -83,6 +84,17 @@ static char *ask_monitor(const char *key, gconstpointer user)
     return handle->get_running_config_item(handle, key);
 }
 
+/* These hold from a start on, so the monitor knows what they are now. */
+static void read_features(LxcHandle *handle, GuestSpec *spec)
+{
+    g_autofree char *text = ask_monitor(LXC_MOUNT_KEY, handle);
+    g_autofree char *nesting = ask_monitor("lxc.apparmor.allow_nesting", handle);
+    g_auto(GStrv) entries = g_strsplit(text ? text : "", "\n", -1);
+    lxc_devices_read(entries, spec);
+    if (spec->given.nesting && nesting && *nesting)
+        spec->nesting = *nesting == '1';
+}
+
 GuestSpec *lxc_spec(const GuestSettings *settings, const char *native, gboolean saved,
                     GError **error)
 {
@@ -94,6 +106,8 @@ GuestSpec *lxc_spec(const GuestSettings *settings, const char *native, gboolean 
         handle ? lxc_spec_read_with(text, ask_monitor, handle) : lxc_spec_read(text);
     g_autoptr(json_t) running = handle ? read_running(text) : NULL;
     guest_fields_overlay(spec, running);
+    if (handle)
+        read_features(handle, spec);
     spec->name = guest_spec_take(spec, g_path_get_basename(native));
     return spec;
 }

@@ -73,7 +73,7 @@ const LxcMount *lxc_mounts_find_source(const GPtrArray *mounts, const char *sour
     return NULL;
 }
 
-static char *escape(const char *path)
+char *lxc_mounts_escape(const char *path)
 {
     GString *text = g_string_new(NULL);
     for (const char *c = path; *c; c++)
@@ -86,7 +86,7 @@ static char *escape(const char *path)
 
 char *lxc_mounts_add(const char *config, const char *inside, const char *source)
 {
-    g_autofree char *from = escape(source), *to = escape(inside + 1);
+    g_autofree char *from = lxc_mounts_escape(source), *to = lxc_mounts_escape(inside + 1);
     g_autofree char *entry = g_strdup_printf("%s %s none bind,create=dir 0 0", from, to);
     return lxc_config_add(config, LXC_MOUNT_KEY, entry);
 }
@@ -94,7 +94,7 @@ char *lxc_mounts_add(const char *config, const char *inside, const char *source)
 void lxc_mounts_move(GString *config, const LxcMount *mount, const char *source)
 {
     if (mount->entry) {
-        g_autofree char *from = escape(source);
+        g_autofree char *from = lxc_mounts_escape(source);
         g_autofree char *entry = g_strconcat(from, strpbrk(mount->entry, " \t"), NULL);
         (void)g_string_replace(config, mount->entry, entry, 0);
         return;

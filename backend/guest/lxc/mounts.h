@@ -28,6 +28,8 @@ GPtrArray *lxc_mounts_read(const char *config);
 const LxcMount *lxc_mounts_find(const GPtrArray *mounts, const char *inside);
 const LxcMount *lxc_mounts_find_source(const GPtrArray *mounts, const char *source);
 
+/* A path as an entry has it. */
+char *lxc_mounts_escape(const char *path);
 /* The configuration with one more, */
 char *lxc_mounts_add(const char *config, const char *inside, const char *source);
 /* and with another directory in the place of one. The order of mounts stays. */

@@ -5,6 +5,7 @@
 #include "backend/guest/lxc/config.h"
 #include "backend/guest/lxc/cpuset.h"
 #include "backend/guest/lxc/mounts.h"
+#include "backend/guest/lxc/spec_devices.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
@@ -13,6 +14,7 @@
 #define INSIDE    "gantry.inside"
 #define V1_PERIOD "lxc.cgroup.cpu.cfs_period_us"
 #define LABEL     "x-label="
+#define MAPPING   "x-mapping="
 
 enum { PERIOD = 100000 /* microseconds, of a CPU limit */ };
 
@@ -262,20 +264,23 @@ static GStrv split_entry(const char *entry)
 
 static void read_disk(const LxcMount *mount, GuestSpec *spec)
 {
+    if (mount->entry && lxc_entry_is_device(mount->entry))
+        return;
     GuestDiskSpec *disk = guest_spec_add_disk(spec);
     g_auto(GStrv) fields = mount->entry ? split_entry(mount->entry) : NULL;
     g_auto(GStrv) options = g_strsplit(fields ? fields[3] : "", ",", -1);
     disk->name = disk->path = guest_spec_keep(spec, mount->inside);
     disk->own = mount->own;
+    disk->passthrough = !mount->own;
     guest_spec_set_address(
         spec, disk, &(StorageAddress){STORAGE_AT_FILE, mount->source, NULL, STORAGE_TREE});
-    for (char **option = options; *option; option++)
-        if (g_str_equal(*option, "ro"))
-            disk->readonly = true;
-        else if (g_str_has_prefix(*option, LABEL))
-            disk->label =
-                guest_spec_take(spec, g_uri_unescape_string(*option + strlen(LABEL), NULL));
-    disk->optional = mount->entry && strstr(mount->entry, "optional");
+    if (!mount->entry)
+        return;
+    disk->readonly = g_strv_contains((const char *const *)options, "ro");
+    disk->optional = strstr(mount->entry, "optional");
+    disk->label = guest_spec_take(spec, lxc_entry_option(mount->entry, LABEL));
+    disk->mapping =
+        mount->own ? NULL : guest_spec_take(spec, lxc_entry_option(mount->entry, MAPPING));
 }
 
 static gboolean is_mounted(const GPtrArray *mounts, const char *key, const char *value)
@@ -298,7 +303,8 @@ static void read_unknown(const char *config, GHashTable *known, const GPtrArray 
         g_auto(GStrv) halves = g_strsplit(*line, "=", 2);
         if (g_strv_length(halves) != 2 || *g_strstrip(halves[0]) == '#' ||
             g_hash_table_contains(known, halves[0]) ||
-            is_mounted(mounts, halves[0], g_strstrip(halves[1])))
+            is_mounted(mounts, halves[0], g_strstrip(halves[1])) ||
+            lxc_devices_have_rule(spec, halves[0], halves[1]))
             continue;
         g_autofree char *text = g_strjoinv(" = ", halves);
         json_array_append_new(unknown, wire_string(text));
@@ -328,6 +334,8 @@ GuestSpec *lxc_spec_read_with(const char *config, LxcSpecFind find, gconstpointe
         read_nic(index, find, user, spec, known);
     for (guint i = 0; i < mounts->len; i++)
         read_disk(mounts->pdata[i], spec);
+    g_auto(GStrv) entries = lxc_config_all(config, LXC_MOUNT_KEY);
+    lxc_devices_read(entries, spec);
     read_unknown(config, known, mounts, spec);
     guest_fields_unpack(spec, inside, is_in_comment);
     return spec;
@@ -394,11 +402,14 @@ static void write_options(GString *config, const char *entry, const GuestDiskSpe
     GString *kept = g_string_new(NULL);
     for (char **option = options; *option; option++)
         if (!g_str_equal(*option, "ro") && !g_str_equal(*option, "rw") &&
-            !g_str_has_prefix(*option, LABEL))
+            !g_str_has_prefix(*option, LABEL) && !g_str_has_prefix(*option, MAPPING))
             g_string_append_printf(kept, "%s%s", kept->len ? "," : "", *option);
     g_string_append(kept, disk->readonly ? ",ro" : "");
     if (disk->label)
         g_string_append_uri_escaped(g_string_append(kept, "," LABEL), disk->label, NULL, FALSE);
+    if (disk->mapping)
+        g_string_append_uri_escaped(g_string_append(kept, "," MAPPING), disk->mapping, NULL,
+                                    FALSE);
     g_free(fields[3]);
     fields[3] = g_string_free(kept, FALSE);
     g_autofree char *changed = g_strjoinv(" ", fields);
@@ -461,6 +472,7 @@ void lxc_spec_write(GString *config, const GuestSpec *old, const GuestSpec *spec
             write_disk(config, disk, NULL);
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
         write_disk(config, counterpart(old, disk), disk);
+    lxc_devices_write(config, old, spec);
     g_autofree char *before = lxc_comment_find(config->str, INSIDE);
     g_autofree char *inside = guest_fields_pack(spec, before, is_in_comment);
     if (g_strcmp0(before, inside) != 0)

@@ -116,6 +116,7 @@ static const WireParameter disk_set_parameters[] = {
     {"disk", WIRE_TYPE_STRING, true, 1, 64, .page = "Disks", .label = "Disk",
      .names = WIRE_NAMES_VM_DISK, .help = "the disk, as 'gantry guest disks' lists it: sda"},
 #include "backend/wire/methods/disk_fields.inc"
+    UNSET,
     END_OF_PARAMETERS};
 
 static const WireParameter fields_parameters[] = {GUEST, END_OF_PARAMETERS};
@@ -175,7 +176,7 @@ const WireMethod wire_methods_create[] = {
     TASK_COMMAND("guest.nic_remove", ADMIN, nic_remove_parameters,
                  "removes a network card; a VM's later cards are renumbered"),
     TASK_COMMAND("guest.disk_set", ADMIN, disk_set_parameters,
-                 "changes one disk of a VM, from its next start on"),
+                 "changes one disk of a VM; limits apply at once, the rest at its next start"),
     {"guest.configure", ADMIN, true, true, configure_parameters,
      "changes the given settings of a guest", "task, the identifier of the task",
      .words = "guest set"},
@@ -212,11 +213,6 @@ const WireParameter wire_spec_guest[] = {
     {"threads", WIRE_TYPE_INTEGER, false, 1, 8, VM,
      .help = "threads per core; absent where the definition has no topology"},
     {"vcpus", WIRE_TYPE_INTEGER, false, 1, 4096, VM, .help = "plugged-in CPUs; default: all"},
-    {"machine_type", WIRE_TYPE_STRING, false, 1, 64, VM,
-     .help = "the chipset with its version: pc-q35-7.2"},
-    {"scsi_controller", WIRE_TYPE_STRING, false, VM,
-     .choices = "virtio-scsi|lsilogic|lsisas1068|lsisas1078|vmpvscsi",
-     .help = "the SCSI controller's model; default: virtio-scsi"},
     {"emulated", WIRE_TYPE_BOOLEAN, false, VM, .help = "the CPU is emulated, without KVM"},
     {"acpi", WIRE_TYPE_BOOLEAN, false, VM, .help = "ACPI; a new VM has it"},
     {"tablet", WIRE_TYPE_BOOLEAN, false, VM, .help = "a USB tablet; a new VM has one"},
@@ -239,10 +235,12 @@ const WireParameter wire_spec_guest[] = {
     {"description", WIRE_TYPE_STRING, false, 0, 256, .help = "a one-line description"},
     {"pool", WIRE_TYPE_STRING, false, 0, 64, .help = "the guest's pool"},
     {"is_template", WIRE_TYPE_BOOLEAN, false, .help = "it can be cloned but not started"},
+    {"protection", WIRE_TYPE_BOOLEAN, false, .help = "neither it nor its disks can be deleted"},
     /* These are only read. */
     {"arch", WIRE_TYPE_STRING, false, .help = "the architecture: x86_64"},
     {"nvram", WIRE_TYPE_STRING, false, VM, .help = "the file of the UEFI variables"},
-    {"numa", WIRE_TYPE_BOOLEAN, false, VM, .help = "it has NUMA cells"},
+    {"shared_memory", WIRE_TYPE_BOOLEAN, false, VM,
+     .help = "it shares its memory, as virtiofs needs"},
     {"osinfo", WIRE_TYPE_STRING, false, VM, .help = "libosinfo's identifier of the system"},
     {"unknown", WIRE_TYPE_STRINGS, false, CT,
      .help = "the configuration's lines that no field stands for, as 'key = value'"},
@@ -271,10 +269,9 @@ const WireParameter wire_spec_disk[] = {
     {"aio", WIRE_TYPE_STRING, false, .choices = "threads|native|io_uring", VM,
      .help = "how QEMU reads and writes it"},
     {"serial", WIRE_TYPE_STRING, false, 1, 36, VM, .help = "its serial number"},
-    {"read_bps", WIRE_TYPE_BYTES, false, 1, TIB, VM, .help = "a limit, per second"},
-    {"write_bps", WIRE_TYPE_BYTES, false, 1, TIB, VM, .help = "a limit, per second"},
-    {"read_iops", WIRE_TYPE_INTEGER, false, 1, G_MAXINT32, VM, .help = "a limit, per second"},
-    {"write_iops", WIRE_TYPE_INTEGER, false, 1, G_MAXINT32, VM, .help = "a limit, per second"},
+    {"passthrough", WIRE_TYPE_BOOLEAN, false,
+     .help = "volume is a disk or directory of the node, which no snapshot or backup has"},
+    {"mapping", WIRE_TYPE_STRING, false, 1, 32, .help = "the mapping that names such a volume"},
     {"shareable", WIRE_TYPE_BOOLEAN, false, VM, .help = "other VMs use it too; only read"},
     END_OF_PARAMETERS};
 
@@ -287,10 +284,19 @@ const WireParameter wire_spec_nic[] = {
     {"network", WIRE_TYPE_STRING, false, VM, .help = "libvirt's network; only read"},
     END_OF_PARAMETERS};
 
-/* All are only read. */
 const WireParameter wire_spec_device[] = {
-    {"kind", WIRE_TYPE_STRING, false, .help = "pci, usb, mdev, scsi or filesystem"},
-    {"source", WIRE_TYPE_STRING, false, .help = "its address or path on the node"},
-    {"target", WIRE_TYPE_STRING, false, .help = "a file system's tag"},
-    {"managed", WIRE_TYPE_BOOLEAN, false, .help = "libvirt takes it from the node's driver"},
+    {"name", WIRE_TYPE_STRING, false, 1, 32,
+     .help = "hostpci0, usb0, virtiofs0 or dev0; default: the first free one"},
+    {"kind", WIRE_TYPE_STRING, false, .choices = "pci|usb|directory|device",
+     .help = "a container has only the kind device; libvirt's mdev and scsi are only read"},
+    {"source", WIRE_TYPE_STRING, false, 1, 1024, .help = "its address or path on the node"},
+    {"mapping", WIRE_TYPE_STRING, false, 1, 32, .help = "the mapping that names its source"},
+    {"target", WIRE_TYPE_STRING, false, 1, 1024,
+     .help = "a directory's virtiofs tag, or a device's path in the container"},
+    {"readonly", WIRE_TYPE_BOOLEAN, false, .help = "the VM cannot write to the directory"},
+    {"optional", WIRE_TYPE_BOOLEAN, false, .help = "the VM starts without the USB device too"},
+    {"no_rom", WIRE_TYPE_BOOLEAN, false, VM, .help = "the PCI device's ROM is hidden"},
+    {"id", WIRE_TYPE_STRING, false, .help = "vendor:product, or a device's numbers; only read"},
+    {"managed", WIRE_TYPE_BOOLEAN, false,
+     .help = "libvirt takes it from the node's driver; only read"},
     END_OF_PARAMETERS};

@@ -24,6 +24,14 @@
      .when = "type=vm", .help = "memory available to the VM at start; default: all its memory"},
     {"swap", WIRE_TYPE_BYTES, false, 0, 16 * TIB, .label = "Swap", .when = "type=ct",
      .initial = "512M", .help = "the container's swap limit"},
+    {"numa", WIRE_TYPE_BOOLEAN, false, .label = "NUMA", .when = "type=vm", .since = "0.2.0",
+     .help = "each socket is a NUMA node with an equal share of the memory"},
+    {"affinity", WIRE_TYPE_STRING, false, 1, 256, .label = "CPU affinity", .when = "type=vm",
+     .since = "0.2.0", .help = "the node's CPUs that the VM is pinned to, e.g. 0-3,8; default: all"},
+    {"hostnodes", WIRE_TYPE_STRING, false, 1, 256, .label = "Host NUMA nodes", .when = "type=vm",
+     .since = "0.2.0", .help = "the node's NUMA nodes that the memory comes from, e.g. 0; default: any"},
+    {"hugepages", WIRE_TYPE_STRING, false, .choices = "2M|1G", .label = "Huge pages", .when = "type=vm",
+     .since = "0.2.0", .help = "take the memory from the node's reserved huge pages of this size"},
 
     {"bios", WIRE_TYPE_STRING, false, .choices = "seabios|ovmf", .page = "System",
 
@@ -38,6 +46,11 @@
     {"machine", WIRE_TYPE_STRING, false, .choices = "q35|pc", .label = "Machine",
 
      .when = "type=vm", .initial = "q35", .help = "the chipset; its version is pinned in the definition"},
+    {"machine_type", WIRE_TYPE_STRING, false, 1, 64, .label = "Machine version", .when = "type=vm",
+     .since = "0.2.0", .help = "the chipset with its version, e.g. pc-q35-7.2; default: the node's newest"},
+    {"scsi_controller", WIRE_TYPE_STRING, false, .label = "SCSI controller", .when = "type=vm",
+     .choices = "virtio-scsi|lsilogic|lsisas1068|lsisas1078|vmpvscsi", .since = "0.2.0",
+     .help = "the SCSI controller's model; default: virtio-scsi"},
     {"vga", WIRE_TYPE_STRING, false, .choices = "std|virtio|qxl|none", .label = "Display",
 
      .when = "type=vm", .initial = "std", .help = "the VM's graphics card"},
@@ -52,6 +65,8 @@
      .help = "a dedicated I/O thread for scsi and virtio disks"},
     {"nesting", WIRE_TYPE_BOOLEAN, false, .label = "Nesting", .when = "type=ct",
      .initial = "true", .help = "allow containers inside this one; systemd needs this too"},
+    {"fuse", WIRE_TYPE_BOOLEAN, false, .label = "FUSE", .when = "type=ct", .since = "0.2.0",
+     .help = "give the container /dev/fuse, to mount FUSE file systems"},
 
 #ifndef SPEC
 #include "backend/wire/methods/card_fields.inc"
@@ -71,3 +86,6 @@
      .help = "cloud-init: the named user's login shell; default: /bin/bash, or the listed image's"},
     {"upgrade", WIRE_TYPE_BOOLEAN, false, .label = "Upgrade packages", .when = "type=vm",
      .help = "cloud-init: upgrade all packages at the first boot"},
+    {"userdata", WIRE_TYPE_STRING, false, 1, 32768, .label = "User data", .when = "type=vm",
+     .names = WIRE_NAMES_FILE, .verbatim = true, .secret = true, .since = "0.2.0",
+     .help = "cloud-init: a file with your own user data, which goes before the settings here"},

@@ -1,0 +1,531 @@
+#include "backend/guest/host_devices.h"
+
+#include "backend/wire/error.h"
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <net/if.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+
+#define PCI      "/sys/bus/pci/devices"
+#define USB      "/sys/bus/usb/devices"
+#define BLOCK    "/sys/class/block"
+#define NET      "/sys/class/net"
+#define BY_ID    "/dev/disk/by-id"
+#define PCI_FORM "([[:xdigit:]]{4}:)?[[:xdigit:]]{2}:[[:xdigit:]]{2}(\\.[0-7])?"
+#define USB_FORM "(0x)?[[:xdigit:]]{4}:(0x)?[[:xdigit:]]{4}"
+
+enum { PCI_ADDRESS_LENGTH = sizeof "0000:01:00.0" - 1, LIST_NUMBER_MAX = 8191 };
+
+/* ---- sysfs ---- */
+
+static gboolean matches(const char *pattern, const char *text)
+{
+    return g_regex_match_simple(pattern, text, G_REGEX_DOLLAR_ENDONLY | G_REGEX_RAW, 0);
+}
+
+static int compare_names(gconstpointer a, gconstpointer b)
+{
+    return strverscmp(*(char *const *)a, *(char *const *)b);
+}
+
+/* Sorted; empty when there is no such directory. */
+static GStrv list_names(const char *above, const char *directory)
+{
+    g_autofree char *path = g_strconcat(above, directory, NULL);
+    g_autoptr(GDir) listing = g_dir_open(path, 0, NULL);
+    GPtrArray *names = g_ptr_array_new();
+    for (const char *name; listing && (name = g_dir_read_name(listing));)
+        g_ptr_array_add(names, g_strdup(name));
+    g_ptr_array_sort(names, compare_names);
+    g_ptr_array_add(names, NULL);
+    return (GStrv)g_ptr_array_free(names, FALSE);
+}
+
+static char *path_of(const char *root, const char *directory, const char *name)
+{
+    return g_strconcat(root, directory, "/", name, NULL);
+}
+
+/* Without a leading 0x; "" when it is not there. */
+static char *read_value(const char *directory, const char *name)
+{
+    g_autofree char *path = path_of("", directory, name), *text = NULL;
+    if (!g_file_get_contents(path, &text, NULL, NULL))
+        return g_strdup("");
+    return g_strdup(g_strstrip(text) + (g_str_has_prefix(text, "0x") ? 2 : 0));
+}
+
+static guint64 read_hex(const char *directory, const char *name)
+{
+    g_autofree char *text = read_value(directory, name);
+    return g_ascii_strtoull(text, NULL, 16);
+}
+
+/* The last name of where the link leads, or NULL. */
+static char *read_link(const char *directory, const char *name)
+{
+    g_autofree char *path = path_of("", directory, name);
+    g_autofree char *target = g_file_read_link(path, NULL);
+    return target ? g_path_get_basename(target) : NULL;
+}
+
+static char *read_id(const char *directory, const char *vendor_file, const char *product_file)
+{
+    g_autofree char *vendor = read_value(directory, vendor_file);
+    g_autofree char *product = read_value(directory, product_file);
+    return *vendor ? g_strconcat(vendor, ":", product, NULL) : NULL;
+}
+
+static gboolean is_within(const char *path, const char *directory)
+{
+    g_autofree char *inner = realpath(path, NULL), *outer = realpath(directory, NULL);
+    return inner && outer && g_str_has_prefix(inner, outer) &&
+           (inner[strlen(outer)] == '/' || !inner[strlen(outer)]);
+}
+
+/* ---- what the node itself uses ---- */
+
+/* The kernel claims a disk that is mounted, swapped to, or part of LVM, RAID or ZFS, and one of
+ * whose partitions is. Where the agent may not open it, its holders still tell. */
+static gboolean is_claimed(const char *path, const char *in_sysfs)
+{
+    g_auto(GStrv) holders = list_names(in_sysfs, "/holders");
+    int file = open(path, O_RDONLY | O_EXCL | O_NONBLOCK | O_CLOEXEC);
+    if (file >= 0)
+        (void)close(file);
+    return (file < 0 && errno == EBUSY) || *holders;
+}
+
+/* How the node uses the disks and network interfaces of a device, or NULL. */
+static char *find_use(const char *root, const char *device)
+{
+    g_auto(GStrv) links = list_names(root, NET), disks = list_names(root, BLOCK);
+    g_autoptr(GRegex) nvme_path = g_regex_new("^(nvme\\d+)c\\d+(n\\d+)$", G_REGEX_RAW, 0, NULL);
+    for (char **name = links; *name; name++) {
+        g_autofree char *link = path_of(root, NET, *name);
+        if (is_within(link, device) && read_hex(link, "flags") & IFF_UP)
+            return g_strdup_printf("its network interface %s is up", *name);
+    }
+    for (char **name = disks; *name; name++) {
+        /* Below an NVMe controller is only a path to the disk. */
+        g_autofree char *disk = g_regex_replace(nvme_path, *name, -1, 0, "\\1\\2", 0, NULL);
+        g_autofree char *entry = path_of(root, BLOCK, *name);
+        g_autofree char *file = path_of(root, "/dev", disk), *own = path_of(root, BLOCK, disk);
+        if (is_within(entry, device) && is_claimed(file, own))
+            return g_strdup_printf("its disk %s is in use", disk);
+    }
+    return NULL;
+}
+
+/* ---- PCI ---- */
+
+static gboolean is_bridge(const char *device)
+{
+    return read_hex(device, "class") >> 16 == 0x06;
+}
+
+static gboolean is_set_aside(const char *device)
+{
+    g_autofree char *driver = read_link(device, "driver");
+    return driver && (strstr(driver, "vfio") || g_str_equal(driver, "pci-stub"));
+}
+
+static char *find_pci_use(const char *root, const char *device)
+{
+    g_autofree char *driver = read_link(device, "driver");
+    if (driver && !is_set_aside(device) && read_hex(device, "boot_vga"))
+        return g_strdup("it shows the node's console");
+    if (read_hex(device, "sriov_numvfs"))
+        return g_strdup("its virtual functions are switched on");
+    return find_use(root, device);
+}
+
+static gboolean find_pci(const char *root, const char *text, HostDevice *device, GError **error)
+{
+    g_autofree char *lower = g_ascii_strdown(text, -1);
+    g_auto(GStrv) wanted = g_strsplit_set(lower, ";,", -1), all = list_names(root, PCI);
+    g_autoptr(GString) found = g_string_new(NULL);
+    for (char **one = wanted; *one; one++) {
+        g_autofree char *prefix = g_strconcat((*one)[2] == ':' ? "0000:" : "", *one, NULL);
+        gboolean there = FALSE;
+        for (char **name = all; *name; name++) {
+            there |= g_str_has_prefix(*name, prefix);
+            if (g_str_has_prefix(*name, prefix) && !strstr(found->str, *name))
+                g_string_append_printf(found, "%s%s", found->len ? ";" : "", *name);
+        }
+        if (!there)
+            return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "source",
+                                   "this node has no PCI device %s: 'gantry node devices' "
+                                   "lists what it has",
+                                   prefix);
+    }
+    g_autofree char *first = g_strndup(found->str, PCI_ADDRESS_LENGTH);
+    g_autofree char *path = path_of(root, PCI, first);
+    *device = (HostDevice){"pci", g_strdup(found->str), read_id(path, "vendor", "device")};
+    return TRUE;
+}
+
+/* The members of a group can reach each other's memory, so only one side may have them. */
+static gboolean check_group(const char *root, const char *address, const char *const *together,
+                            GError **error)
+{
+    g_autofree char *device = path_of(root, PCI, address);
+    g_autofree char *group = read_link(device, "iommu_group");
+    g_auto(GStrv) members = list_names(device, "/iommu_group/devices");
+    if (!group)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "the PCI device %s is in no IOMMU group: switch on VT-d or AMD-Vi in "
+                         "the node's firmware, and on Intel boot it with intel_iommu=on",
+                         address);
+    for (char **member = members; *member; member++) {
+        g_autofree char *other = path_of(root, PCI, *member);
+        if (!g_str_equal(*member, address) && !g_strv_contains(together, *member) &&
+            !is_bridge(other) && !is_set_aside(other))
+            return wire_fail(
+                error, WIRE_ERROR_STATE,
+                "the PCI device %s shares IOMMU group %s with %s, which the node "
+                "keeps: give the VM both, as %s,%s, or move the card to another slot",
+                address, group, *member, address, *member);
+    }
+    return TRUE;
+}
+
+static gboolean check_pci(const char *root, const char *source, const char *const *together,
+                          GError **error)
+{
+    g_auto(GStrv) addresses = g_strsplit(source, ";", -1);
+    for (char **address = addresses; *address; address++) {
+        g_autofree char *device = path_of(root, PCI, *address);
+        g_autofree char *use =
+            is_bridge(device) ? g_strdup("it is a bridge") : find_pci_use(root, device);
+        if (use)
+            return wire_fail(
+                error, WIRE_ERROR_STATE, "the node uses the PCI device %s: %s%s", *address, use,
+                read_hex(device, "boot_vga") ? "; bind it to vfio-pci to give that up" : "");
+        if (!check_group(root, *address, together, error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+static gboolean pci_collides(const char *root, const char *source, const char *other)
+{
+    g_auto(GStrv) addresses = g_strsplit(source, ";", -1);
+    for (char **address = addresses; *address; address++) {
+        g_autofree char *device = path_of(root, PCI, *address);
+        g_auto(GStrv) members = list_names(device, "/iommu_group/devices");
+        if (strstr(other, *address))
+            return TRUE;
+        for (char **member = members; *member; member++)
+            if (strstr(other, *member))
+                return TRUE;
+    }
+    return FALSE;
+}
+
+/* The rest of the line of pci.ids that begins so, at or after *from, which moves there. */
+static char *find_name(const char **from, const char *indent, const char *number)
+{
+    g_autofree char *start = g_strconcat("\n", indent, number, "  ", NULL);
+    const char *line = *from ? strstr(*from, start) : NULL;
+    for (const char *at = line && *indent ? *from : NULL; at && at < line; at++)
+        if (at[0] == '\n' && g_ascii_isxdigit(at[1]))
+            return NULL; /* that is another vendor's */
+    *from = line ? line + strlen(start) : NULL;
+    return *from ? g_strndup(*from, strcspn(*from, "\n")) : NULL;
+}
+
+/* names: the text of pci.ids, or NULL. */
+static char *describe_pci(const char *device, const char *names)
+{
+    static const char *const classes[] = {
+        [0x01] = "storage",    [0x02] = "network",    [0x03] = "graphics",
+        [0x04] = "multimedia", [0x0c] = "serial bus", [0x0d] = "wireless",
+        [0x12] = "accelerator"};
+    guint64 class = read_hex(device, "class") >> 16;
+    g_autofree char *vendor_id = read_value(device, "vendor");
+    g_autofree char *product_id = read_value(device, "device");
+    g_autofree char *vendor = find_name(&names, "", vendor_id);
+    g_autofree char *product = find_name(&names, "\t", product_id);
+    return g_strdup_printf(
+        "%s%s%s%s%s",
+        class < G_N_ELEMENTS(classes) && classes[class] ? classes[class] : "other",
+        vendor ? ": " : "", vendor ? vendor : "", product ? " " : "", product ? product : "");
+}
+
+/* ---- USB ---- */
+
+/* Their directories. */
+static GPtrArray *find_usb_devices(const char *root, const char *id)
+{
+    GPtrArray *found = g_ptr_array_new_with_free_func(g_free);
+    g_auto(GStrv) names = list_names(root, USB);
+    for (char **name = names; *name; name++) {
+        g_autofree char *path = path_of(root, USB, *name);
+        g_autofree char *its = read_id(path, "idVendor", "idProduct");
+        if (its && read_hex(path, "bDeviceClass") != 0x09 && (!id || g_str_equal(its, id)))
+            g_ptr_array_add(found, g_steal_pointer(&path));
+    }
+    return found;
+}
+
+static gboolean find_usb(const char *root, const char *text, HostDevice *device, GError **error)
+{
+    char *rest;
+    guint vendor = (guint)g_ascii_strtoull(text, &rest, 16);
+    g_autofree char *id =
+        g_strdup_printf("%04x:%04x", vendor, (guint)g_ascii_strtoull(rest + 1, NULL, 16));
+    g_autoptr(GPtrArray) found = find_usb_devices(root, id);
+    if (found->len == 0)
+        return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "source",
+                               "no USB device %s is plugged into this node: 'gantry node "
+                               "devices' lists what it has",
+                               id);
+    *device = (HostDevice){"usb", g_strdup(id), g_strdup(id)};
+    return TRUE;
+}
+
+static gboolean check_usb(const char *root, const char *id, GError **error)
+{
+    g_autoptr(GPtrArray) found = find_usb_devices(root, id);
+    g_autofree char *use = found->len == 1 ? find_use(root, found->pdata[0]) : NULL;
+    if (found->len > 1)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "this node has %u USB devices %s, which libvirt cannot tell apart: "
+                         "unplug the others, or give the VM a USB controller by PCI",
+                         found->len, id);
+    return !use ||
+           wire_fail(error, WIRE_ERROR_STATE, "the node uses the USB device %s: %s", id, use);
+}
+
+/* ---- disks, device files and directories ---- */
+
+/* sdb may be another disk after the next boot. A name with the model says more than a WWN. */
+static char *name_disk(const char *root, const char *path)
+{
+    g_autofree char *file = g_strconcat(root, path, NULL);
+    g_auto(GStrv) names = g_str_has_prefix(path, "/dev/disk/") ? NULL : list_names(root, BY_ID);
+    const char *best = NULL;
+    for (char **name = names; name && *name; name++) {
+        g_autofree char *link = path_of(root, BY_ID, *name);
+        if (is_within(link, file) && (!best || strstr(best, "nvme-eui.")))
+            best = *name;
+    }
+    return best ? path_of("", BY_ID, best) : g_strdup(path);
+}
+
+static char *find_block_entry(const char *root, const char *source)
+{
+    g_autofree char *file = g_strconcat(root, source, NULL), *real = realpath(file, NULL);
+    g_autofree char *name = g_path_get_basename(real ? real : source);
+    return path_of(root, BLOCK, name);
+}
+
+static gboolean find_path(const char *root, const char *text, HostDevice *device,
+                          GError **error)
+{
+    g_autofree char *path = g_canonicalize_filename(text, "/");
+    g_autofree char *file = g_strconcat(root, path, NULL);
+    struct stat status;
+    if (stat(file, &status) < 0)
+        return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "source", "%s on this node: %s",
+                               path, g_strerror(errno));
+    gboolean block = S_ISBLK(status.st_mode);
+    if (S_ISDIR(status.st_mode))
+        *device = (HostDevice){"directory", g_steal_pointer(&path), NULL};
+    else if ((block || S_ISCHR(status.st_mode)) && g_str_has_prefix(path, "/dev/"))
+        *device = (HostDevice){block ? "disk" : "device",
+                               block ? name_disk(root, path) : g_strdup(path),
+                               g_strdup_printf("%c %u:%u", block ? 'b' : 'c',
+                                               major(status.st_rdev), minor(status.st_rdev))};
+    else
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "source",
+                               "%s is neither a directory nor a device in /dev; for a disk "
+                               "image use 'gantry guest disk-import'",
+                               path);
+    return TRUE;
+}
+
+static gboolean check_disk(const char *root, const char *source, GError **error)
+{
+    g_autofree char *file = g_strconcat(root, source, NULL);
+    g_autofree char *entry = find_block_entry(root, source);
+    return !is_claimed(file, entry) ||
+           wire_fail(error, WIRE_ERROR_STATE,
+                     "the node uses the disk %s: it is mounted, swap, or part of LVM, RAID or "
+                     "ZFS; 'lsblk' shows which",
+                     source);
+}
+
+/* ---- any kind ---- */
+
+void host_device_clear(HostDevice *device)
+{
+    g_clear_pointer(&device->source, g_free);
+    g_clear_pointer(&device->id, g_free);
+}
+
+gboolean host_device_is_source(const char *text)
+{
+    return strpbrk(text, "/:") != NULL;
+}
+
+gboolean host_device_find(const char *root, const char *text, HostDevice *device,
+                          GError **error)
+{
+    if (*text == '/')
+        return find_path(root, text, device, error);
+    if (matches("^" USB_FORM "$", text))
+        return find_usb(root, text, device, error);
+    if (matches("^" PCI_FORM "([;,]" PCI_FORM ")*$", text))
+        return find_pci(root, text, device, error);
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, "source",
+                           "'%s' is no PCI address (0000:01:00.0), USB device (046d:c52b) or "
+                           "absolute path",
+                           text);
+}
+
+gboolean host_device_check(const char *root, const HostDevice *device,
+                           const char *const *together, GError **error)
+{
+    if (g_str_equal(device->kind, "pci"))
+        return check_pci(root, device->source, together, error);
+    if (g_str_equal(device->kind, "usb"))
+        return check_usb(root, device->source, error);
+    return !g_str_equal(device->kind, "disk") || check_disk(root, device->source, error);
+}
+
+gboolean host_devices_collide(const char *root, const char *kind, const char *source,
+                              const char *other)
+{
+    if (g_str_equal(kind, "pci"))
+        return pci_collides(root, source, other);
+    if (!g_str_equal(kind, "disk"))
+        return g_str_equal(kind, "usb") && g_str_equal(source, other);
+    g_autofree char *one = find_block_entry(root, source), *two = find_block_entry(root, other);
+    return g_str_equal(one, two) || is_within(one, two) || is_within(two, one);
+}
+
+/* ---- the list ---- */
+
+static json_t *text_or_none(const char *text)
+{
+    return text && *text ? wire_string(text) : NULL;
+}
+
+static json_t *add_entry(json_t *list, const char *kind, const char *source, const char *id,
+                         const char *description, const char *use)
+{
+    json_t *entry =
+        json_pack("{s:s,s:o,s:o*,s:o*,s:o*}", "kind", kind, "source", wire_string(source), "id",
+                  text_or_none(id), "description", text_or_none(description), "used_by",
+                  use ? json_sprintf("the node: %s", use) : NULL);
+    json_array_append_new(list, entry);
+    return entry;
+}
+
+static void list_pci(const char *root, json_t *list)
+{
+    g_auto(GStrv) addresses = list_names(root, PCI);
+    g_autofree char *file = g_strconcat(root, "/usr/share/misc/pci.ids", NULL), *names = NULL;
+    (void)g_file_get_contents(file, &names, NULL, NULL);
+    for (char **address = addresses; *address; address++) {
+        g_autofree char *device = path_of(root, PCI, *address);
+        if (is_bridge(device))
+            continue;
+        g_autofree char *id = read_id(device, "vendor", "device");
+        g_autofree char *description = describe_pci(device, names);
+        g_autofree char *use = find_pci_use(root, device);
+        g_autofree char *group = read_link(device, "iommu_group");
+        g_autofree char *driver = read_link(device, "driver");
+        json_t *entry = add_entry(list, "pci", *address, id, description, use);
+        if (group)
+            json_object_set_new(entry, "group", json_integer(g_ascii_strtoll(group, NULL, 10)));
+        if (driver)
+            json_object_set_new(entry, "driver", wire_string(driver));
+    }
+}
+
+static void list_usb(const char *root, json_t *list)
+{
+    g_autoptr(GPtrArray) devices = find_usb_devices(root, NULL);
+    for (guint i = 0; i < devices->len; i++) {
+        const char *device = devices->pdata[i];
+        g_autofree char *id = read_id(device, "idVendor", "idProduct");
+        g_autofree char *maker = read_value(device, "manufacturer");
+        g_autofree char *product = read_value(device, "product");
+        g_autofree char *description = g_strjoin(" ", maker, product, NULL);
+        g_autofree char *use = find_use(root, device);
+        (void)add_entry(list, "usb", id ? id : "", id, g_strstrip(description), use);
+    }
+}
+
+/* Those that are hardware, and whole. */
+static void list_disks(const char *root, json_t *list)
+{
+    g_auto(GStrv) names = list_names(root, BLOCK);
+    for (char **name = names; *name; name++) {
+        g_autofree char *entry = path_of(root, BLOCK, *name);
+        g_autofree char *hardware = read_link(entry, "device");
+        g_autofree char *sectors = read_value(entry, "size");
+        guint64 size = g_ascii_strtoull(sectors, NULL, 10) * 512;
+        if (!hardware || !size || read_hex(entry, "hidden"))
+            continue;
+        g_autofree char *path = path_of("", "/dev", *name), *source = name_disk(root, path);
+        g_autofree char *model = read_value(entry, "device/model");
+        g_autofree char *bytes = g_format_size_full(size, G_FORMAT_SIZE_IEC_UNITS);
+        g_autofree char *description = g_strjoin(" ", bytes, model, NULL);
+        (void)add_entry(list, "disk", source, *name, g_strstrip(description),
+                        check_disk(root, source, NULL) ? NULL : "it is in use");
+    }
+}
+
+json_t *host_devices_list(const char *root)
+{
+    json_t *list = json_array();
+    list_pci(root, list);
+    list_usb(root, list);
+    list_disks(root, list);
+    return list;
+}
+
+/* ---- CPUs and memory ---- */
+
+/* libvirt's lists may take a number out again, as ^3. */
+static gboolean list_has(char *const *ranges, int number)
+{
+    gboolean has = FALSE;
+    for (; *ranges; ranges++) {
+        char *rest;
+        gint64 first = g_ascii_strtoll(*ranges + (**ranges == '^'), &rest, 10);
+        if (number >= first &&
+            number <= (*rest == '-' ? g_ascii_strtoll(rest + 1, NULL, 10) : first))
+            has = **ranges != '^';
+    }
+    return has;
+}
+
+int host_list_find_missing(const char *root, const char *file, const char *list)
+{
+    g_autofree char *there = read_value(root, file + 1);
+    g_auto(GStrv) wanted = g_strsplit(list, ",", -1), present = g_strsplit(there, ",", -1);
+    for (int number = 0; *there && number <= LIST_NUMBER_MAX; number++)
+        if (list_has(wanted, number) && !list_has(present, number))
+            return number;
+    return -1;
+}
+
+gint64 host_huge_pages(const char *root, gint64 kibibytes, const char *which)
+{
+    g_autofree char *file =
+        g_strdup_printf("sys/kernel/mm/hugepages/hugepages-%" G_GINT64_FORMAT "kB/%s_hugepages",
+                        kibibytes, which);
+    g_autofree char *text = read_value(root, file);
+    return g_ascii_strtoll(text, NULL, 10);
+}

@@ -1,0 +1,142 @@
+#include "backend/guest/kvm/vlans.h"
+
+#include "backend/guest/kvm/spec.h"
+#include "backend/guest/vlan.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define VLANS_URI "urn:gantry:vlans:1"
+
+enum { NATIVE_SINCE = 11000000 };
+
+gboolean kvm_vlans_are_native(KvmConnection *connection)
+{
+    unsigned long version = 0;
+    return virConnectGetLibVersion(connection, &version) != 0 || version >= NATIVE_SINCE;
+}
+
+/* ---- the metadata ---- */
+
+static xmlNode *find_list(xmlNode *domain)
+{
+    xmlNode *list = kvm_edit_find(domain, "metadata/vlans");
+    while (list && (!list->ns || !xmlStrEqual(list->ns->href, BAD_CAST VLANS_URI)))
+        list = kvm_edit_next(list);
+    return list;
+}
+
+static xmlNode *find_entry(xmlNode *domain, const char *mac)
+{
+    xmlNode *entry = mac ? kvm_edit_find(find_list(domain), "nic") : NULL;
+    while (entry && (!kvm_xml_attribute(entry, "mac") ||
+                     g_ascii_strcasecmp(kvm_xml_attribute(entry, "mac"), mac) != 0))
+        entry = kvm_edit_next(entry);
+    return entry;
+}
+
+gint64 kvm_vlans_find(xmlNode *domain, const char *mac)
+{
+    guint64 tag = 0;
+    (void)kvm_xml_number(kvm_xml_attribute(find_entry(domain, mac), "tag"), &tag);
+    return tag <= 4094 ? (gint64)tag : 0;
+}
+
+static void put_entry(xmlNode *domain, const char *mac, const char *tag)
+{
+    xmlNode *list = find_list(domain);
+    kvm_edit_drop(find_entry(domain, mac));
+    if (!list) {
+        list = kvm_edit_add(kvm_edit_element(domain, "metadata"), "vlans", NULL);
+        xmlSetNs(list, xmlNewNs(list, BAD_CAST VLANS_URI, BAD_CAST "gantry"));
+    }
+    if (tag)
+        (void)kvm_edit_add(list, "nic", "mac", mac, "tag", tag, NULL);
+}
+
+static const char *mac_of(const xmlNode *nic)
+{
+    return kvm_xml_attribute(kvm_xml_child(nic, "mac"), "address");
+}
+
+/* Open vSwitch has a <virtualport>, and every libvirt tags its ports. Trunks stay too. */
+gboolean kvm_vlans_pack(xmlNode *domain)
+{
+    gboolean moved = FALSE;
+    for (xmlNode *nic = kvm_edit_find(domain, "devices/interface"); nic;
+         nic = kvm_edit_next(nic)) {
+        xmlNode *vlan = kvm_edit_find(nic, "vlan"), *tag = kvm_edit_find(vlan, "tag");
+        if (!tag || kvm_edit_next(tag) || kvm_xml_attribute(vlan, "trunk") || !mac_of(nic) ||
+            kvm_xml_child(nic, "virtualport") ||
+            g_strcmp0(kvm_xml_attribute(nic, "type"), "bridge") != 0)
+            continue;
+        put_entry(domain, mac_of(nic), kvm_xml_attribute(tag, "id"));
+        kvm_edit_drop(vlan);
+        moved = TRUE;
+    }
+    return moved;
+}
+
+gboolean kvm_vlans_unpack(xmlNode *domain)
+{
+    xmlNode *list = find_list(domain);
+    for (xmlNode *nic = kvm_edit_find(domain, "devices/interface"); nic;
+         nic = kvm_edit_next(nic)) {
+        const char *tag = kvm_xml_attribute(find_entry(domain, mac_of(nic)), "tag");
+        if (tag && !kvm_xml_child(nic, "vlan"))
+            kvm_edit_attribute(kvm_edit_element(nic, "vlan/tag"), "id", tag);
+    }
+    kvm_edit_drop(list);
+    return list != NULL;
+}
+
+/* ---- a running VM ---- */
+
+gboolean kvm_vlans_apply(KvmXml *live, GError **error)
+{
+    g_autoptr(GuestSpec) spec = kvm_spec_read(live);
+    for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
+        if (nic->tap && kvm_vlans_find(kvm_edit_root(live), nic->mac) &&
+            (!guest_vlan_check_nic(nic, error) ||
+             !guest_vlan_set_port(nic->tap, nic->vlan, error)))
+            return FALSE;
+    return TRUE;
+}
+
+gboolean kvm_vlans_set(KvmDomain *domain, const char *mac, gint64 tag, GError **error)
+{
+    g_autoptr(KvmXml) live = kvm_domain_xml(domain, 0, error);
+    g_autoptr(GuestSpec) spec = live ? kvm_spec_read(live) : NULL;
+    GuestNicSpec *nic = guest_spec_nic_by_mac(spec, mac);
+    if (!nic || !nic->tap || (!tag && !nic->vlan))
+        return live != NULL;
+    nic->vlan = tag;
+    if (!guest_vlan_check_nic(nic, error) || !guest_vlan_set_port(nic->tap, tag, error))
+        return FALSE;
+    g_autofree char *number = tag ? g_strdup_printf("%d", (int)tag) : NULL;
+    put_entry(kvm_edit_root(live), mac, number);
+    /* libvirt adds the namespace. */
+    g_autoptr(GString) list = g_string_new("<vlans>");
+    for (const GuestNicSpec *one = spec->nics; one; one = one->next) {
+        gint64 its = kvm_vlans_find(kvm_edit_root(live), one->mac);
+        if (its)
+            g_string_append_printf(list, "<nic mac='%s' tag='%d'/>", one->mac, (int)its);
+    }
+    if (virDomainSetMetadata(domain, VIR_DOMAIN_METADATA_ELEMENT,
+                             g_string_append(list, "</vlans>")->str, "gantry", VLANS_URI,
+                             VIR_DOMAIN_AFFECT_LIVE) == 0)
+        return TRUE;
+    kvm_error_set(error, "the VLAN tag of the NIC %s can't be recorded", mac);
+    return FALSE;
+}
+
+int guest_vlans_hook_main(int argc, char **argv)
+{
+    g_autoptr(GError) error = NULL;
+    g_autofree char *text = g_malloc(KVM_XML_MAX);
+    g_autoptr(KvmXml) live = kvm_xml_parse(text, fread(text, 1, KVM_XML_MAX, stdin), &error);
+    if (live && kvm_vlans_apply(live, &error))
+        return 0;
+    (void)fprintf(stderr, "gantry: %s\n", error->message);
+    return 1;
+}

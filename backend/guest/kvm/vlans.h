@@ -1,0 +1,29 @@
+/* guest/kvm/vlans - VLAN tags where libvirt has none for a Linux bridge: before 11.0, as on
+ * Debian 12, it does not start a VM whose NIC there has a <vlan>.
+ *
+ * For such a libvirt, kvm_define() moves the tags into the metadata, by MAC address:
+ *
+ *   <gantry:vlans xmlns:gantry="urn:gantry:vlans:1"><nic mac="52:54:..."
+ * tag="20"/></gantry:vlans>
+ *
+ * libvirt's hook (conf/before-start) then tags the VM's ports when QEMU has started, whoever
+ * started it. A VM that migrates here or is restored is still paused by then, and one that
+ * boots is in its firmware. A spec's reader knows both places, and its writer only <vlan>.
+ */
+#pragma once
+
+#include "backend/guest/kvm/edit.h"
+#include "backend/guest/kvm/kvm.h"
+
+gboolean kvm_vlans_are_native(KvmConnection *connection);
+
+/* These are pure. The tag that the metadata has for that NIC; 0: none. mac may be NULL. */
+gint64 kvm_vlans_find(xmlNode *domain, const char *mac);
+/* From <vlan> to the metadata, and back. FALSE: there was nothing to move. */
+gboolean kvm_vlans_pack(xmlNode *domain);
+gboolean kvm_vlans_unpack(xmlNode *domain);
+
+/* Tags the ports of a running VM as its metadata says. */
+gboolean kvm_vlans_apply(KvmXml *live, GError **error);
+/* Gives a NIC of a running VM another tag (0: none), on its port and in the metadata. */
+gboolean kvm_vlans_set(KvmDomain *domain, const char *mac, gint64 tag, GError **error);

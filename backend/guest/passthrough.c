@@ -1,0 +1,504 @@
+#include "backend/guest/passthrough.h"
+
+#include "backend/guest/kvm/kvm.h"
+#include "backend/guest/lxc/mounts.h"
+#include "backend/guest/migration.h"
+#include "backend/guest/spec_check.h"
+#include "backend/storage/handle.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+#include <sys/stat.h>
+
+#define CPUS_ONLINE  "/sys/devices/system/cpu/online"
+#define NODES_ONLINE "/sys/devices/system/node/online"
+
+#define MAPPING(X) X(STRING, kind) X(STRING, source) X(STRING, id)
+WIRE_STRUCT(Mapping, mapping_of, MAPPING)
+
+/* A device or a passed-through disk. */
+typedef struct {
+    const char *name, *kind, *source, *mapping, *id, *target;
+    bool optional, readonly;
+    GuestDeviceSpec *device; /* one of the two */
+    GuestDiskSpec *disk;
+} Item;
+
+static GArray *list_items(const GuestSpec *spec)
+{
+    GArray *items = g_array_new(TRUE, TRUE, sizeof(Item));
+    for (GuestDeviceSpec *one = spec->devices; one; one = one->next) {
+        const Item item = {one->name,   one->kind,     one->source,   one->mapping, one->id,
+                           one->target, one->optional, one->readonly, .device = one};
+        if (one->kind)
+            g_array_append_val(items, item);
+    }
+    for (GuestDiskSpec *one = spec->disks; one; one = one->next) {
+        const Item item = {.name = one->name ? one->name : "the new disk",
+                           .kind = one->path ? "directory" : "disk",
+                           .source = one->source ? one->source : one->volume,
+                           .mapping = one->mapping,
+                           .target = one->path,
+                           .optional = one->optional,
+                           .readonly = one->readonly,
+                           .disk = one};
+        if (one->passthrough)
+            g_array_append_val(items, item);
+    }
+    return items;
+}
+
+#define EACH_ITEM(item, items)                                                                 \
+    for (Item *item = (gpointer)(items)->data; item && item->kind; item++)
+
+static gboolean is(const char *kind, const char *which)
+{
+    return g_strcmp0(kind, which) == 0;
+}
+
+static void put_source(GuestSpec *spec, Item *item, const HostDevice *found)
+{
+    item->source = guest_spec_keep(spec, found->source);
+    if (item->device) {
+        item->device->source = item->source;
+        item->device->id = guest_spec_keep(spec, found->id);
+        return;
+    }
+    StorageAddress address = {STORAGE_AT_BLOCK, found->source, NULL, STORAGE_RAW};
+    if (item->disk->path)
+        address = (StorageAddress){STORAGE_AT_FILE, found->source, NULL, STORAGE_TREE};
+    guest_spec_set_address(spec, item->disk, &address);
+}
+
+/* ---- finding ---- */
+
+/* PCI addresses shift when a card is added, and another node has other cards there. */
+static gboolean check_id(const HostDevice *found, const char *id, GError **error)
+{
+    return !is(found->kind, "pci") || !id || is(found->id, id) ||
+           wire_fail(error, WIRE_ERROR_STATE,
+                     "the PCI device at %s is %s, not the %s that was chosen: look for it with "
+                     "'gantry node devices', and choose it again",
+                     found->source, found->id ? found->id : "unknown", id);
+}
+
+gboolean guest_passthrough_find(const GuestSettings *settings, const char *text,
+                                gboolean by_root, HostDevice *found, GError **error)
+{
+    const Mapping mapping = mapping_of(json_object_get(settings->mappings, text));
+    if (host_device_is_source(text))
+        return by_root ? host_device_find("", text, found, error)
+                       : wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "source",
+                                         "only root may give a guest the node's %s: ask for a "
+                                         "mapping, and give its name",
+                                         text);
+    if (!mapping.source)
+        return wire_fail_field(
+            error, WIRE_ERROR_NOT_FOUND, "source",
+            "there is no mapping %s%s: root adds it with 'gantry mapping add "
+            "%s SOURCE'",
+            text, mapping.kind ? " on this node" : "", text);
+    g_auto(HostDevice) there = {0};
+    if (!host_device_find("", mapping.source, &there, error) ||
+        !check_id(&there, mapping.id, error)) {
+        g_prefix_error(error, "mapping %s: ", text);
+        return FALSE;
+    }
+    *found = there;
+    there = (HostDevice){0};
+    return TRUE;
+}
+
+static gboolean find_item(const GuestSettings *settings, const Item *item, gboolean by_root,
+                          HostDevice *found, GError **error)
+{
+    const char *text = item->mapping ? item->mapping : item->source;
+    if (!guest_passthrough_find(settings, text, by_root, found, error))
+        return FALSE;
+    /* To a container a disk is a device file like any other. */
+    return is(found->kind, item->kind) ||
+           (is(found->kind, "disk") && is(item->kind, "device")) ||
+           wire_fail_field(error, WIRE_ERROR_PARAMS, "source",
+                           "%s needs a %s source, and %s is a %s one", item->name, item->kind,
+                           text, found->kind);
+}
+
+/* ---- who else uses it ---- */
+
+/* The specs of the VMs that run; none when libvirt does not answer. */
+static GPtrArray *read_running(const GuestSettings *settings)
+{
+    GPtrArray *specs = g_ptr_array_new_with_free_func((GDestroyNotify)guest_spec_free);
+    g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, NULL);
+    virDomainPtr *domains = NULL;
+    int count = connection ? virConnectListAllDomains(connection, &domains,
+                                                      VIR_CONNECT_LIST_DOMAINS_ACTIVE)
+                           : 0;
+    for (int i = 0; i < count; i++) {
+        GuestSpec *spec = kvm_domain_spec(domains[i], FALSE, NULL);
+        if (spec)
+            g_ptr_array_add(specs, spec);
+        kvm_domain_free(domains[i]);
+    }
+    free(domains);
+    return specs;
+}
+
+/* The name of what the guest has that excludes the source, or NULL. except may be NULL. */
+static const char *find_collision(const GuestSpec *spec, const char *kind, const char *source,
+                                  const void *except)
+{
+    for (const GuestDeviceSpec *one = spec->devices; one; one = one->next)
+        if (one != except && is(one->kind, kind) && one->source &&
+            host_devices_collide("", kind, source, one->source))
+            return one->name;
+    for (const GuestDiskSpec *one = spec->disks; one; one = one->next)
+        if (one != except && is(kind, "disk") && one->address.kind == STORAGE_AT_BLOCK &&
+            one->source && host_devices_collide("", kind, source, one->source))
+            return one->name ? one->name : "another disk";
+    return NULL;
+}
+
+static const GuestSpec *find_user(const GPtrArray *running, const char *kind,
+                                  const char *source, const char *except_uuid)
+{
+    for (guint i = 0; i < running->len; i++) {
+        const GuestSpec *spec = running->pdata[i];
+        if (!is(spec->uuid, except_uuid) && find_collision(spec, kind, source, NULL))
+            return spec;
+    }
+    return NULL;
+}
+
+static GStrv list_functions(const GuestSpec *spec)
+{
+    g_autoptr(GString) all = g_string_new(NULL);
+    for (const GuestDeviceSpec *one = spec->devices; one; one = one->next)
+        if (is(one->kind, "pci") && one->source)
+            g_string_append_printf(all, "%s;", one->source);
+    return g_strsplit(all->str, ";", -1);
+}
+
+/* Containers share what they get with the node, and so do VMs a directory. */
+static gboolean check_free(const GuestSettings *settings, const GuestSpec *spec,
+                           const Item *item, GError **error)
+{
+    if (spec->kind != GUEST_KIND_VM || is(item->kind, "directory"))
+        return TRUE;
+    g_auto(GStrv) together = list_functions(spec);
+    g_autofree char *source = g_strdup(item->source);
+    g_autoptr(GPtrArray) running = read_running(settings);
+    const GuestSpec *user = find_user(running, item->kind, source, spec->uuid);
+    if (user)
+        return wire_fail(error, WIRE_ERROR_BUSY,
+                         "the running vm %s has %s%s: shut it down first", user->name, source,
+                         is(item->kind, "pci") ? ", or a device of its IOMMU group" : "");
+    return host_device_check("", &(HostDevice){item->kind, source, NULL},
+                             (const char *const *)together, error);
+}
+
+/* ---- new ones ---- */
+
+static gboolean is_new(const Item *item, const GuestSpec *old)
+{
+    if (item->disk)
+        return !item->disk->source;
+    const GuestDeviceSpec *before = guest_spec_device(old, item->name);
+    return !item->device->located &&
+           !(before && is(before->kind, item->kind) && is(before->source, item->source) &&
+             g_strcmp0(before->mapping, item->mapping) == 0);
+}
+
+/* A volume belongs to a guest, which its snapshots and its deletion count on. */
+static gboolean check_place(const GuestSettings *settings, const GuestSpec *spec,
+                            const Item *item, GError **error)
+{
+    g_autofree char *volume = NULL;
+    const char *storage = is(item->kind, "disk") && settings->storages
+                              ? storage_name_at(settings->storages, item->source, &volume)
+                              : NULL;
+    const void *self = item->disk ? (void *)item->disk : (void *)item->device;
+    const char *twin = find_collision(spec, item->kind, item->source, self);
+    const GuestDeviceSpec *other = guest_spec_device(spec, twin);
+    if (storage || (is(item->kind, "directory") && lxc_mounts_is_volume(item->source)))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "source",
+                               "%s is a volume of a storage: use 'gantry guest disk-attach'",
+                               item->source);
+    /* Two devices of one IOMMU group may well go to one VM. */
+    if (twin && (!other || !is(item->kind, "pci") || strstr(other->source, item->source) ||
+                 strstr(item->source, other->source)))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "source", "%s has %s already, as %s",
+                               spec->name, item->source, twin);
+    return TRUE;
+}
+
+/* A bind mount keeps its owner, and an unprivileged container's root is nobody to the node. */
+static void warn_of_owner(const GuestSpec *spec, const Item *item, const Job *job)
+{
+    struct stat status;
+    mode_t needed = item->readonly ? S_IROTH : S_IROTH | S_IWOTH;
+    if (spec->unprivileged && stat(item->source, &status) == 0 && status.st_uid < 65536 &&
+        (status.st_mode & needed) != needed)
+        job_warn(
+            job,
+            "the container is unprivileged, so it may not %s %s: grant that to the node's "
+            "user that its root is mapped to (lxc.idmap), as with 'setfacl -m u:100000:rwX'",
+            item->readonly ? "read" : "write to", item->source);
+}
+
+static void choose_target(const Item *item)
+{
+    GuestDeviceSpec *device = item->device;
+    if (!device || device->target)
+        return;
+    if (is(item->kind, "device"))
+        device->target = item->source;
+    else if (is(item->kind, "directory"))
+        device->target = item->mapping ? item->mapping : item->name;
+}
+
+gboolean guest_passthrough_provide(const GuestSettings *settings, GuestSpec *spec,
+                                   const GuestSpec *old, gboolean by_root, const Job *job,
+                                   GError **error)
+{
+    g_autoptr(GArray) items = list_items(spec), added = g_array_new(TRUE, TRUE, sizeof(Item));
+    EACH_ITEM(item, items)
+    {
+        g_auto(HostDevice) found = {0};
+        if (is_new(item, old)) {
+            if (!find_item(settings, item, by_root, &found, error))
+                return FALSE;
+            put_source(spec, item, &found);
+            g_array_append_val(added, *item);
+        }
+        choose_target(item);
+    }
+    EACH_ITEM(item, added)
+    {
+        if (!check_place(settings, spec, item, error) ||
+            !check_free(settings, spec, item, error))
+            return FALSE;
+        warn_of_owner(spec, item, job);
+    }
+    return TRUE;
+}
+
+/* ---- CPUs and memory ---- */
+
+static gint64 huge_pages_needed(const GuestSpec *spec, gint64 *kibibytes)
+{
+    *kibibytes = guest_spec_page_size(spec) / 1024;
+    return *kibibytes ? spec->memory / 1024 / *kibibytes : 0;
+}
+
+/* pages: "free", or "nr" for what is reserved at all. */
+static void add_missing_resources(const GuestSpec *spec, const char *pages, GPtrArray *lacks)
+{
+    int cpu = spec->affinity ? host_list_find_missing("", CPUS_ONLINE, spec->affinity) : -1;
+    int node = spec->hostnodes ? host_list_find_missing("", NODES_ONLINE, spec->hostnodes) : -1;
+    gint64 size, needed = huge_pages_needed(spec, &size);
+    gint64 there = needed ? host_huge_pages("", size, pages) : 0;
+    if (cpu >= 0)
+        g_ptr_array_add(lacks, g_strdup_printf("the CPU %d of its affinity", cpu));
+    if (node >= 0)
+        g_ptr_array_add(lacks, g_strdup_printf("the NUMA node %d of its hostnodes", node));
+    if (there < needed)
+        g_ptr_array_add(lacks,
+                        g_strdup_printf("%d huge pages of %s (add them to /sys/kernel/mm/"
+                                        "hugepages/hugepages-%dkB/nr_hugepages)",
+                                        (int)(needed - there), spec->hugepages, (int)size));
+}
+
+/* ---- arriving and starting ---- */
+
+/* What others have written into the definition is left to libvirt and LXC: people hand over the
+ * node's only GPU by hooks of their own. */
+static gboolean is_ours(const Item *item)
+{
+    return item->source &&
+           (item->mapping || item->id || (is(item->kind, "disk") && !item->readonly));
+}
+
+static gboolean follow_item(const GuestSettings *settings, GuestSpec *spec, Item *item,
+                            gboolean *changed, GError **error)
+{
+    g_auto(HostDevice) found = {0};
+    if (!find_item(settings, item, TRUE, &found, error) ||
+        (!item->mapping && !check_id(&found, item->id, error)))
+        return FALSE;
+    /* The numbers of a device file may be others after each boot. */
+    if ((item->mapping && !is(found.source, item->source)) ||
+        (item->device && g_strcmp0(found.id, item->id) != 0)) {
+        put_source(spec, item, &found);
+        *changed = TRUE;
+    }
+    return TRUE;
+}
+
+static gboolean check_start(const GuestSettings *settings, const GuestSpec *spec,
+                            GError **error)
+{
+    g_autoptr(GArray) items = list_items(spec);
+    g_autoptr(GPtrArray) lacks = g_ptr_array_new_with_free_func(g_free);
+    EACH_ITEM(item, items)
+    if (is_ours(item) && !check_free(settings, spec, item, error))
+        return FALSE;
+    add_missing_resources(spec, "free", lacks);
+    return lacks->len == 0 ||
+           wire_fail(error, WIRE_ERROR_STATE, "this node lacks %s", (char *)lacks->pdata[0]);
+}
+
+gboolean guest_passthrough_follow(const GuestSettings *settings, const char *native,
+                                  const GuestSpec *saved, gboolean starts, const Job *job,
+                                  GError **error)
+{
+    g_autoptr(GuestSpec) spec = guest_spec_copy(saved);
+    g_autoptr(GArray) items = list_items(spec);
+    gboolean changed = FALSE;
+    EACH_ITEM(item, items)
+    {
+        gboolean needed = starts && !item->optional;
+        if (is_ours(item) &&
+            !follow_item(settings, spec, item, &changed, needed ? error : NULL) && needed)
+            return FALSE;
+    }
+    return (!starts || check_start(settings, spec, error)) &&
+           (!changed ||
+            guest_driver_of(spec->kind)->change(settings, native, saved, spec, job, error));
+}
+
+void guest_passthrough_arrive(const GuestDriver *driver, const GuestSettings *settings,
+                              const char *native)
+{
+    g_autoptr(GuestSpec) spec = json_object_size(settings->mappings) > 0
+                                    ? driver->spec(settings, native, TRUE, NULL)
+                                    : NULL;
+    if (spec)
+        (void)guest_passthrough_follow(settings, native, spec, FALSE, NULL, NULL);
+}
+
+/* ---- other nodes ---- */
+
+static gboolean is_here(const GuestSettings *settings, const Item *item)
+{
+    g_auto(HostDevice) found = {0};
+    const char *source =
+        item->mapping ? mapping_of(json_object_get(settings->mappings, item->mapping)).source
+                      : item->source;
+    if (!source || *source == '/')
+        return source && guest_needs_reaches(NULL, source);
+    return find_item(settings, item, TRUE, &found, NULL) &&
+           (item->mapping || check_id(&found, item->id, NULL));
+}
+
+void guest_passthrough_lacks(const GuestSettings *settings, const GuestSpec *spec,
+                             GPtrArray *lacks)
+{
+    g_autoptr(GArray) items = list_items(spec);
+    EACH_ITEM(item, items)
+    {
+        const char *noun = is(item->kind, "pci")   ? "the PCI device "
+                           : is(item->kind, "usb") ? "the USB device "
+                                                   : "";
+        if (item->optional || !item->source || (!*noun && *item->source != '/'))
+            continue;
+        if (!is_here(settings, item))
+            g_ptr_array_add(lacks, item->mapping
+                                       ? g_strconcat("the mapping ", item->mapping, NULL)
+                                       : g_strconcat(noun, item->source, NULL));
+    }
+    add_missing_resources(spec, "nr", lacks);
+}
+
+void guest_passthrough_offer(const GuestSpec *spec, gboolean live, MigrationVerdict *verdict)
+{
+    g_autoptr(GArray) items = list_items(spec);
+    EACH_ITEM(item, items)
+    {
+        const char *what = is(item->kind, "directory")
+                               ? "it shares a directory of this node"
+                               : "a device of this node is passed through to it";
+        if (!item->mapping && !is(item->kind, "directory"))
+            migration_verdict_add(verdict,
+                                  "remove it, or give it by a mapping that both nodes have",
+                                  "%s (%s)", what, item->name);
+        else if (live)
+            migration_verdict_add(verdict, "move it by restart", "%s (%s)", what, item->name);
+    }
+}
+
+void guest_passthrough_accept(const GuestSettings *settings, const MigrationOffer *offer,
+                              MigrationVerdict *verdict)
+{
+    g_autoptr(GuestSpec) spec =
+        guest_driver_of(offer->kind)->read_spec(offer->definition, NULL);
+    g_autoptr(GPtrArray) lacks = g_ptr_array_new_with_free_func(g_free);
+    if (spec)
+        guest_passthrough_lacks(settings, spec, lacks);
+    for (guint i = 0; i < lacks->len; i++)
+        migration_verdict_add(verdict, "add that there, or change the guest to do without",
+                              "the node there lacks %s", (char *)lacks->pdata[i]);
+}
+
+/* ---- snapshots, clones and backups ---- */
+
+gboolean guest_passthrough_lets_save(const GuestSpec *running, GError **error)
+{
+    for (const GuestDeviceSpec *one = running->devices; one; one = one->next)
+        if (is(one->kind, "pci") || is(one->kind, "directory"))
+            return wire_fail(error, WIRE_ERROR_STATE,
+                             "the memory of vm %s can't be saved while it has the node's %s "
+                             "(%s): go without its memory, or remove the device",
+                             running->name, one->source ? one->source : one->kind, one->name);
+    return TRUE;
+}
+
+void guest_passthrough_warn(const GuestSpec *spec, gboolean only_data, const char *consequence,
+                            const Job *job)
+{
+    g_autoptr(GArray) items = list_items(spec);
+    EACH_ITEM(item, items)
+    if (item->source && (!only_data || is(item->kind, "disk") || is(item->kind, "directory")))
+        job_warn(job, "%s is the node's %s: %s", item->name, item->source, consequence);
+}
+
+/* ---- lists ---- */
+
+static json_t *text_or_none(const char *text)
+{
+    return text ? wire_string(text) : NULL;
+}
+
+json_t *guest_passthrough_list(const GuestSpec *spec)
+{
+    g_autoptr(GArray) items = list_items(spec);
+    json_t *list = json_array();
+    EACH_ITEM(item, items)
+    json_array_append_new(
+        list, json_pack("{s:o,s:o,s:o*,s:o*,s:o*,s:b}", "device", wire_string(item->name),
+                        "kind", wire_string(item->kind), "source", text_or_none(item->source),
+                        "mapping", text_or_none(item->mapping), "target",
+                        text_or_none(item->target), "readonly", item->readonly));
+    return list;
+}
+
+json_t *guest_passthrough_survey(const GuestSettings *settings)
+{
+    g_autoptr(GPtrArray) running = read_running(settings);
+    json_t *list = host_devices_list(""), *value;
+    const char *name;
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        json_t *entry = json_array_get(list, i);
+        const Mapping device = mapping_of(entry);
+        const GuestSpec *user = find_user(running, device.kind, device.source, "");
+        if (user)
+            json_object_set_new(entry, "used_by", json_sprintf("vm %s", user->name));
+        json_object_foreach((json_t *)(gintptr)settings->mappings, name, value)
+        {
+            g_auto(GStrv) sources = g_strsplit(WIRE_OR(mapping_of(value), source, ""), ";", -1);
+            if (g_strv_contains((const char *const *)sources, device.source))
+                json_object_set_new(entry, "mapping", wire_string(name));
+        }
+    }
+    return list;
+}

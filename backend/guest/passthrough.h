@@ -1,0 +1,61 @@
+/* guest/passthrough - a guest and what it has of its node: its devices, the disks that say
+ * `passthrough`, and the CPUs and huge pages that it is bound to.
+ *
+ * Only root may give a guest a source (host_devices.h). Others name a mapping, which root has
+ * made: a cluster-wide name with a source on each node. The definition has both, so that
+ * libvirt and LXC can start the guest; the source follows the mapping when the guest arrives on
+ * a node and before each start. GuestSettings.mappings has this node's side:
+ *
+ *   {"gpu": {"kind": "pci", "source": "0000:01:00.0", "id": "10de:2204"},
+ *    "media": {"kind": "directory"}}                     it has no source on this node
+ *
+ * All functions block, unless they take only a spec.
+ */
+#pragma once
+
+#include "backend/guest/driver.h"
+#include "backend/guest/host_devices.h"
+#include "backend/guest/spec.h"
+
+/* What a source or a mapping's name stands for here. WIRE_ERROR_NOT_ALLOWED for a source that
+ * is not root's. */
+gboolean guest_passthrough_find(const GuestSettings *settings, const char *text,
+                                gboolean by_root, HostDevice *found, GError **error);
+
+/* Gives each device and passed-through disk that old (may be NULL) does not have its source,
+ * and refuses one that the node or a running VM uses. */
+gboolean guest_passthrough_provide(const GuestSettings *settings, GuestSpec *spec,
+                                   const GuestSpec *old, gboolean by_root, const Job *job,
+                                   GError **error);
+
+/* Brings the sources in the guest's definition up to date. saved is GuestDriver.spec's. With
+ * `starts`, it also refuses what would fail the start, or harm the node. job may be NULL. */
+gboolean guest_passthrough_follow(const GuestSettings *settings, const char *native,
+                                  const GuestSpec *saved, gboolean starts, const Job *job,
+                                  GError **error);
+
+/* The same, for a guest that has just been defined here. What fails is for its start to say. */
+void guest_passthrough_arrive(const GuestDriver *driver, const GuestSettings *settings,
+                              const char *native);
+
+/* Adds what this node lacks of these things (g_strdup): "the mapping gpu". The spec may be
+ * another node's. */
+void guest_passthrough_lacks(const GuestSettings *settings, const GuestSpec *spec,
+                             GPtrArray *lacks);
+/* At a migration's source: adds what ties the guest to its node. */
+void guest_passthrough_offer(const GuestSpec *spec, gboolean live, MigrationVerdict *verdict);
+/* At its target: adds what is lacking. */
+void guest_passthrough_accept(const GuestSettings *settings, const MigrationOffer *offer,
+                              MigrationVerdict *verdict);
+
+/* WIRE_ERROR_STATE when the running VM has a device whose state QEMU cannot save. */
+gboolean guest_passthrough_lets_save(const GuestSpec *running, GError **error);
+/* Warns of each: "sdb is the node's /dev/sdx: " and the consequence. With only_data, of disks
+ * and directories alone. */
+void guest_passthrough_warn(const GuestSpec *spec, gboolean only_data, const char *consequence,
+                            const Job *job);
+
+/* A new array of {device, kind, source, mapping, target, readonly}. */
+json_t *guest_passthrough_list(const GuestSpec *spec);
+/* host_devices_list(), with the running VMs in used_by, and with `mapping`. */
+json_t *guest_passthrough_survey(const GuestSettings *settings);

@@ -1,0 +1,98 @@
+/* Methods: the devices and directories of a node that guests get, and their cluster-wide names.
+ */
+#include "backend/wire/methods/table.h"
+
+#define DEVICE                                                                                 \
+    {                                                                                          \
+        "device", WIRE_TYPE_STRING, true, 1, 1024,                                             \
+            .label = "Device", .offers = "guest.devices",                                      \
+            .help = "the device, as 'gantry guest devices' lists it: hostpci0"                 \
+    }
+#define SOURCE(needed, text)                                                                   \
+    {                                                                                          \
+        "source", WIRE_TYPE_STRING, (needed), 1, 1024,                                         \
+            .label = "Source", .offers = "node.devices", .help = (text)                        \
+    }
+#define ANY_SOURCE                                                                             \
+    "a mapping's name; for root also a PCI address, a USB vendor:product, or a path"
+#define OPTIONS                                                                                \
+    {"target",                                                                                 \
+     WIRE_TYPE_STRING,                                                                         \
+     false,                                                                                    \
+     1,                                                                                        \
+     1024,                                                                                     \
+     .label = "Target",                                                                        \
+     .help = "the path in a container, or a VM's virtiofs tag; default: as the source"},       \
+        {"readonly", WIRE_TYPE_BOOLEAN, false, .label = "Read-only",                           \
+         .help = "the guest cannot write to the disk or directory"},                           \
+    {                                                                                          \
+        "optional", WIRE_TYPE_BOOLEAN, false,                                                  \
+            .label = "Optional", .when = "type=vm",                                            \
+            .help = "the VM starts without the USB device too"                                 \
+    }
+#define MAPPING                                                                                \
+    {                                                                                          \
+        "mapping", WIRE_TYPE_STRING, true, 1, 32, .label = "Name",                             \
+                                                  .help = "the mapping's name"                 \
+    }
+
+static const WireParameter guest_parameters[] = {GUEST, END_OF_PARAMETERS};
+
+static const WireParameter add_parameters[] = {GUEST, SOURCE(true, ANY_SOURCE), OPTIONS,
+                                               END_OF_PARAMETERS};
+
+static const WireParameter set_parameters[] = {GUEST, DEVICE, SOURCE(false, ANY_SOURCE),
+                                               OPTIONS, END_OF_PARAMETERS};
+
+static const WireParameter remove_parameters[] = {GUEST, DEVICE, END_OF_PARAMETERS};
+
+static const WireParameter revert_parameters[] = {
+    GUEST,
+    {"items", WIRE_TYPE_STRINGS, false, 1, 64, .label = "Changes", .offers = "guest.pending",
+     .help = "the changes, as 'gantry guest pending' lists them; default: all"},
+    END_OF_PARAMETERS};
+
+static const WireParameter mapping_add_parameters[] = {
+    MAPPING,
+    SOURCE(true,
+           "a PCI address, a USB vendor:product, or the path of a disk, device or directory"),
+    {"comment", WIRE_TYPE_STRING, false, 0, 256, .label = "Comment", .help = "what it is for"},
+    END_OF_PARAMETERS};
+
+static const WireParameter mapping_remove_parameters[] = {
+    MAPPING,
+    {"node", WIRE_TYPE_STRING, false, 1, 64, .label = "Node", .names = WIRE_NAMES_NODE,
+     .help = "remove it for this node only; default: for all"},
+    END_OF_PARAMETERS};
+
+const WireMethod wire_methods_device[] = {
+    READ("node.devices", NULL,
+         "the node's PCI devices with their IOMMU groups, USB devices and disks",
+         "devices, each with kind, source, id, group, driver, description, used_by and "
+         "mapping; offers, with source"),
+    READ("guest.devices", guest_parameters,
+         "the devices, disks and directories of the node that a guest has",
+         "devices, each with device, kind, source, mapping and target; offers, with device"),
+    READ("guest.pending", guest_parameters,
+         "the changes that a running guest gets at its next start",
+         "pending, each with item, now and next; offers, with items"),
+    TASK_COMMAND("guest.device_add", ADMIN, add_parameters,
+                 "gives a guest a PCI or USB device, a disk or a directory of the node"),
+    TASK_COMMAND("guest.device_set", ADMIN, set_parameters,
+                 "changes the given settings of a guest's device"),
+    TASK_COMMAND(
+        "guest.device_remove", ADMIN, remove_parameters,
+        "takes a device, disk or directory of the node from a guest; no data is deleted"),
+    TASK_COMMAND("guest.revert", ADMIN, revert_parameters,
+                 "discards changes that wait for a guest's next start"),
+    READ_STORE("mapping.list", NULL, "the cluster-wide names of devices and directories",
+               "mappings: for each name and node, mapping, node, kind, source and comment"),
+    STORED_COMMAND("mapping.add", ADMIN, mapping_add_parameters,
+                   "names a device or directory of a node, so that admins can give it to "
+                   "guests; only for root",
+                   "an empty object"),
+    STORED_COMMAND("mapping.remove", ADMIN, mapping_remove_parameters,
+                   "removes a mapping; guests that use it no longer start there",
+                   "an empty object"),
+    {.name = NULL},
+};
