@@ -20,6 +20,7 @@
 #include "agent/stream/stream.h"
 #include "agent/tables.h"
 #include "agent/task/child.h"
+#include "backend/guest/vlan.h"
 #include "backend/storage/lock.h"
 #include "config.h"
 
@@ -170,6 +171,7 @@ static int dispatch(int argc, char **argv)
         {"stop-guests", guest_stop_all_main},
         {"may-start", ha_gate_main},
         {"disks", storage_hook_main},
+        {"tag-nics", guest_vlans_hook_main},
         {"let-start", ha_gate_open_main},
     };
     for (size_t i = 0; argc > 1 && i < G_N_ELEMENTS(commands); i++)

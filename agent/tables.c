@@ -1,5 +1,6 @@
 #include "agent/tables.h"
 
+#include "agent/guest/mappings.h"
 #include "agent/guest/subject.h"
 #include "agent/guest/tasks.h"
 #include "agent/ha/manager.h"
@@ -16,6 +17,7 @@
     TABLE(guest)                                                                               \
     TABLE(ha)                                                                                  \
     TABLE(left)                                                                                \
+    TABLE(mapping)                                                                             \
     TABLE(move)                                                                                \
     TABLE(needs)                                                                               \
     TABLE(net)                                                                                 \
@@ -103,6 +105,7 @@ static void add_settings(const Agent *agent, json_t *settings)
                            guest_task_settings(&(GuestSettings){
                                config->libvirt_uri, (const char *const *)config->lxc_paths}));
     json_object_set_new(settings, "storages", storage_catalog(agent));
+    json_object_set_new(settings, "mappings", mappings_here(agent));
 }
 
 static void adapt_settings(json_t *settings, const char *task)

@@ -6,6 +6,7 @@
 #include "agent/guest/documents.h"
 #include "agent/guest/guests.h"
 #include "agent/guest/pools.h"
+#include "agent/guest/protection.h"
 #include "agent/task/start.h"
 #include "backend/guest/backup.h"
 #include "backend/guest/restore.h"
@@ -208,7 +209,8 @@ static gboolean check(TaskStart *start, GError **error)
             "the backup can't take the place of %s %s, which is of another kind", guest->id,
             guest->summary->name);
     else
-        return TRUE;
+        return guest_protection_permits(start->agent, guest->id, "can't be restored over",
+                                        error);
     return FALSE;
 }
 

@@ -3,6 +3,7 @@
 #include "agent/storage/images.h"
 #include "backend/guest/cloud_init.h"
 #include "backend/guest/nameservers.h"
+#include "backend/guest/passthrough.h"
 #include "backend/guest/spec_check.h"
 #include "backend/import/image.h"
 #include "backend/proc/program.h"
@@ -18,7 +19,8 @@ enum { SEED_SECONDS = 60 };
 void guest_spec_name_volumes(GuestSpec *spec, const json_t *catalog)
 {
     for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
-        char *volume = disk->source ? guest_volumes_at(catalog, disk->source) : NULL;
+        char *volume =
+            disk->source && !disk->passthrough ? guest_volumes_at(catalog, disk->source) : NULL;
         if (volume)
             disk->volume = guest_spec_take(spec, volume);
     }
@@ -204,7 +206,8 @@ static gboolean write_files(const char *directory, json_t *files, GError **error
 
 void guest_provide_tidy(const json_t *journal)
 {
-    static const char *const names[] = {"meta-data", "user-data", "network-config", "seed.iso"};
+    static const char *const names[] = {"meta-data", "user-data", "vendor-data",
+                                        "network-config", "seed.iso"};
     const char *directory = wire_get_string(journal, "temporary", "");
     if (!strstr(directory, "/gantry-seed-"))
         return;
@@ -263,6 +266,9 @@ gboolean guest_provide_volume(GuestCreation *task, GuestSpec *spec, GuestDiskSpe
 gboolean guest_provide_volumes(GuestCreation *task, GuestSpec *spec, const GuestSpec *old,
                                GError **error)
 {
+    if (!guest_passthrough_provide(&task->settings, spec, old, task->request->uid == 0,
+                                   task->job, error))
+        return FALSE;
     for (int pass = 0; pass < 3; pass++)
         for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
             if (pass == (disk->volume ? 0

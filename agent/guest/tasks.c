@@ -7,6 +7,7 @@
 #include "agent/guest/delete.h"
 #include "agent/guest/left.h"
 #include "agent/guest/marks.h"
+#include "agent/guest/protection.h"
 #include "agent/guest/task_needs.h"
 #include "agent/storage/catalog.h"
 #include "backend/guest/driver.h"
@@ -73,6 +74,7 @@ GPtrArray *guest_task_settings_read(const json_t *request, GuestSettings *settin
     settings->libvirt_uri = wire_get_string(request, "libvirt_uri", "qemu:///system");
     settings->lxc_paths = (const char *const *)paths->pdata;
     settings->storages = json_object_get(request, "storages");
+    settings->mappings = json_object_get(request, "mappings");
     storage_catalog_avoid(settings->storages);
     return paths;
 }
@@ -176,8 +178,9 @@ static gboolean check_act(TaskStart *start, GError **error)
 
 static gboolean check_delete(TaskStart *start, GError **error)
 {
-    return guest_of_task(start) ? check_act(start, error)
-                                : guest_left_check_delete(start, error);
+    return (guest_of_task(start) ? check_act(start, error)
+                                 : guest_left_check_delete(start, error)) &&
+           guest_protection_permits(start->agent, start->object, "can't be deleted", error);
 }
 
 static gboolean check_define(TaskStart *start, GError **error)

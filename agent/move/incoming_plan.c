@@ -3,6 +3,7 @@
 #include "agent/guest/volumes.h"
 #include "agent/storage/ask.h"
 #include "agent/storage/catalog.h"
+#include "backend/guest/passthrough.h"
 #include "backend/storage/device.h"
 #include "backend/storage/files.h"
 #include "backend/storage/handle.h"
@@ -396,6 +397,7 @@ MigrationVerdict *incoming_plan(const GuestSettings *settings, const MigrationOf
         for (guint i = 0; i < offer->disks->len; i++)
             plan_disk(&planner, offer->disks->pdata[i]);
     check_spaces(&planner);
+    guest_passthrough_accept(settings, offer, verdict);
     return guest_driver_of(offer->kind)->mover->check(settings, offer, verdict, error)
                ? g_steal_pointer(&verdict)
                : NULL;

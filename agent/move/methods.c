@@ -2,6 +2,7 @@
  * asked is asked in a worker. */
 #include "agent/agent.h"
 #include "agent/guest/guests.h"
+#include "agent/guest/mappings.h"
 #include "agent/move/incoming_plan.h"
 #include "agent/move/place.h"
 #include "agent/move/protocol.h"
@@ -56,7 +57,7 @@ typedef struct {
     char *uri;
     GStrv paths;
     MigrationOffer *offer; /* of a check */
-    json_t *catalog;
+    json_t *catalog, *mappings;
     GuestKind kind; /* of a look */
     char *native, *state, *migration;
 } Question;
@@ -78,6 +79,7 @@ static void question_free(gpointer data)
     g_strfreev(question->paths);
     g_free(question->uri);
     json_decref(question->catalog);
+    json_decref(question->mappings);
     g_free(question->native);
     g_free(question->state);
     g_free(question->migration);
@@ -123,6 +125,7 @@ static void serve_check(Request *request)
     question->offer = offer;
     g_autoptr(json_t) catalog = storage_catalog(request->agent);
     question->settings.storages = question->catalog = json_deep_copy(catalog);
+    question->settings.mappings = question->mappings = mappings_here(request->agent);
     ask(request, question, run_check, CHECK_DEADLINE, request_on_worked);
 }
 

@@ -29,6 +29,7 @@ gboolean move_route_open(MoveRoute *route, const TaskRequest *request, const Job
     route->settings.libvirt_uri = wire_get_string(settings, "libvirt_uri", "qemu:///system");
     route->settings.lxc_paths = (const char *const *)route->lxc_paths->pdata;
     route->settings.storages = json_object_get(settings, "storages");
+    route->settings.mappings = json_object_get(settings, "mappings");
     route->door = task_needs_door(request);
     route->settings.needs = &route->door;
     route->book = peer_book_read(error);

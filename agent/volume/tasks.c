@@ -2,6 +2,7 @@
  *
  * Each asks first what the kind of storage can (storage_driver_permits()), and all nodes who
  * needs the volume: one that a guest has is changed with its guest. */
+#include "agent/guest/protection.h"
 #include "agent/guest/volumes.h"
 #include "agent/task/start.h"
 #include "backend/storage/handle.h"
@@ -246,6 +247,10 @@ static gboolean check(TaskStart *start, GError **error)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "confirm",
                                "the volume is %s, not %s: nothing was deleted", volume,
                                confirm);
+    int owner = guest_volumes_owner(volume);
+    g_autofree char *id = g_strdup_printf("%d", owner);
+    if (confirm && owner && guest_is_protected(start->agent, owner))
+        return guest_protection_refuse(id, "owns this volume, which can't be deleted", error);
     g_free(start->object);
     start->object = g_strdup("");
     g_free(start->name);

@@ -1,5 +1,5 @@
 # Without libvirt and LXC, for whoever only describes guests.
-spec_lib = static_library('spec', 'fields.c', 'spec.c', 'spec_check.c',
+spec_lib = static_library('spec', 'fields.c', 'pending.c', 'spec.c', 'spec_check.c',
   include_directories: root_inc, dependencies: wire)
 spec = declare_dependency(link_with: spec_lib, dependencies: wire)
 
@@ -10,14 +10,17 @@ guest_sources = files(
   'drivers.c',
   'file.c',
   'guard.c',
+  'host_devices.c',
   'lacks.c',
   'migration.c',
   'nameservers.c',
   'needs.c',
+  'passthrough.c',
   'report.c',
   'restore.c',
   'source.c',
   'summary.c',
+  'vlan.c',
 )
 subdir('kvm')
 subdir('lxc')

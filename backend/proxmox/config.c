@@ -63,6 +63,8 @@ static GPtrArray *list_keys(const ProxmoxSubject *guest, const json_t *more)
     (void)json_object_update(all, (json_t *)(gintptr)guest->config);
     for (const char **disk = disks; *disk; disk++)
         json_object_set_new(all, *disk, json_null());
+    for (const GuestDeviceSpec *device = guest->spec->devices; device; device = device->next)
+        (void)json_object_set_new(all, device->name, json_null());
     for (const ProxmoxKey *key = proxmox_schema(kind); key->name; key++) {
         g_autofree char *stem = g_strndup(key->name, strcspn(key->name, "["));
         if (!is_option(key) && !strchr(key->name, '['))
@@ -218,21 +220,25 @@ static gint64 number_of(const char *name)
     return g_ascii_strtoll(name + strcspn(name, "0123456789"), NULL, 10);
 }
 
-/* Adds the key's disk or NIC. FALSE: the guest has none of that key. */
+/* Adds the key's disk, NIC or device. FALSE: the guest has none of that key. */
 static gboolean narrow(ProxmoxSubject *subject, const ProxmoxKey *key, const char *name)
 {
     subject->disk =
         key->role & PROXMOX_KEY_DISK ? g_hash_table_lookup(subject->disks, name) : NULL;
     subject->nic =
         key->role & PROXMOX_KEY_NIC ? guest_spec_nic(subject->spec, number_of(name)) : NULL;
-    return subject->disk || subject->nic || !(key->role & (PROXMOX_KEY_DISK | PROXMOX_KEY_NIC));
+    subject->device =
+        key->role & PROXMOX_KEY_HOST ? guest_spec_device(subject->spec, name) : NULL;
+    return subject->disk || subject->nic || subject->device ||
+           !(key->role & (PROXMOX_KEY_DISK | PROXMOX_KEY_NIC | PROXMOX_KEY_HOST));
 }
 
 static void *object_of(const ProxmoxSubject *subject)
 {
-    return subject->disk  ? (void *)subject->disk
-           : subject->nic ? (void *)subject->nic
-                          : subject->spec;
+    return subject->disk     ? (void *)subject->disk
+           : subject->nic    ? (void *)subject->nic
+           : subject->device ? (void *)subject->device
+                             : subject->spec;
 }
 
 static char *write_row(const ProxmoxSubject *subject, const ProxmoxKey *row)
@@ -268,12 +274,14 @@ static gboolean holds(const ProxmoxSubject *subject, const ProxmoxKey *row, cons
     GuestSpec spec = *subject->spec;
     GuestDiskSpec disk = subject->disk ? *subject->disk : (GuestDiskSpec){0};
     GuestNicSpec nic = subject->nic ? *subject->nic : (GuestNicSpec){0};
+    GuestDeviceSpec device = subject->device ? *subject->device : (GuestDeviceSpec){0};
     const ProxmoxSubject trial = {&spec,
                                   subject->disk ? &disk : NULL,
                                   subject->nic ? &nic : NULL,
                                   subject->config,
                                   subject->disks,
-                                  TRUE};
+                                  TRUE,
+                                  subject->device ? &device : NULL};
     if (!read_row(&trial, row, text))
         return FALSE;
     g_autofree char *before = write_row(subject, row), *after = write_row(&trial, row);
@@ -317,7 +325,7 @@ static json_t *write_key(ProxmoxSubject subject, const char *name)
             if (shown && !(is_option(row) && strchr(shown, ',')))
                 json_object_set_new(options, *option, wire_string(shown));
             else if (row->flags & PROXMOX_KEY_FIRST && json_object_get(given, *option) &&
-                     !subject.disk)
+                     !subject.disk && !subject.device)
                 return NULL; /* the device that the other options were about is gone */
         }
     }
@@ -333,15 +341,8 @@ static json_t *write_texts(const GuestSpec *spec)
     g_auto(ProxmoxSubject) guest = subject_of(spec);
     g_autoptr(GPtrArray) names = list_keys(&guest, guest.config);
     json_t *texts = json_object();
-    int count = 0;
     for (guint i = 0; i < names->len; i++)
         (void)json_object_set_new(texts, names->pdata[i], write_key(guest, names->pdata[i]));
-    for (const GuestDeviceSpec *device = spec->devices; device; device = device->next) {
-        if (g_strcmp0(device->kind, "pci") != 0 || !device->source)
-            continue;
-        g_autofree char *name = g_strdup_printf("hostpci%d", count++);
-        json_object_set_new(texts, name, wire_string(device->source));
-    }
     return texts;
 }
 
@@ -412,9 +413,10 @@ static char *check_option(const ProxmoxKey *key, const char *option, const char 
         return g_strdup_printf("Gantry does not support %s=%s; see pvesh(1)", option, text);
     if (!row->field.name || json_is_null(value))
         return NULL;
-    const GuestSpecPart *part = key->role & PROXMOX_KEY_DISK  ? &guest_spec_part_disk
-                                : key->role & PROXMOX_KEY_NIC ? &guest_spec_part_nic
-                                                              : &guest_spec_part_guest;
+    const GuestSpecPart *part = key->role & PROXMOX_KEY_DISK   ? &guest_spec_part_disk
+                                : key->role & PROXMOX_KEY_NIC  ? &guest_spec_part_nic
+                                : key->role & PROXMOX_KEY_HOST ? &guest_spec_part_device
+                                                               : &guest_spec_part_guest;
     WireParameter limits[2] = {
         part->rows[guest_spec_field(part, row->field.name) - part->fields]};
     limits[0].when = NULL;
@@ -503,6 +505,21 @@ static char *place_disk(const Reader *reader, const ProxmoxKey *key, const char 
     return NULL;
 }
 
+/* Returns why the key can have no device, or NULL. */
+static char *place_device(const Reader *reader, const char *name)
+{
+    static const char *const kinds[] = {"pci", "usb", "directory", "device"};
+    GuestSpec *spec = reader->guest.spec;
+    if (reader->skipped)
+        return g_strdup("a device of the node is not taken over");
+    for (size_t i = 0; i < G_N_ELEMENTS(kinds); i++)
+        if (g_str_has_prefix(name, guest_device_stem(kinds[i])) &&
+            !guest_spec_device(spec, name))
+            *guest_spec_add_device(spec) =
+                (GuestDeviceSpec){.name = guest_spec_keep(spec, name), .kind = kinds[i]};
+    return NULL;
+}
+
 /* Checks what is new in a key, makes its disk or NIC, and puts it into the reader's config. */
 static gboolean take_key(const Reader *reader, const char *name, const char *text,
                          GError **error)
@@ -532,7 +549,9 @@ static gboolean take_key(const Reader *reader, const char *name, const char *tex
                  proxmox_boolean_parse(json_string_value(value), &on))
             json_object_set_new(options, option, json_string(on ? "1" : "0"));
     }
-    char *why = key->role & PROXMOX_KEY_DISK ? place_disk(reader, key, name, options) : NULL;
+    char *why = key->role & PROXMOX_KEY_DISK   ? place_disk(reader, key, name, options)
+                : key->role & PROXMOX_KEY_HOST ? place_device(reader, name)
+                                               : NULL;
     if (why)
         return refuse(reader, name, why, error);
     if (key->role & PROXMOX_KEY_NIC && key->role & PROXMOX_KEY_DEVICE &&

@@ -288,6 +288,9 @@ static void read_volume(const ProxmoxSubject *subject, const char *text)
         disk->size = (gint64)(gib * (double)GIB);
     if (!empty && !disk->seed && strcmp(text, "none") != 0)
         disk->volume = guest_spec_take(spec, proxmox_volume_id(text, FALSE));
+    if (is_hard_disk(subject) &&
+        g_str_has_prefix(text, spec->kind == GUEST_KIND_CT ? "/" : "/dev/"))
+        disk->passthrough = true;
 }
 
 static char *write_volume(const ProxmoxSubject *subject)
@@ -341,6 +344,21 @@ static char *write_iothread(const ProxmoxSubject *subject)
                    proxmox_is_one_of(subject->disk->bus, "scsi|virtio")
                ? g_strdup("1")
                : NULL;
+}
+
+/* ---- devices of the node ---- */
+
+/* What a mapping stands for is not for the guest's keys to say. */
+static char *write_source(const ProxmoxSubject *subject)
+{
+    return subject->device->mapping ? NULL : g_strdup(subject->device->source);
+}
+
+/* Inside, it is known by the text of its key. */
+static void read_target(const ProxmoxSubject *subject, const char *text)
+{
+    if (text)
+        subject->device->target = guest_spec_keep(subject->spec, text);
 }
 
 /* ---- the boot order ---- */
@@ -412,12 +430,14 @@ static char *write_boot(const ProxmoxSubject *subject)
 #define GUEST(member)     GUEST_FIELD(GuestSpec, member)
 #define DISK(member)      GUEST_FIELD(GuestDiskSpec, member)
 #define NIC(member)       GUEST_FIELD(GuestNicSpec, member)
+#define HOST(member)      GUEST_FIELD(GuestDeviceSpec, member)
 #define NO_FIELD          .field = {NULL}
 #define NONE              .values = ""
 
 enum {
     DISKS = PROXMOX_KEY_DISK | PROXMOX_KEY_DEVICE,
     NICS = PROXMOX_KEY_NIC,
+    HOSTS = PROXMOX_KEY_HOST | PROXMOX_KEY_DEVICE,
     DEVICE = PROXMOX_KEY_DEVICE,
     FIRST = PROXMOX_KEY_FIRST,
     KEEPS = PROXMOX_KEY_KEEPS,

@@ -20,11 +20,12 @@
 /* What a row is about. */
 typedef struct {
     GuestSpec *spec;
-    GuestDiskSpec *disk;  /* for the options of a disk */
-    GuestNicSpec *nic;    /* for those of a NIC */
-    const json_t *config; /* the guest's keys, as texts */
-    GHashTable *disks;    /* the spec's disks by their keys */
-    gboolean trial;       /* on copies, to see whether a text would change anything */
+    GuestDiskSpec *disk;     /* for the options of a disk */
+    GuestNicSpec *nic;       /* for those of a NIC */
+    const json_t *config;    /* the guest's keys, as texts */
+    GHashTable *disks;       /* the spec's disks by their keys */
+    gboolean trial;          /* on copies, to see whether a text would change anything */
+    GuestDeviceSpec *device; /* for the options of a device of the node */
 } ProxmoxSubject;
 
 typedef enum {
@@ -55,11 +56,13 @@ enum {
     PROXMOX_KEY_QUIET = 1 << 10, /* never */
     /* It tells of a volume. Only a new one takes it, and what is measured replaces it. */
     PROXMOX_KEY_FACT = 1 << 11,
+    /* Of a group: its options are those of the spec's device that has the key's name. */
+    PROXMOX_KEY_HOST = 1 << 12,
 };
 
 typedef struct {
     const char *name; /* scsi[n]: with a number there. NULL ends a table */
-    unsigned role;    /* the first five flags */
+    unsigned role;    /* the first five flags, and the last */
     ProxmoxSyntax syntax;
     WireMember field;     /* no name: none */
     const char *fallback; /* Proxmox's default; NULL: the field is not set */

@@ -69,7 +69,7 @@ typedef struct {
     const char *unit;    /* of a number: "s", "MB/s" */
     WireNames names;
     bool secret;   /* nobody reads its value again: wire_method_redact() */
-    bool verbatim; /* a list whose words may begin with a dash: a program's arguments */
+    bool verbatim; /* a list whose words may begin with a dash; a file that is sent whole */
     bool assigns;  /* a list of NAME=VALUE: parameters of another method, which may be secret */
     bool admin;    /* only an administrator may give it, whoever may call the method */
     bool disturbs; /* a guest's field: writing it costs the guest something, so an unchanged

@@ -67,6 +67,7 @@ remove_guests() {{
 
 # What a page takes for granted: commands that run before the first line that has these words.
 SCENES = {
+    "hardware": {"node devices": "mkdir -p /srv/local/media; vm web; ct files"},
     "backup": {
         "storage add usb": "mkdir -p /mnt/usb /mnt/pve/nas/dump; vm web; ct box; store nas",
         "storage add old": "gantry backup run box; gantry backup export $(newest vm/100) /mnt/pve/nas/dump; "

@@ -15,6 +15,7 @@ if build_agent
     ['corosync_conf', [membership]],
     ['guest_documents', [agent]], ['guests_lost', [agent]], ['guest_task', [agent]],
     ['history', [node]],
+    ['host_devices', [guest, proxmox_config]],
     ['http', [https]],
     ['identity', [agent]],
     ['import', [guest_import]],

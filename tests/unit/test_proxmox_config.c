@@ -19,7 +19,7 @@ enum { GUESTS = 15, CHANGES = 4 };
 static void copy_stored(GuestSpec *to, const GuestSpec *from)
 {
     static const char *const names[] = {"name", "onboot", "start_order", "start_delay",
-                                        "tags", "notes",  "is_template"};
+                                        "tags", "notes",  "is_template", "protection"};
     for (size_t i = 0; i < G_N_ELEMENTS(names); i++) {
         const WireMember *field = guest_spec_field(&guest_spec_part_guest, names[i]);
         (void)guest_field_set(to, field, to, guest_field_get(field, from));
@@ -129,9 +129,10 @@ static const char *const samples[][2] = {
     {"vmgenid", "0|6a1b0e9a-0000-4000-8000-0123456789ab"},
 };
 
-/* Of the test's own making, or fixed once the guest is there. */
+/* Of the test's own making, fixed once the guest is there, or in test_host_devices.c. */
 #define NOT_BY_CHANCE                                                                          \
-    "size|media|import-from|mp|macaddr|hwaddr|uuid|unprivileged|cipassword|template"
+    "size|media|import-from|mp|macaddr|hwaddr|uuid|unprivileged|cipassword|template|"          \
+    "hugepages|hostpci[n]|usb[n]|virtiofs[n]|dev[n]"
 
 static char *choose(const char *choices)
 {
@@ -326,8 +327,8 @@ static void test_changed_elsewhere(void)
 static void test_refusals(void)
 {
     static const char *const cases[][2] = {{"args", "-S"},
-                                           {"hostpci0", "01:00"},
-                                           {"numa", "1"},
+                                           {"hostpci0", "01:00,romfile=a"},
+                                           {"numa0", "cpus=0"},
                                            {"cores", "many"},
                                            {"cores", "9999"},
                                            {"nonsense", "1"},

@@ -168,6 +168,32 @@ static const CommandColumn network_columns[] = {{"name", "NETWORK"},    {"node",
 static const CommandColumn pool_columns[] = {
     {"pool", "POOL"}, {"comment", "COMMENT"}, {"guests", "GUESTS"}, {NULL}};
 
+static const CommandColumn host_device_columns[] = {{"node", "NODE"},
+                                                    {"kind", "KIND"},
+                                                    {"source", "SOURCE"},
+                                                    {"id", "ID"},
+                                                    {"group", "IOMMU GROUP"},
+                                                    {"driver", "DRIVER"},
+                                                    {"mapping", "MAPPING"},
+                                                    {"used_by", "USED BY"},
+                                                    {"description", "DESCRIPTION"},
+                                                    {NULL}};
+
+static const CommandColumn device_columns[] = {{"device", "DEVICE"},
+                                               {"kind", "KIND"},
+                                               {"source", "SOURCE"},
+                                               {"mapping", "MAPPING"},
+                                               {"target", "TARGET"},
+                                               {"readonly", "READ-ONLY", AS_YES},
+                                               {NULL}};
+
+static const CommandColumn mapping_columns[] = {{"mapping", "MAPPING"}, {"node", "NODE"},
+                                                {"kind", "KIND"},       {"source", "SOURCE"},
+                                                {"comment", "COMMENT"}, {NULL}};
+
+static const CommandColumn pending_columns[] = {
+    {"item", "ITEM"}, {"now", "NOW"}, {"next", "FROM THE NEXT START"}, {NULL}};
+
 static const CommandColumn role_columns[] = {{"who", "WHO"}, {"role", "ROLE"}, {NULL}};
 
 static const CommandColumn token_columns[] = {{"user", "USER"},
@@ -222,6 +248,8 @@ static const Command commands[] = {
     {"node", "setup", act_show, "node.setup", .object = OBJECT_NODE, .optional = "node"},
     {"node", "keys", act_show, "node.keys", .object = OBJECT_NODE, .optional = "node"},
     {"node", "zones", act_show, "node.zones", .object = OBJECT_NODE, .optional = "node"},
+    {"node", "devices", act_list, "node.devices", "devices", host_device_columns,
+     .optional = "node"},
     {"node", "drain", act_node_drain, "node.drain", OWN(DRAIN), .at_node = true,
      .confirms = true},
     {"node", "undrain", act_node_drain, "node.undrain", OWN(DRAIN), .at_node = true,
@@ -251,6 +279,10 @@ static const Command commands[] = {
     {"guest", "disk-import", act_change, "guest.disk_import", .creates = "disk"},
     {"guest", "drive-add", act_change, "guest.drive_add", .creates = "disk"},
     {"guest", "nic-add", act_change, "guest.nic_add", .creates = "nic"},
+    {"guest", "device-add", act_change, "guest.device_add", .creates = "device"},
+    {"guest", "devices", act_list, "guest.devices", "devices", device_columns},
+    {"guest", "pending", act_list, "guest.pending", "pending", pending_columns},
+    {"guest", "revert", act_change, "guest.revert", .optional = "items"},
     {"guest", "take", act_change, "guest.take", OWN(AT_NODE), .at_node = true},
     {"guest", "definition", act_text, "guest.definition", "text"},
     {"guest", "spec", act_text, "guest.spec", "spec"},
@@ -285,6 +317,10 @@ static const Command commands[] = {
     {"pool", "show", act_show_row, "pool.list", SHOWS("a pool and its guests")},
     {"pool", "add", act_change, "pool.add", .creates = "pool"},
     {"pool", "set", act_set, "pool.add", .help = "changes a pool's comment"},
+    {"mapping", "ls", act_list_once, "mapping.list", "mappings", mapping_columns},
+    {"mapping", "show", act_show_row, "mapping.list", SHOWS("a mapping's source on each node")},
+    {"mapping", "add", act_change, "mapping.add", OWN(AT_NODE), .at_node = true,
+     .creates = "mapping"},
     {"task", "ls", act_list, "task.list", "tasks", task_columns},
     {"task", "show", act_show, "task.show", .object = OBJECT_TASK},
     {"task", "log", act_log, "task.log", OWN(LOG),

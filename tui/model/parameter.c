@@ -150,6 +150,10 @@ static gboolean add_lines(json_t *lines, const WireParameter *row, const char *w
     }
     const char *trouble = read_text(word, &text);
     size_t before = json_array_size(lines);
+    if (!trouble && row->verbatim && *text) {
+        json_array_append_new(lines, wire_string(text));
+        return TRUE;
+    }
     g_auto(GStrv) found = trouble ? NULL : g_strsplit_set(text, "\r\n", -1);
     for (char **line = found; line && *line; line++)
         if (*g_strstrip(*line) && **line != '#')

@@ -364,13 +364,23 @@ static void put_notes(Page *page, const char *notes)
         page_line(page, ROLE_TEXT, *line);
 }
 
+static void put_pending(Page *page, const json_t *changes)
+{
+    g_autoptr(GString) text = g_string_new(NULL);
+    for (size_t i = 0; i < json_array_size(changes); i++)
+        g_string_append_printf(text, "%s%s", i ? ", " : "",
+                               wire_get_string(json_array_get(changes, i), "item", ""));
+    g_string_append(text, text->len ? ", until" : "changes, until");
+    page_fact_in(page, ROLE_WARNING, "Pending",
+                 g_string_append(text, " it is shut down and started again")->str);
+}
+
 void describe_guest_facts(Page *page, const ModelGuest *guest, const json_t *shown)
 {
     const json_t *detail = json_object_get(shown, "detail");
     char rss[16];
     if (guest->pending == TRUE)
-        page_fact_in(page, ROLE_WARNING, "Pending",
-                     "its definition was changed: in force at the next start");
+        put_pending(page, json_object_get(detail, "pending_changes"));
     if (guest->persistent == FALSE)
         page_fact_in(page, ROLE_WARNING, "Transient", "it is gone once it stops");
     if (guest->reason)

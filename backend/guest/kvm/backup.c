@@ -88,7 +88,13 @@ static GuestSpec *add_definition(GuestBackup *backup, KvmDomain *domain, GError 
     for (const GuestDiskSpec *disk = spec ? spec->disks : NULL; disk; disk = disk->next)
         if (disk->name && !disk->own && !disk->cdrom)
             job_warn(backup->job, "disk %s is not in the backup: it is %s", disk->name,
-                     disk->readonly ? "read-only" : "a LUN that is passed through");
+                     disk->passthrough ? "a disk of the node"
+                     : disk->readonly  ? "read-only"
+                                       : "a LUN that is passed through");
+    for (const GuestDeviceSpec *one = spec ? spec->devices : NULL; one; one = one->next)
+        if (one->source && g_strcmp0(one->kind, "directory") == 0)
+            job_warn(backup->job, "%s is not in the backup: it is the node's directory %s",
+                     one->name, one->source);
     return spec;
 }
 

@@ -8,6 +8,7 @@
 
 #include "backend/guest/kvm/snapshots.h"
 #include "backend/guest/kvm/spec.h"
+#include "backend/guest/passthrough.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
@@ -237,5 +238,7 @@ gboolean kvm_clone(const GuestSettings *settings, const char *source, const char
                  "%s has a new, empty TPM: disks that the original's TPM unlocks (BitLocker, "
                  "LUKS) need their recovery key",
                  spec->name);
+    if (made)
+        guest_passthrough_warn(spec, FALSE, "the clone has it too", job);
     return made != NULL;
 }

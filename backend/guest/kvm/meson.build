@@ -48,10 +48,13 @@ guest_sources += files(
   'snapshots.c',
   'spec.c',
   'spec_devices.c',
+  'spec_host.c',
+  'spec_memory.c',
   'spec_row.c',
   'start.c',
   'state.c',
   'stream.c',
   'subscribe.c',
+  'vlans.c',
   'xml.c',
 )

@@ -4,6 +4,7 @@
 #include "backend/guest/kvm/needs.h"
 #include "backend/guest/kvm/snapshots.h"
 #include "backend/guest/kvm/spec.h"
+#include "backend/guest/passthrough.h"
 #include "backend/storage/handle.h"
 #include "backend/wire/message.h"
 
@@ -73,6 +74,8 @@ static void look_at_disk(const Offering *work, const GuestDiskSpec *disk)
 {
     g_auto(StorageAddress) address = kvm_disk_address(work->connection, disk);
     gboolean medium = disk->cdrom || (disk->readonly && !disk->seed);
+    if (disk->passthrough)
+        return; /* look_at_devices() */
     /* A node that can reach it has it. Only an image of Ceph can be a storage's volume. */
     if (address.kind == STORAGE_AT_NETWORK &&
         (!disk->own || !disk->source ||
@@ -106,11 +109,7 @@ static void look_at_devices(const Offering *work)
         const char *element, *what, *fix;
         gboolean live_only;
     } local[] = {
-        {"hostdev", "a device of this node is passed through to it",
-         "detach it, or use a virtual one", FALSE},
         {"shmem", "it shares memory with programs of this node", "take the shmem device out",
-         TRUE},
-        {"filesystem", "it shares a directory of this node", "take the filesystem device out",
          TRUE},
     };
     const xmlNode *devices = kvm_xml_child(kvm_xml_root(work->xml), "devices");
@@ -118,6 +117,7 @@ static void look_at_devices(const Offering *work)
         if (kvm_xml_child(devices, local[i].element) &&
             (!local[i].live_only || work->offer->mode == MIGRATION_LIVE))
             migration_verdict_add(work->verdict, local[i].fix, "%s", local[i].what);
+    guest_passthrough_offer(work->spec, work->offer->mode == MIGRATION_LIVE, work->verdict);
     const xmlNode *interface = kvm_xml_child(devices, "interface");
     for (; interface; interface = kvm_xml_next(interface))
         if (g_strcmp0(kvm_xml_attribute(interface, "type"), "hostdev") == 0)

@@ -3,6 +3,7 @@
 #include "backend/guest/kvm/files.h"
 #include "backend/guest/kvm/move.h"
 #include "backend/guest/kvm/xml.h"
+#include "backend/guest/passthrough.h"
 #include "backend/wire/error.h"
 
 #include <string.h>
@@ -88,6 +89,7 @@ static gboolean define(const GuestSettings *settings, const char *native,
     if (!connection || !kvm_move_state(connection, native, &presence, error) ||
         (!presence.defined && !kvm_move_define(connection, definition, autostart, error)))
         return FALSE;
+    guest_passthrough_arrive(&guest_driver_kvm, settings, native);
     kvm_files_sync(settings->libvirt_uri);
     return TRUE;
 }

@@ -4,6 +4,7 @@
 #include "backend/guest/kvm/disk.h"
 #include "backend/guest/kvm/frozen.h"
 #include "backend/guest/kvm/needs.h"
+#include "backend/guest/passthrough.h"
 #include "backend/storage/credentials.h"
 #include "backend/storage/handle.h"
 #include "backend/storage/qcow2.h"
@@ -339,6 +340,10 @@ gboolean kvm_act_snapshot(const KvmAct *act, GError **error)
         !(work.disks = kvm_snapshot_disks(act, saved, live, error)) ||
         !check_disks(&work, error) || !check_live(&work, live, memory, error))
         return FALSE;
+    g_autoptr(GuestSpec) spec = kvm_spec_read(live ? live : saved);
+    if (memory && !guest_passthrough_lets_save(spec, error))
+        return FALSE;
+    guest_passthrough_warn(spec, TRUE, "a rollback leaves what is there as it is", act->job);
     const Journal journal = {.runs = live != NULL,
                              .pauses =
                                  !memory && state != GUEST_STATE_PAUSED && needs_pause(&work)};

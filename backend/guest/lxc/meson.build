@@ -36,6 +36,7 @@ guest_sources += files(
   'snapshot.c',
   'snapshot_record.c',
   'spec.c',
+  'spec_devices.c',
   'stream.c',
   'unpack.c',
   'watched.c',

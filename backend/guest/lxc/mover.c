@@ -1,5 +1,6 @@
 /* The face of move.h that the agent sees. */
 #include "backend/guest/lxc/move.h"
+#include "backend/guest/passthrough.h"
 #include "backend/wire/message.h"
 
 /* Its root file system may be on shared storage while its directory is not here yet. */
@@ -11,8 +12,10 @@ static gboolean define(const GuestSettings *settings, const char *native,
         return TRUE;
     if (!present && !lxc_move_make(native, error))
         return FALSE;
-    if (lxc_move_define(native, definition, error))
+    if (lxc_move_define(native, definition, error)) {
+        guest_passthrough_arrive(&guest_driver_lxc, settings, native);
         return TRUE;
+    }
     if (!present)
         (void)lxc_move_remove(native, NULL);
     return FALSE;

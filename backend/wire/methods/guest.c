@@ -125,6 +125,8 @@ static const WireParameter set_parameters[] = {
      .help = "a one-line description; or description=TEXT"},
     {"pool", WIRE_TYPE_STRING, false, 0, 64, .names = WIRE_NAMES_POOL,
      .help = "the guest's pool; empty for none"},
+    {"protection", WIRE_TYPE_BOOLEAN, false, .label = "Protection", .since = "0.2.0",
+     .help = "refuse to delete the guest or its disks; only an admin may switch it off"},
     REVISION,
     END_OF_PARAMETERS};
 

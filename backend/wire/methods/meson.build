@@ -3,6 +3,7 @@ method_sources = files(
   'backup.c',
   'cluster.c',
   'create.c',
+  'device.c',
   'disk.c',
   'guest.c',
   'ha.c',

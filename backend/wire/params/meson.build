@@ -1,7 +1,7 @@
 params_names = []
-foreach noun : ['audit', 'backup', 'cluster', 'event', 'guest', 'ha', 'hello', 'image', 'migration',
-                'network', 'node', 'notify', 'pool', 'recovery', 'role', 'schedule', 'session',
-                'spec', 'storage', 'stream', 'task', 'token', 'volume', 'watch']
+foreach noun : ['audit', 'backup', 'cluster', 'event', 'guest', 'ha', 'hello', 'image', 'mapping',
+                'migration', 'network', 'node', 'notify', 'pool', 'recovery', 'role',
+                'schedule', 'session', 'spec', 'storage', 'stream', 'task', 'token', 'volume', 'watch']
   params_names += noun + '.h'
 endforeach
 params_generator = executable('generate', 'generate.c', include_directories: root_inc,

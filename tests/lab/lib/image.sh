@@ -103,7 +103,7 @@ image_initrd() {
     image_busybox "$root"
     mkdir -p "$root"/{data,modules,etc/acpi}
     for module in virtio_pci virtio_blk virtio_net virtio_console virtio_balloon button evdev \
-        crc32c_generic ext4 virtio_scsi sd_mod sr_mod isofs; do
+        crc32c_generic ext4 virtio_scsi sd_mod sr_mod isofs virtiofs; do
         image_module "$module"
     done
     path=$1/tmp/agent/usr/sbin/qemu-ga
