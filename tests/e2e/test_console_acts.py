@@ -4,10 +4,11 @@ page of the cluster shows what came of it."""
 import subprocess
 
 import lib
-from lib import Failed, proves
+from lib import proves
 from terminal import Terminal
 
 CLUSTER = 240.0  # until corosync has agreed, or has lost a node
+STATUS, MENU = r"\[Status\]", "search all actions"
 SECRET = "open sesame"
 
 
@@ -30,8 +31,8 @@ def ssh_config(lab):
 
 def act(console, key, *patterns):
     """An act of the menu, from the cluster's page."""
-    console.shows("^ Cluster")
-    console.go("a", "┌ Cluster", "Esc leave")
+    console.shows(STATUS)
+    console.go("a", MENU)
     return console.go(key, *patterns)
 
 
@@ -46,18 +47,18 @@ def agreed(console, outcome, *patterns):
 def choose(console, text, *patterns):
     """A row of a list of choices that is shown whole."""
     lines = console.lines()
-    top = next(i for i, line in enumerate(lines) if "┌" in line)
-    left = lines[top].index("┌")
+    top = next(i for i, line in enumerate(lines) if "which node" in line)
+    left = lines[top].rindex("╭")
     at = next(i for i, line in enumerate(lines) if i > top and text in line[left:])
     console.type("Home", *["Down"] * (at - top - 1))
     return console.go("Enter", *patterns)
 
 
 def creating(console):
-    console.shows("1/1 node", "web1")
+    console.shows("1 guest")
     console.go("C", "These nodes are in no cluster")
     with proves("what can't be done yet is grey and says why"):
-        console.go("a", r"n +join nodes +there is no cluster yet", r"leave the cluster +it is in no cluster")
+        console.go("a", "n +join nodes", "leave the cluster")
         console.go("n", "join nodes: there is no cluster yet")
         console.escape()
     with proves("a cluster is made from inside the console"):
@@ -74,7 +75,7 @@ def joining(console):
         console.shows(r"node2 +link 0 +\d", r"Go on\?", patience=CLUSTER)
         console.type("Enter")
         agreed(console, "node2 is a member of lab")
-        console.shows(r"Votes +2 of 2", r"node2 +2 +member", "quorate 2/2", patience=CLUSTER)
+        console.shows(r"Votes +2 of 2", r"node2 +2 +● member", "quorate 2/2", patience=CLUSTER)
     with proves("a passphrase is asked in a dialog, and who says no at the plan has changed nothing"):
         act(console, "n", "Join nodes", r"Nodes +\[")
         console.type("node3", "F10")
@@ -98,7 +99,7 @@ def joining(console):
 
 def leaving(console):
     with proves("the palette offers it anywhere, and the node is chosen"):
-        console.go("2", "^ Guests", "web1")
+        console.go("2", "╭─ Guests ", "web1")
         console.go(":", "Command")
         console.go("leave the cl", "leave the cluster")
         console.go("Enter", "Leave the cluster: which node", "node1", "node2", "node3")
@@ -111,11 +112,12 @@ def leaving(console):
 
 
 def dying(lab, console):
-    console.go("C", "^ Cluster", "node3 +3 +member|node3 +[0-9] +member")
+    console.go("C", STATUS, "node3 +[0-9] +● member")
     lab.run("sh", "-c", "ip link set eth1 down; ip link set eth0 down", node="node3")
-    console.shows("NOT SEEN", "not quorate 1/2", patience=CLUSTER)
+    console.shows("✖ lost", "not quorate 1/2", patience=CLUSTER)
     with proves("without quorum only what helps is offered"):
-        console.go("a", "n +join nodes +the cluster is not quorate", "e +expect fewer votes +let the cluster")
+        console.go("a", "n +join nodes", "e +expect fewer votes")
+        console.go("n", "join nodes: the cluster is not quorate")
         console.escape()
     with proves("the cluster goes on with fewer votes, once the names of those that are off are typed"):
         act(console, "e", "Expect fewer votes", r"Votes +\[")
@@ -123,8 +125,8 @@ def dying(lab, console):
         console.type("node3", "F10")
         console.shows(r"Votes +1 of 1", "quorate 1/2", "Expected votes lowered to 1", patience=CLUSTER)
     with proves("a dead node is removed"):
-        console.go("a", "remove a dead node")
-        choose(console, "remove a dead node", "Remove a dead node: which node", "node1 +it is there")
+        console.go([":", "remove a dead"], "remove a dead node")
+        console.go("Enter", "Remove a dead node: which node", "node1 +it is there")
         choose(console, "node3", r"Remove node3 from the cluster\?", "Type node3 to remove")
         console.type("node3", "Enter")
         console.shows(r"Make a new key\?", patience=CLUSTER)
@@ -134,7 +136,7 @@ def dying(lab, console):
 
 def entering(path):
     with Terminal("-F", path, "node2", size=(120, 30)) as console:
-        console.shows("1/1 node")
+        console.shows("node2 +● ")
         console.go("C", "These nodes are in no cluster")
         with proves("a node joins another cluster from its own console"):
             act(console, "o", "Join another cluster: node2")
@@ -147,7 +149,7 @@ def changing(lab, path):
     leg = [int(part) for part in lab("addr", "node1").split(".")]
     second = {f"node{i}": f"{leg[0]}.{leg[1]}.{leg[2] + 1}.{i}" for i in (1, 2)}
     with Terminal("-F", path, "node1", size=(120, 30)) as console:
-        console.shows("quorate 2/2", "2/2 nodes", patience=CLUSTER)
+        console.shows("quorate 2/2", patience=CLUSTER)
         console.go("C", rf"node2 +1 +connected .*{second['node2']}")
         with proves("a link is removed"):
             act(console, "L", "Remove a link", "The number of the link")
@@ -178,11 +180,14 @@ def changing(lab, path):
 def readonly(path):
     with Terminal("-F", path, "--readonly", "node1") as console:
         with proves("a console that changes nothing offers none of it"):
-            console.shows("2/2 nodes", patience=CLUSTER)
-            console.go("C", "^ Cluster", "Votes +2 of 2")
-            screen = console.go("a", "┌ Cluster")
-            if screen.count("the console was started with") < 12:
-                raise Failed(screen)
+            console.shows("quorate 2/2", patience=CLUSTER)
+            console.go("C", STATUS, "Votes +2 of 2")
+            console.go("a", MENU)
+            for key, action in {"c": "make a cluster", "n": "join nodes", "o": "join another cluster",
+                                "e": "expect fewer votes", "a": "change an address", "l": "add a link",
+                                "L": "remove a link", "d": "add a quorum device", "D": "remove the quorum device",
+                                "k": "make a new key", "g": "recover its guests"}.items():
+                console.go(key, f"{action}: the console was started with --readonly")
             console.go("r", "rename the cluster: the console was started with --readonly")
 
 

@@ -78,7 +78,7 @@ def secrets_and_files(lab, console):
 
 def lists(console):
     with proves("several guests are ticked in a list"):
-        console.go("b", "^ Backup jobs")
+        console.go("b", r"\[b Backup\]")
         console.go(["n", "night", "Tab", "02:00", "Tab"], r"\[ \] web +\[ \] twin")
         console.go(["Space", "tw"], r"Choices: \[ \] twin +│")
         console.go("Space", field("Only these guests", "web,twin"), r"\[x\] web +\[x\] twin")
@@ -104,7 +104,7 @@ def lists(console):
 def changes(lab, console):
     lab.run("gantry", "guest", "set", "web", "mtu=1400", "disconnect=yes")
     with proves("a form comes back with the guest as somebody else has changed it, and with what was typed"):
-        console.go("2", "^ Guests", "twin")
+        console.go("2", "╭─ Guests ", "twin")
         console.go("e", "Change its settings: vm/100 web")
         console.go([PAGE] * 2 + ["Tab"] * 4 + ["Enter", "Tab", "Tab", "C-u", "Tab", "Tab", "Space"], r"Disconnect +\[ \]")
         lab.run("gantry", "guest", "set", "web", "cpuunits=200")
@@ -125,7 +125,7 @@ def changes(lab, console):
 
 def fields_that_apply(lab, console):
     with proves("a VM's new disk has no mount point, and a stopped VM's snapshot no memory"):
-        console.go("2", "^ Guests", "twin")
+        console.go("2", "╭─ Guests ", "twin")
         console.go(["a", "A"], "Add a disk", "Bus")
         console.lacks("Mount point")
         console.escape()
@@ -135,10 +135,10 @@ def fields_that_apply(lab, console):
         lab.fault("stop", "launcher")
         console.go(["snap 1", PAGE], "guest snapshot")
         console.go("Enter", "Taking a snapshot of web")
-        console.go("3", "^ Nodes")
+        console.go("3", "╭─ Nodes ")
         lab.fault("cont", "launcher")
         console.shows("Can't take a snapshot", "kept")
-        console.go("2", "^ Guests")
+        console.go("2", "╭─ Guests ")
         console.go(["a", "v"], field("Name", "snap 1"), "begins with")
 
 
@@ -160,10 +160,10 @@ def typed_ahead(lab, console):
         lab.fault("stop", "gantryd")
         console.go(["+", "x"], "The form waits for node1")
         console.go("Escape", "nothing was done")
-        console.go("3", "^ Nodes")
+        console.go("3", "╭─ Nodes ")
         lab.fault("cont", "gantryd")
         lab.run("gantry", "guest", "rename", "twin", "later")
-        console.go("2", "^ Guests", "later")
+        console.go("2", "╭─ Guests ", "later")
         console.lacks("Create a guest")
 
 
@@ -182,7 +182,7 @@ def test(lab):
     media(lab)
     lab.sh(LISTED)
     with Terminal("node1") as console:
-        console.shows("1/1 node")
+        console.shows(r"\[1 Home\]", "node1 +● ")
         mistakes(console)
         secrets_and_files(lab, console)
         lists(console)

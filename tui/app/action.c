@@ -48,6 +48,9 @@
 #define OF_GUEST(id, words, key, call, text, needed, ...)                                      \
     ROW(id, words, key, ON_GUEST, FORM, call, text, .act = -1, .needs = AT_GUEST | (needed),   \
         __VA_ARGS__)
+/* Needs a row of a guest's tab (view/guest_pages.c). */
+#define OF_TAB(id, words, does, call, text, ...)                                               \
+    ROW(id, words, NULL, 0, does, call, text, .act = -1, .retired = true, __VA_ARGS__)
 #define NODE_FORM(id, words, call, needed, text, ...)                                          \
     ROW(id, words, NULL, ON_NODE, FORM, call, text, .act = -1, .needs = AT_NODE | (needed),    \
         __VA_ARGS__)
@@ -230,6 +233,14 @@ static const Action table[] = {
          RUN_ON_VM),
     DISK("guest.insert", "insert a CD", "i", "put an ISO into the VM's drive", RUN_ON_VM),
     DISK("guest.eject", "eject a CD", "I", "empty the VM's drive", RUN_ON_VM),
+    DISK("guest.device_add", "add a device of the node", NULL,
+         "a PCI or USB device, a disk or a directory", 0,
+         .synonyms = "pci usb passthrough gpu directory bind mount virtiofs"),
+    DISK("guest.device_set", "change a device", NULL, "set a device's source and target", 0),
+    DISK("guest.device_remove", "remove a device", NULL,
+         "the node keeps it, and no data is deleted", RUN_TAKES),
+    FORM("guest.revert", "undo pending changes", NULL, CONFIGURE, "guest.revert",
+         "discard what waits for the next start", .synonyms = "revert"),
     RUN("guest.view", "screen in a pane", "W", ON_GUEST, AT_GUEST | RUN_ON_VM | RUN_IN_PANE,
         "guest.display", "-H {at} guest view {guest}",
         "use the VM's screen and keyboard in this terminal"),
@@ -264,15 +275,16 @@ static const Action table[] = {
              .button = "Save"),
     OF_GUEST("guest.backup.delete", "delete a backup", NULL, "backup.delete",
              "the next clean-up reclaims the backup's space", 0, .only = ""),
-    /* These three are for a guest's tabs, which know the backup or the volume. */
-    ROW("guest.restore.new", "restore as a new guest", NULL, 0, FORM, "backup.restore",
-        "this guest stays as it is", .act = -1,
-        .only = "name number to disks unique salvage trust", .usual = "name to"),
-    ROW("guest.restore.over", "restore over this guest", NULL, 0, FORM, "backup.restore",
-        "the guest must be stopped; it gets the backup's disks", .act = -1,
-        .only = "to disks salvage trust", .usual = "to", .confirms = "over"),
-    ROW("guest.unused.delete", "delete the unused disk", NULL, 0, NONE, "volume.delete",
-        "its data is lost", .act = -1),
+    OF_TAB("guest.restore.new", "restore as a new guest", FORM, "backup.restore",
+           "this guest stays as it is", .only = "name number to disks unique salvage trust",
+           .usual = "name to"),
+    OF_TAB("guest.restore.over", "restore over this guest", FORM, "backup.restore",
+           "it must be stopped, and gets the backup's disks", .only = "to disks salvage trust",
+           .usual = "to", .confirms = "over"),
+    OF_TAB("guest.unused.delete", "delete the unused disk", NONE, "volume.delete",
+           "its data is lost"),
+    OF_TAB("guest.revert.row", "undo the pending change", NONE, "guest.revert",
+           "the guest keeps what it has now"),
     OF_GUEST("ha.add", "make highly available", "H", "ha.add",
              "enable failover; needs 3 nodes and shared disks", RUN_SEVERAL, .keys = "H",
              .usual = "priority", .button = "Enable", .synonyms = "ha high availability"),

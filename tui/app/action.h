@@ -123,7 +123,8 @@ typedef struct {
     const char
         *synonyms; /* words that people know from elsewhere, for the palette; may be NULL */
     bool places;   /* of DO_FORM: the cluster chooses the node, unless one is selected */
-    bool retired;  /* only settings files name it: the palette and the help leave it out */
+    bool retired; /* only settings files or a tab name it: the palette and the help leave it out
+                   */
     /* Of its form. Names of parameters, with blanks between; each may be NULL. */
     const char *only;   /* it has no other optional fields */
     const char *usual;  /* all other optional fields are under "More" */

@@ -170,7 +170,7 @@ static void on_plan(const json_t *plan, const GError *error, gpointer user)
     }
     const json_t *created = json_object_get(find_snapshot(asking), "created");
     g_autofree char *age = json_is_number(created) ? age_of(json_number_value(created)) : NULL;
-    g_autofree char *before = age ? g_strdup_printf("The snapshot is %s old. ", age) : NULL;
+    g_autofree char *before = age ? g_strdup_printf("The snapshot is %s old.\n", age) : NULL;
     g_autoptr(GString) after = g_string_new(NULL);
     tell_plan(asking, plan, after);
     if (json_array_size(json_object_get(plan, "discards")))

@@ -11,21 +11,21 @@
 
 /* Neither shown nor compared: they say what a thing is, or differ by themselves while it runs.
  */
-#define UNTOLD "name index kind cdrom seed passthrough connection remembered nvram unknown"
+#define UNTOLD "name id index kind cdrom seed passthrough connection remembered nvram unknown"
 
 /* The settings that share a row. All others have one only while a change of them waits. */
 static const struct {
-    const char *what, *fields;
+    const char *what, *fields, *none;
 } groups[] = {
-    {"CPU", "sockets cores vcpus cpu millicpus cpulimit cpuunits numa affinity"},
-    {"Memory", "memory balloon swap hugepages hostnodes"},
-    {"Firmware", "bios secureboot tpm"},
-    {"Machine", "ostype machine scsi_controller iothread agent serial rng"},
-    {"Display", "vga"},
-    {"Boot order", "boot"},
-    {"Features", "nesting fuse"},
-    {"DNS", "nameserver searchdomain"},
-    {"Login", "user password sshkeys shell upgrade userdata"},
+    {"CPU", "sockets cores vcpus cpu millicpus cpulimit cpuunits numa affinity", "no limit"},
+    {"Memory", "memory balloon swap hugepages hostnodes", "no limit"},
+    {"Firmware", "bios secureboot tpm", "BIOS"},
+    {"Machine", "ostype machine scsi_controller iothread agent serial rng", "not set"},
+    {"Display", "vga", "none"},
+    {"Boot order", "boot", "not set"},
+    {"Features", "nesting fuse", "none"},
+    {"DNS", "nameserver searchdomain", "not set"},
+    {"Login", "user password sshkeys shell upgrade userdata", "not set"},
 };
 
 /* What stands around a value. With `is`, only that value has these words, and nothing else. */
@@ -59,10 +59,20 @@ static const struct {
 /* "CPU units" stays, "Discard" becomes "discard". */
 static char *label_of(const WireParameter *row)
 {
-    char *label = g_strdelimit(g_strdup(row->label ? row->label : row->name), "_", ' ');
+    const char *name = strcmp(row->name, "millicpus") == 0 ? "CPU limit" : row->name;
+    char *label = g_strdelimit(g_strdup(row->label ? row->label : name), "_", ' ');
     if (*label && g_ascii_islower(label[1]) && !strpbrk(label + 1, G_CSET_A_2_Z))
         *label = g_ascii_tolower(*label);
     return label;
+}
+
+/* A value that is absent, false, 0 or empty says the same. */
+static bool is_nothing(const json_t *value)
+{
+    return !value || json_is_null(value) || json_is_false(value) ||
+           (json_is_integer(value) && !json_integer_value(value)) ||
+           (json_is_string(value) && !json_string_length(value)) ||
+           (json_is_array(value) && !json_array_size(value));
 }
 
 /* The field in words, to be g_freed. NULL where it is not worth any, unless it has changed. */
@@ -71,7 +81,7 @@ static char *tell_field(const WireParameter *row, const json_t *value, bool chan
     char size[16];
     g_autofree char *text = wire_parameter_to_text(row, value), *label = label_of(row);
     bool flag = row->type == WIRE_TYPE_BOOLEAN;
-    if (!text || !*text || json_is_false(value))
+    if (!text || is_nothing(value))
         return changed ? g_strconcat("no ", label, NULL) : NULL;
     if (!changed &&
         (parameter_is_among(row->name, QUIET) ||
@@ -82,6 +92,8 @@ static char *tell_field(const WireParameter *row, const json_t *value, bool chan
             (!phrases[i].is || strcmp(phrases[i].is, text) == 0))
             return g_strconcat(phrases[i].before, phrases[i].is ? NULL : text, phrases[i].after,
                                NULL);
+    if (strcmp(row->name, "millicpus") == 0)
+        return g_strdup_printf("limit %g CPUs", json_number_value(value) / 1000);
     if (flag || row->secret || row->names == WIRE_NAMES_FILE)
         return g_steal_pointer(&label);
     units_bytes(json_number_value(value), size, sizeof size);
@@ -98,20 +110,11 @@ static void add_words(GString *text, char *words)
     g_free(words);
 }
 
-/* A value that is absent, false, 0 or empty says the same. */
-static bool is_nothing(const json_t *value)
-{
-    return !value || json_is_null(value) || json_is_false(value) ||
-           (json_is_integer(value) && !json_integer_value(value)) ||
-           (json_is_string(value) && !json_string_length(value)) ||
-           (json_is_array(value) && !json_array_size(value));
-}
-
 static bool differs(const char *field, const json_t *now, const json_t *next)
 {
     const json_t *a = json_object_get(now, field), *b = json_object_get(next, field);
-    return now && next && strcmp(field, "size") != 0 && !json_equal(a, b) &&
-           !(is_nothing(a) && is_nothing(b));
+    return now && next && !parameter_is_among(field, "size format managed") &&
+           !json_equal(a, b) && !(is_nothing(a) && is_nothing(b));
 }
 
 typedef struct {
@@ -175,16 +178,17 @@ static bool has_any(const Hardware *hardware, const char *fields)
     return false;
 }
 
+/* none: what it says when nothing is set; NULL: it has a row only while a change waits. */
 static void add_settings(const Hardware *hardware, const char *what, const char *fields,
-                         bool only_pending)
+                         const char *none)
 {
     g_autoptr(json_t) changed = json_array();
     g_autofree char *value = tell(
         hardware, &(Thing){wire_spec_guest, fields, hardware->now, hardware->next}, changed);
     bool waits = json_array_size(changed) > 0;
-    if (!has_any(hardware, fields) || (only_pending && !waits))
+    if (!has_any(hardware, fields) || (!none && !waits))
         return;
-    json_t *row = add_row(hardware, "settings", what, *value ? value : "default",
+    json_t *row = add_row(hardware, "settings", what, *value ? value : none,
                           waits ? json_incref(changed) : NULL);
     json_object_set_new(row, "fields", json_string(fields));
 }
@@ -199,7 +203,7 @@ static void add_other_settings(const Hardware *hardware)
         if (!grouped)
             g_string_append_printf(others, "%s ", row->name);
     }
-    add_settings(hardware, "Other", others->str, true);
+    add_settings(hardware, "Other", others->str, NULL);
 }
 
 /* ---- disks, NICs and devices ---- */
@@ -272,6 +276,7 @@ static void add_item(const Hardware *hardware, const Part *part, const char *nam
         add_row(hardware, next ? kind : "leaving", what, value,
                 *fate || json_array_size(changed) ? json_pack("[o]", wire_string(name)) : NULL);
     json_object_set_new(row, "name", wire_string(name));
+    json_object_set_new(row, "now", json_deep_copy(item));
     if (drive && json_object_get(item, "volume"))
         json_object_set_new(row, "medium", json_true());
 }
@@ -305,7 +310,7 @@ void hardware_rows(const json_t *answer, const char *becomes, json_t *rows)
     for (size_t i = 0; hardware.next && i < G_N_ELEMENTS(groups); i++) {
         for (size_t p = 0; i == BEFORE_DEVICES && p < G_N_ELEMENTS(parts); p++)
             add_items(&hardware, &parts[p]);
-        add_settings(&hardware, groups[i].what, groups[i].fields, false);
+        add_settings(&hardware, groups[i].what, groups[i].fields, groups[i].none);
     }
     add_other_settings(&hardware);
 }

@@ -4,6 +4,7 @@
  *     what, value   "Memory", "16 GiB → 24 GiB at the next start"
  *     kind          settings, disk, cd, seed, nic or device; leaving: it goes at the next start
  *     name          of a disk, NIC or device, as the methods take it
+ *     now           and its entry in the spec
  *     fields        of settings: the parameters of guest.configure that change it
  *     pending       the items that guest.revert takes; absent when no change waits
  *     vm, medium    true where the guest is a VM, and where a drive is not empty
