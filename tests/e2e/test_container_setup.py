@@ -239,7 +239,7 @@ def way_in(lab, rpc):
     with proves("the console's form proposes it"), Terminal("-H", "node1") as console:
         console.shows("1/1 node")
         console.go("+", "Create a guest")
-        console.go(["Right", "Tab", "formed", "PageDown", "busybox"], "Template +busybox")
+        console.go(["Right", "Tab", "formed", "PageDown", "busybox"], r"Template +\[ busybox")
         console.go(["PageDown"] * 7, "Enter does the same", r"--sshkeys=\S*id_ed25519.pub")
         console.type("Enter")
     check("and root has it", eventually(lambda: rpc.guest("formed")) and own in keys("formed"))
