@@ -3,6 +3,7 @@
 #include "agent/guest/marks.h"
 #include "agent/guest/protection.h"
 #include "agent/guest/provide.h"
+#include "agent/task/ask.h"
 #include "backend/guest/cloud_init.h"
 #include "backend/guest/fields.h"
 #include "backend/guest/pending.h"
@@ -237,12 +238,27 @@ static gboolean part_with_volumes(const GuestChange *change, const GuestChangeVa
     return guest_volumes_release(task->request, seeds, task->job, error);
 }
 
+/* While the journal is there: the agent may die before it hears of the task's end. */
+static void write_marks(const GuestCreation *task)
+{
+    GuestSetParams set = guest_set_params(guest_marks_changes(task->request->params));
+    g_autoptr(GError) failure = NULL;
+    if (!set.given.tags && !set.notes && !set.description && !set.pool && !set.given.protection)
+        return;
+    set.guest = task->request->object;
+    json_decref(task_ask(task->request, "guest.set", guest_set_params_json(&set), &failure));
+    if (failure)
+        job_warn(task->job, "its tags, notes, pool or protection may not be saved: %s",
+                 failure->message);
+}
+
 static gboolean finish(const GuestChange *change, const GuestChangeVariant *variant,
                        GError **error)
 {
     const GuestSpec *spec = change->spec;
     gboolean onboot = guest_field_differs(&(const WireMember)GUEST_FIELD(GuestSpec, onboot),
                                           change->old, spec);
+    write_marks(&change->task);
     return hotplug(change, error) && part_with_volumes(change, variant, error) &&
            (!onboot || guest_creation_autostart(&change->task, spec->onboot, error)) &&
            guest_marks_seal_template(&change->task, error);

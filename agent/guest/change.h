@@ -10,7 +10,8 @@
  *   4. A running guest gets what it takes now; the rest is pending. Detached volumes are
  * recorded as unused, the old seed goes unless a snapshot needs it, and the guest is renamed.
  *
- * Tags, notes and the like follow when the task has ended: marks.h.
+ * Tags, notes, pool and protection are set in step 4; the rest of marks.h when the task has
+ * ended.
  */
 #pragma once
 

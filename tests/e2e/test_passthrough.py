@@ -122,6 +122,8 @@ def host_disk(lab, rpc):
     name = done("another is added", rpc, "guest.device_add", guest="web", source=disk)["result"]["device"]
     becomes("the VM reads it", "raw", lambda: inside(lab, "web", "head -c 3 /dev/sdb"))
     unchanged("with nothing pending", rpc, "web")
+    refused("it is not moved", "state", "neither resizes nor moves", rpc, "guest.disk_move", guest="web", disk=name,
+            storage="local")
     done("a second VM is made", rpc, "guest.create", type="vm", name="other", disk=MIB, memory=64 * MIB,
          cpu="host-model",
          scsi_controller="lsisas1068", balloon=32 * MIB)

@@ -83,7 +83,7 @@ static void add_disk(GuestSpec *spec, int number)
 {
     GuestDiskSpec *disk = guest_spec_add_disk(spec);
     g_autofree char *path =
-        g_strdup_printf("/srv/a b/disk-%d-%s", number, ONE_OF("a", "a", "b"));
+        g_strdup_printf("/srv/a b/%s/ct-100-disk-%d", ONE_OF("a", "a", "b"), number);
     StorageAddress address = {STORAGE_AT_FILE, path, NULL, STORAGE_TREE};
     if (spec->kind == GUEST_KIND_CT && number == 0) {
         disk->path = "/";

@@ -152,15 +152,16 @@ static bool is_optional(xmlNode *device)
     return policy && !g_str_equal(policy, "mandatory");
 }
 
-/* libvirt leaves out that a read-only disk has no snapshots. */
+/* libvirt leaves out that a read-only disk has no snapshots. Volumes of LVM and ZFS are in
+ * directories of their own. */
 static bool is_passthrough(xmlNode *element, const GuestDiskSpec *disk)
 {
     if (g_strcmp0(disk->type, "block") != 0 || !g_str_equal(disk->device, "disk") ||
         !disk->source)
         return false;
-    return disk->readonly
-               ? !g_regex_match_simple("/vm-[0-9]+-[^/]*$", disk->source, G_REGEX_RAW, 0)
-               : g_strcmp0(kvm_xml_attribute(element, "snapshot"), "no") == 0;
+    return disk->readonly ? g_regex_match_simple("^/dev/(disk/[^/]+/)?[^/]+$", disk->source,
+                                                 G_REGEX_RAW, 0)
+                          : g_strcmp0(kvm_xml_attribute(element, "snapshot"), "no") == 0;
 }
 
 static void read_disk(xmlNode *element, GuestSpec *spec)
