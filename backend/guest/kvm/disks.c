@@ -138,6 +138,11 @@ static gboolean disks_find(const GuestSettings *settings, const char *native, co
         set_unknown(&subject, name, error);
         return FALSE;
     }
+    if (disk->passthrough)
+        return wire_fail_field(
+            error, WIRE_ERROR_STATE, "disk",
+            "%s is the node's disk %s, which Gantry neither resizes nor moves", disk->name,
+            disk->source);
     found->name = g_strdup(disk->name);
     found->role = disk->seed    ? GUEST_VOLUME_SEED
                   : disk->cdrom ? GUEST_VOLUME_CD
