@@ -52,7 +52,7 @@ def select(console, pattern):
         wanted, at = until(lambda: None not in (now := rows()) and now, console.screen)
         if wanted == at:
             return
-        console.type("j" if wanted > at else "k")
+        console.type("Down" if wanted > at else "Up")
         until(lambda: rows() != [wanted, at], console.screen)
     raise lib.Failed(f"no row {pattern}:\n{console.screen()}")
 

@@ -1,13 +1,25 @@
 /* Every list page against the tables of methods and actions; and every method against the
  * console: what people can call, they can call there. */
+#include "tui/view/guest_pages.h"
 #include "tui/view/list_page.h"
 #include "tui/view/sections.h"
 
 #include <string.h>
 
-static bool is_page(const SectionRow *row)
+extern const ViewClass view_node_devices;
+
+/* ListSetup each: the sections' tabs, and those of a guest or a node that have their own. */
+static GPtrArray *all_pages(void)
 {
-    return row->view->list != NULL;
+    static const ViewClass *const tabs[] = {&view_guest_hardware, &view_guest_snapshots,
+                                            &view_guest_backups, &view_node_devices};
+    GPtrArray *pages = g_ptr_array_new();
+    for (const SectionRow *row = section_rows(); row->view; row++)
+        if (row->view->list)
+            g_ptr_array_add(pages, (gpointer)(gintptr)row->view->list);
+    for (size_t i = 0; i < G_N_ELEMENTS(tabs); i++)
+        g_ptr_array_add(pages, (gpointer)(gintptr)tabs[i]->list);
+    return pages;
 }
 
 static void check_given(const ListAction *entry, const Action *action)
@@ -16,12 +28,13 @@ static void check_given(const ListAction *entry, const Action *action)
     g_auto(GStrv) pairs = g_strsplit(entry->given, " ", -1);
     for (char **pair = pairs; *pair; pair++) {
         (*pair)[strcspn(*pair, "=")] = '\0';
-        if (strcmp(*pair, "method") != 0) /* only for the message */
+        if (!g_str_equal(*pair, "method") && !g_str_equal(*pair, "guest")) /* for the message */
             g_assert_nonnull(wire_parameter_find(method, *pair));
     }
     /* Without a form, nobody else could give them. */
     for (const WireParameter *one = method->parameters; one && one->name; one++)
-        if (action->command == DO_NONE && one->required && strcmp(one->name, "confirm") != 0)
+        if (action->command == DO_NONE && one->required && !g_str_equal(one->name, "confirm") &&
+            !g_str_equal(one->name, "guest"))
             g_assert_true(g_strv_contains((const char *const *)pairs, one->name));
 }
 
@@ -49,14 +62,10 @@ static void check_page(const ListSetup *setup)
 
 static void test_pages(void)
 {
-    guint count = 0;
-    for (const SectionRow *row = section_rows(); row->view; row++)
-        if (is_page(row)) {
-            g_test_message("%s", row->view->name);
-            check_page(row->view->list);
-            count++;
-        }
-    g_assert_cmpuint(count, >=, 17);
+    g_autoptr(GPtrArray) pages = all_pages();
+    g_assert_cmpuint(pages->len, >=, 20);
+    for (guint i = 0; i < pages->len; i++)
+        check_page(pages->pdata[i]);
 }
 
 /* Methods that no action or list names, and why that is right. */
@@ -75,10 +84,11 @@ static const struct {
     {"storage.show task.show", "a list has the same: Volumes, Tasks"},
     {"guest.console guest.shell", "c and S open a pane"},
     {"guest.media guest.fields network.list node.keys node.zones storage.scan guest.place "
-     "guest.place_new",
+     "guest.place_new guest.devices guest.pending",
      "a form or a plan asks it what there is to choose from"},
     {"guest.plan network.plan network.confirm cluster.device_prepare cluster.device_certify "
-     "cluster.device_accept cluster.key_accept cluster.needs",
+     "cluster.device_accept cluster.key_accept cluster.needs guest.clone_to storage.lock "
+     "storage.unlock",
      "a step of another action"},
     {"backup.settings ha.start notify.ping", "the agent calls it"},
     {"guest.change guest.agent guest.exec task.sequence storage.kinds",
@@ -103,8 +113,9 @@ static bool is_in_page(const ListSetup *setup, const char *method, const char *a
 /* One of method and action is NULL. */
 static bool is_in_any_page(const char *method, const char *action)
 {
-    for (const SectionRow *row = section_rows(); row->view; row++)
-        if (is_page(row) && is_in_page(row->view->list, method, action))
+    g_autoptr(GPtrArray) pages = all_pages();
+    for (guint i = 0; i < pages->len; i++)
+        if (is_in_page(pages->pdata[i], method, action))
             return true;
     return false;
 }
@@ -113,7 +124,7 @@ static bool has_way(const char *method)
 {
     for (const Action *action = actions(); action->name; action++)
         if ((g_strcmp0(action->method, method) == 0 ||
-             g_strcmp0(action->removal, method) == 0) &&
+             g_strcmp0(action->removal, method) == 0 || g_strcmp0(action->plan, method) == 0) &&
             (action->where || is_in_any_page(NULL, action->name)))
             return true;
     return is_in_any_page(method, NULL);

@@ -138,6 +138,11 @@ OF_ROW("pool.set", "change a pool", FORM, "pool.add", "change the pool's comment
 OF_ROW("pool.remove", "remove a pool", NONE, "pool.remove", "remove a pool that has no guests",
        .danger = DANGER_ASK),
 
+ANYWHERE("mapping.add", "add a device mapping", "mapping.add",
+         "name a device or directory of a node, for guests", .synonyms = "pci usb passthrough"),
+OF_ROW("mapping.remove", "remove a device mapping", NONE, "mapping.remove",
+       "guests that use it no longer start on that node", .danger = DANGER_ASK),
+
 OF_ROW("cluster.settings", "change a cluster setting", FORM, "cluster.settings_set",
        "description, notes, migrations, drains and HA", .synonyms = "options bandwidth lease"),
 {.name = "cluster.console", .label = "set all users' console defaults", .where = IN_CLUSTER,

@@ -21,8 +21,8 @@ static json_t *result_of(const Model *model, const json_t *entry)
     return wire_string(text);
 }
 
-/* A node also has copies of the others' weightier entries: they count where it is not reached.
- * The page's identity makes one row of an entry and its copies. */
+/* A node also has copies of the others' weightier entries, which count only for a node that is
+ * not reached. The page's identity makes one row of all copies. */
 static void shape(const ListPage *page, const json_t *answer, json_t *rows)
 {
     const Model *model = console_model(list_page_console(page));
@@ -30,6 +30,10 @@ static void shape(const ListPage *page, const json_t *answer, json_t *rows)
     json_t *entry;
     json_array_foreach(json_object_get(answer, "entries"), index, entry)
     {
+        const ModelNode *origin = model_node_by_name(model, wire_get_string(entry, "node", ""));
+        if (origin && origin->connection == MODEL_CONNECTION_UP &&
+            origin->base.node != list_page_node(page, answer))
+            continue;
         const char *id = wire_get_string(entry, "object", NULL);
         const ModelGuest *guest = id ? model_find_guest(model, id) : NULL;
         json_t *row = json_copy(entry);
@@ -46,9 +50,13 @@ static void shape(const ListPage *page, const json_t *answer, json_t *rows)
 static void put_parameters(const ListPage *page, const json_t *row, Page *out)
 {
     const WireMethod *method = wire_method_find(wire_get_string(row, "method", ""));
+    g_autoptr(json_t) params = json_loads(wire_get_string(row, "params", "{}"), 0, NULL);
+    const json_t *given = json_is_object(json_object_get(row, "params"))
+                              ? json_object_get(row, "params")
+                              : params;
     for (const WireParameter *one = method ? method->parameters : NULL; one && one->name;
          one++) {
-        const json_t *value = json_object_get(json_object_get(row, "params"), one->name);
+        const json_t *value = json_object_get(given, one->name);
         g_autofree char *text = wire_parameter_to_text(one, value);
         g_autofree char *label = g_strdelimit(
             g_strdup(one->label && *one->label ? one->label : one->name), "_", ' ');

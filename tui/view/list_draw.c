@@ -11,7 +11,7 @@
 enum {
     GUTTER = 2,
     GAP = 2,
-    NAME_FIRST = 30, /* columns that the name gets before the others get any */
+    NAME_FIRST = 38, /* columns that the name gets before the others get any */
     TEXT_FIRST = 16, /* and each other text */
     TEXT_MIN = 8,
     GLYPH_ROOM = 2,

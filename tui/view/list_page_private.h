@@ -18,6 +18,7 @@ struct ListPage {
     GPtrArray *answers; /* list_rows.c: one for each source and node that is asked */
     gint64 told;        /* console->message_until when they were last made due */
     bool outdated;      /* an answer has come since the rows were made */
+    bool whole; /* all have answered once; until then an untouched cursor stays on top */
     json_t *rows;
     GPtrArray *shown;             /* of the rows, in order, what the filter lets through */
     int widths[LIST_COLUMNS_MAX]; /* of each column's widest value; 0: it has none */

@@ -46,7 +46,8 @@ static void on_answer(const json_t *result, const GError *error, gpointer user)
     answer->trouble = error ? g_strdup(error->message) : NULL;
     if (!error) {
         json_decref(answer->value);
-        answer->value = json_incref((json_t *)(gintptr)result);
+        answer->value = json_copy((json_t *)(gintptr)result);
+        json_object_set_new(answer->value, LIST_NODE, json_integer(answer->node));
     }
     answer->page->outdated = true;
     console_changed(answer->page->console);
@@ -70,6 +71,8 @@ static void ask(ListPage *page, const ListSource *source, const ModelNode *node)
     Answer *answer = find_answer(page, source, node ? node->base.node : 0);
     gint64 now = g_get_monotonic_time();
     gint64 again = page->setup->again ? page->setup->again : AGAIN;
+    if (node && node->connection == MODEL_CONNECTION_CONNECTING && !answer->value)
+        return;
     if (!node || node->connection != MODEL_CONNECTION_UP) {
         g_free(answer->trouble);
         answer->trouble = g_strdup_printf("%s is not reached", node ? node->name : "The node");
@@ -263,9 +266,10 @@ static bool passes(const ListPage *page, const json_t *row, char *const *words)
 
 void list_rows_sift(ListPage *page)
 {
-    g_autofree char *was = page->list.at < page->shown->len
-                               ? identity_of(page, page->shown->pdata[page->list.at])
-                               : NULL;
+    g_autofree char *was =
+        (page->whole || page->list.at > 0) && page->list.at < page->shown->len
+            ? identity_of(page, page->shown->pdata[page->list.at])
+            : NULL;
     g_autofree char *typed = g_utf8_casefold(page->filter, -1);
     g_auto(GStrv) words = g_strsplit(typed, " ", -1);
     g_auto(GStrv) order = g_strsplit(page->setup->sort ? page->setup->sort : "", " ", -1);
@@ -305,6 +309,7 @@ void list_rows_settle(ListPage *page)
     make_rows(page);
     measure(page);
     list_rows_sift(page);
+    page->whole |= !list_rows_loading(page);
     json_decref(before);
 }
 

@@ -4,7 +4,7 @@
 #include "tui/view/tabbed.h"
 #include "tui/view/text.h"
 
-extern const ViewClass view_node_links;
+extern const ViewClass view_node_links, view_node_devices;
 
 static const ListAction opening[] = {{"Enter", "open", "open", .when = "id"}, {0}};
 
@@ -35,6 +35,7 @@ static gpointer node_open(Console *console, const Subject *subject)
         {"Machine", &view_machine},
         {"Storage", &view_node_storages},
         {"Network", &view_node_links},
+        {"Devices", &view_node_devices},
         {"Setup", &view_setup},
         {"Tasks", &view_node_tasks},
         {"Log", &view_syslog},

@@ -3,7 +3,7 @@
 #include <string.h>
 
 extern const ViewClass view_volumes, view_images, view_backup_list, view_uncovered, view_users,
-    view_notifications, view_schedules, view_pools, view_cluster_settings;
+    view_notifications, view_schedules, view_pools, view_mappings, view_cluster_settings;
 
 static const char *const titles[SECTION_COUNT] = {
     [SECTION_HOME] = "Home",       [SECTION_GUESTS] = "Guests",   [SECTION_NODES] = "Nodes",
@@ -41,6 +41,7 @@ static const SectionRow rows[] = {
 
     {SECTION_CLUSTER, "Status", &view_quorum},
     {SECTION_CLUSTER, "HA", &view_ha},
+    {SECTION_CLUSTER, "Mappings", &view_mappings, "devices pci usb gpu passthrough"},
     {SECTION_CLUSTER, "Users", &view_users,
      "roles tokens permissions groups access acl accounts"},
     {SECTION_CLUSTER, "Notifications", &view_notifications,

@@ -14,6 +14,10 @@ json_t *volume_row(const ListPage *page, const json_t *volume)
     json_t *row = storage_row(page, volume, storage);
     json_object_set_new(row, "storage", wire_string(storage));
     json_object_set_new(row, "file", wire_string(file));
+    if (wire_get_integer(row, "size", 0) == 0) { /* a container's directory is not measured */
+        json_object_del(row, "size");
+        json_object_del(row, "allocation");
+    }
     return row;
 }
 
