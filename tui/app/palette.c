@@ -67,8 +67,8 @@ static void offer_objects(GArray *hits, const Model *model, const char *typed,
 /* What only moves about in a table has its keys, and no words. */
 static bool is_offered(const Action *action, unsigned where, const char *typed)
 {
-    bool here =
-        action->where & where || ((action->command == DO_RUN || !action->where) && *typed);
+    bool of_page = !(action->where & ~(unsigned)ON_STORAGE); /* list_page_do() leads there */
+    bool here = action->where & where || ((action->command == DO_RUN || of_page) && *typed);
     return here && !action->retired && action->command != DO_PALETTE &&
            action->command != DO_BACK && (action->command < DO_UP || action->command > DO_LAST);
 }

@@ -10,6 +10,7 @@ view_sources += files(
   'describe_container.c',
   'describe_guest.c',
   'describe_node.c',
+  'devices.c',
   'events.c',
   'get_started.c',
   'guest.c',
