@@ -1,6 +1,7 @@
 /* command/act - a command while it runs, what all commands share, and their functions. */
 #pragma once
 
+#include "backend/wire/each.h"
 #include "tui/command/client.h"
 #include "tui/command/table.h"
 

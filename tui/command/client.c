@@ -1,5 +1,6 @@
 #include "tui/command/client.h"
 
+#include "backend/wire/each.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "tui/command/ask.h"
@@ -239,10 +240,7 @@ static void find_peers(Client *client, const ClientNode *teller, const char *onl
                        GPtrArray *peers)
 {
     const RpcPeer *said = connection_peer(teller->connection);
-    size_t index;
-    const json_t *peer;
-    json_array_foreach(said ? said->peers : NULL, index, peer)
-    {
+    JSON_EACH (peer, said ? said->peers : NULL) {
         const char *name = wire_get_string(peer, "name", "");
         if (!*name || is_known(client, name) || (only && !g_str_equal(name, only)))
             continue;
@@ -357,9 +355,8 @@ static gboolean refuse_node(Client *client, const char *name, GError **error)
     }
     const RpcPeer *asked = connection_peer(first->connection);
     g_autoptr(GPtrArray) names = g_ptr_array_new_with_free_func(g_free);
-    for (size_t i = 0; i < json_array_size(asked->peers); i++)
-        g_ptr_array_add(names,
-                        g_strdup(wire_get_string(json_array_get(asked->peers, i), "name", "")));
+    JSON_EACH (peer, asked->peers)
+        g_ptr_array_add(names, g_strdup(wire_get_string(peer, "name", "")));
     if (!asked->peers)
         return wire_fail(error, WIRE_ERROR_NOT_FOUND,
                          "%s is in no cluster with %s: connect to that node with -H %s",

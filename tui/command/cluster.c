@@ -115,10 +115,7 @@ static json_t *node_rows(const json_t *nodes)
 {
     double now = (double)g_get_real_time() / G_USEC_PER_SEC;
     json_t *rows = json_array();
-    size_t index;
-    json_t *node;
-    json_array_foreach(nodes, index, node)
-    {
+    JSON_EACH (node, nodes) {
         json_t *row = json_copy(node);
         g_autofree char *words = member_words(node, now);
         json_object_set_new(row, "state", wire_string(words));
@@ -139,12 +136,9 @@ static void append_table(GString *text, const CommandColumn *columns, const json
 
 static void append_problems(GString *text, const json_t *problems)
 {
-    size_t index;
-    json_t *problem;
     if (json_array_size(problems) > 0)
         g_string_append_c(text, '\n');
-    json_array_foreach(problems, index, problem)
-    {
+    JSON_EACH (problem, problems) {
         g_autofree char *clean = text_clean(wire_get_string(problem, "text", ""));
         g_string_append_printf(text, "%s: %s\n", wire_get_string(problem, "severity", "error"),
                                clean);
@@ -154,13 +148,9 @@ static void append_problems(GString *text, const json_t *problems)
 /* Status 1 when something is wrong, so that a script need not read. */
 static gboolean print_status(const Act *act, const json_t *status)
 {
-    size_t index;
-    json_t *problem;
-    json_array_foreach(json_object_get(status, "problems"), index, problem)
-    {
+    JSON_EACH (problem, json_object_get(status, "problems"))
         if (g_str_equal(wire_get_string(problem, "severity", ""), "error"))
             *act->status = 1;
-    }
     if (act->options->format != OUTPUT_TABLE)
         return act_print(act, status);
     g_autoptr(GString) text = g_string_new(NULL);

@@ -80,8 +80,7 @@ static void on_list(const json_t *result, const GError *error, gpointer user)
     const char *type = source == &sources[WIRE_NAMES_GUEST] ? ask->command->type : source->type;
     const json_t *objects = json_object_get(result, ask->member);
     ask->done = TRUE;
-    for (size_t index = 0; index < json_array_size(objects); index++) {
-        const json_t *object = json_array_get(objects, index);
+    JSON_EACH (object, objects) {
         if (type && strcmp(wire_get_string(object, "type", ""), type) != 0)
             continue;
         offer_value(ask, object);

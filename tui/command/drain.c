@@ -21,8 +21,7 @@ static json_t *start(const Act *act, Connection *connection, gboolean plan, GErr
 static guint print_rows(const Act *act, const json_t *rows)
 {
     guint stay = 0;
-    for (size_t i = 0; i < json_array_size(rows); i++) {
-        const json_t *row = json_array_get(rows, i);
+    JSON_EACH (row, rows) {
         gboolean moved = wire_get_boolean(row, "moved", FALSE);
         stay += moved ? 0 : 1;
         act_line(act, "%s %s on %s%s%s", wire_get_string(row, "name", "?"),

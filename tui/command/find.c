@@ -80,14 +80,10 @@ static Connection *find_speaker(const Act *act, const char *guest)
         g_autoptr(json_t) known = node->error ? NULL
                                               : act_call(act, node->connection,
                                                          "cluster.guests", json_object(), NULL);
-        size_t index;
-        const json_t *one;
-        json_array_foreach(json_object_get(known, "guests"), index, one)
-        {
+        JSON_EACH (one, json_object_get(known, "guests"))
             if (act_is_named(one, guest))
                 return was_tried(act, wire_get_string(one, "node", "")) ? NULL
                                                                         : node->connection;
-        }
         if (known)
             return NULL;
     }

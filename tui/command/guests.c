@@ -57,10 +57,9 @@ static json_t *find(const Act *act, const json_t *guests, const char *word)
 {
     json_t *found = json_array();
     for (int any_case = 0; any_case < 2 && json_array_size(found) == 0; any_case++)
-        for (size_t i = 0; i < json_array_size(guests); i++)
-            if (has_type(act, json_array_get(guests, i)) &&
-                matches(json_array_get(guests, i), word, any_case))
-                json_array_append(found, json_array_get(guests, i));
+        JSON_EACH (guest, guests)
+            if (has_type(act, guest) && matches(guest, word, any_case))
+                json_array_append(found, guest);
     return found;
 }
 
@@ -83,8 +82,8 @@ static void list_nodes(const Act *act, guint from, json_t *guests, GPtrArray *fa
         g_autoptr(json_t) answer = act_call(act, failure ? NULL : node->connection,
                                             "guest.list", json_object(), &failure);
         json_t *listed = json_object_get(answer, "guests");
-        for (size_t k = 0; k < json_array_size(listed); k++)
-            json_object_set_new(json_array_get(listed, k), ANSWERED_BY, json_integer(i));
+        JSON_EACH (guest, listed)
+            json_object_set_new(guest, ANSWERED_BY, json_integer(i));
         json_array_extend(guests, listed);
         if (failure)
             g_ptr_array_add(failures, failure);
@@ -104,8 +103,7 @@ void guests_suggest(const Act *act, const char *word, GError **error)
 {
     g_autoptr(json_t) guests = list_recorded(act);
     g_autoptr(GPtrArray) names = g_ptr_array_new_with_free_func(g_free);
-    for (size_t i = 0; i < json_array_size(guests); i++) {
-        const json_t *guest = json_array_get(guests, i);
+    JSON_EACH (guest, guests) {
         if (!has_type(act, guest) && act_is_named(guest, word)) {
             g_autofree char *other =
                 g_strdup_printf("%s, with the noun guest", wire_get_string(guest, "id", ""));
@@ -210,8 +208,8 @@ GArray *guests_select(const Act *act, GError **error)
             refuse(act, word, count, failures, error);
             return NULL;
         }
-        for (size_t k = 0; k < count; k++)
-            add(act, selected, json_array_get(found, k), !is_group(word));
+        JSON_EACH (guest, found)
+            add(act, selected, guest, !is_group(word));
         groups |= is_group(word);
     }
     for (guint i = 0; groups && i < failures->len; i++) {

@@ -124,14 +124,10 @@ static gboolean is_same_guest(const Join *join, Connection *connection, const js
 /* One that was a member under another name has its numbers still. */
 static void keep_numbers(const Join *join, Connection *connection, const json_t *guests)
 {
-    size_t i, j;
-    const json_t *known, *guest;
-    json_array_foreach(join->guests, i, known)
-    {
+    JSON_EACH (known, join->guests) {
         if (strcmp(wire_get_string(known, "state", ""), "left") != 0)
             continue;
-        json_array_foreach(guests, j, guest)
-        {
+        JSON_EACH (guest, guests) {
             if (is_same_guest(join, connection, known, guest))
                 numbers_keep(join->taken, guest);
         }
@@ -200,14 +196,10 @@ static gboolean is_same_name(const char *a, const char *b)
 static gboolean has_free_name(const Join *join, const char *name, GError **error)
 {
     const char *whose = NULL;
-    size_t index;
-    const json_t *node;
-    json_array_foreach(json_object_get(join->status, "nodes"), index, node)
-    {
+    JSON_EACH (node, json_object_get(join->status, "nodes"))
         if (wire_get_boolean(node, "member", FALSE) &&
             is_same_name(wire_get_string(node, "name", ""), name))
             whose = "has a node of that name";
-    }
     for (guint i = 0; i + 1 < join->joiners->len; i++)
         if (is_same_name(((const Joiner *)join->joiners->pdata[i])->name, name))
             whose = "would get two nodes of that name";

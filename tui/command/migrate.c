@@ -51,10 +51,7 @@ static gboolean plan_one(const Act *act, Migration *migration, json_t *plans, GE
 
 static void append_obstacles(GString *text, const json_t *plan)
 {
-    size_t index;
-    const json_t *obstacle;
-    json_array_foreach(json_object_get(plan, "obstacles"), index, obstacle)
-    {
+    JSON_EACH (obstacle, json_object_get(plan, "obstacles")) {
         g_autofree char *what = text_clean(wire_get_string(obstacle, "text", "?"));
         g_autofree char *fix = text_clean(wire_get_string(obstacle, "fix", ""));
         g_string_append_printf(text, "      can't: %s\n%s%s%s", what,
@@ -65,10 +62,7 @@ static void append_obstacles(GString *text, const json_t *plan)
 /* Copied, and yet to stay where it is. */
 static void append_kept(GString *text, const json_t *plan)
 {
-    size_t index;
-    const json_t *entry;
-    json_array_foreach(json_object_get(plan, "kept"), index, entry)
-    {
+    JSON_EACH (entry, json_object_get(plan, "kept")) {
         g_autofree char *path = text_clean(wire_get_string(entry, "path", "?"));
         g_autofree char *why = text_clean(wire_get_string(entry, "why", ""));
         g_string_append_printf(text, "      stays there, too: %s: %s\n", path, why);
@@ -104,10 +98,9 @@ guint move_print_plans(const Act *act, const json_t *plans, gboolean only)
 {
     g_autoptr(GString) text = g_string_new(NULL);
     guint obstacles = 0;
-    for (size_t i = 0; i < json_array_size(plans); i++) {
-        append_one(text, json_array_get(plans, i));
-        obstacles +=
-            (guint)json_array_size(json_object_get(json_array_get(plans, i), "obstacles"));
+    JSON_EACH (plan, plans) {
+        append_one(text, plan);
+        obstacles += (guint)json_array_size(json_object_get(plan, "obstacles"));
     }
     if (act->options->format == OUTPUT_TABLE)
         act_write(act, text->str);

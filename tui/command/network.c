@@ -1,5 +1,7 @@
 #include "tui/command/network.h"
 
+#include "backend/wire/each.h"
+
 #include <arpa/inet.h>
 #include <stdlib.h>
 #include <string.h>
@@ -41,12 +43,8 @@ static const char *find_address(const json_t *links,
                                 gboolean (*fits)(const char *address, gconstpointer user),
                                 gconstpointer user)
 {
-    size_t l, a;
-    const json_t *link, *address;
-    json_array_foreach(json_object_get(links, "links"), l, link)
-    {
-        json_array_foreach(json_object_get(link, "addresses"), a, address)
-        {
+    JSON_EACH (link, json_object_get(links, "links")) {
+        JSON_EACH (address, json_object_get(link, "addresses")) {
             if (json_is_string(address) && fits(json_string_value(address), user))
                 return json_string_value(address);
         }

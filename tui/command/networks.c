@@ -46,12 +46,8 @@ static void show_plan(const Act *act, Connection *connection, const json_t *plan
     g_string_append_printf(text, "%s on %s:\n\n%s\n", network_of(act, plan),
                            connection_name(connection),
                            wire_get_string(plan, "difference", ""));
-    size_t index;
-    const json_t *warning;
-    json_array_foreach(json_object_get(plan, "warnings"), index, warning)
-    {
+    JSON_EACH (warning, json_object_get(plan, "warnings"))
         g_string_append_printf(text, "Warning: %s\n", json_string_value(warning));
-    }
     g_string_append_printf(text,
                            "It is undone after %d s unless you confirm it over the new "
                            "network.\n",

@@ -1,5 +1,6 @@
 #include "tui/command/numbers.h"
 
+#include "backend/wire/each.h"
 #include "backend/wire/message.h"
 #include "backend/wire/vocabulary.h"
 
@@ -34,12 +35,8 @@ GHashTable *numbers_new(void)
 
 void numbers_take(GHashTable *taken, const json_t *guests)
 {
-    size_t index;
-    const json_t *guest;
-    json_array_foreach((json_t *)(gintptr)guests, index, guest)
-    {
+    JSON_EACH (guest, guests)
         g_hash_table_insert(taken, GINT_TO_POINTER(number_of(guest)), identity_of(guest));
-    }
 }
 
 void numbers_keep(GHashTable *taken, const json_t *guest)
@@ -55,12 +52,8 @@ static gint by_number(gconstpointer a, gconstpointer b)
 static GPtrArray *sorted(const json_t *guests)
 {
     GPtrArray *list = g_ptr_array_new();
-    size_t index;
-    json_t *guest;
-    json_array_foreach((json_t *)(gintptr)guests, index, guest)
-    {
+    JSON_EACH (guest, guests)
         g_ptr_array_add(list, guest);
-    }
     g_ptr_array_sort(list, by_number);
     return list;
 }

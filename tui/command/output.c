@@ -1,5 +1,6 @@
 #include "tui/command/output.h"
 
+#include "backend/wire/each.h"
 #include "backend/wire/message.h"
 #include "backend/wire/phrase.h"
 #include "tui/model/units.h"
@@ -472,12 +473,8 @@ static void emit_value(yaml_emitter_t *emitter,
         (void)yaml_sequence_start_event_initialize(&event, NULL, NULL, 1,
                                                    YAML_BLOCK_SEQUENCE_STYLE);
         emit(emitter, &event);
-        size_t index;
-        json_t *item;
-        json_array_foreach(value, index, item)
-        {
+        JSON_EACH (item, value)
             emit_value(emitter, item);
-        }
         (void)yaml_sequence_end_event_initialize(&event);
         emit(emitter, &event);
     } else if (json_is_string(value)) {

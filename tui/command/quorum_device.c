@@ -57,12 +57,9 @@ static char *choose_address(const Device *device, const char *line, GError **err
     g_auto(GStrv) known = g_strsplit_set(line, " \t\r", -1);
     g_autoptr(json_t) connections =
         steps_ask(device->act, device->member, "link.list", json_object(), error);
-    size_t index;
-    const json_t *own;
     if (!connections)
         return NULL;
-    json_array_foreach(steps_own_addresses(device->status), index, own)
-    {
+    JSON_EACH (own, steps_own_addresses(device->status)) {
         for (char **address = known; json_is_string(own) && *address; address++)
             if (**address && network_reaches(connections, json_string_value(own), *address))
                 return g_strdup(*address);

@@ -12,13 +12,9 @@
 
 static const json_t *node_of(const json_t *status, const char *name)
 {
-    size_t index;
-    const json_t *node;
-    json_array_foreach(json_object_get(status, "nodes"), index, node)
-    {
+    JSON_EACH (node, json_object_get(status, "nodes"))
         if (strcmp(wire_get_string(node, "name", ""), name) == 0)
             return node;
-    }
     return NULL;
 }
 
@@ -49,12 +45,9 @@ static gboolean has_address(const Act *act, const json_t *node, const char *addr
 static gboolean has_connection(const json_t *node, int number, GError **error)
 {
     const json_t *addresses = json_object_get(node, "addresses");
-    size_t index, count = 0;
-    const json_t *one;
-    json_array_foreach(addresses, index, one)
-    {
+    size_t count = 0;
+    JSON_EACH (one, addresses)
         count += json_is_string(one) ? 1 : 0;
-    }
     if (!json_is_string(json_array_get(addresses, (size_t)number)))
         wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "link",
                              "the cluster has no link %d: see gantry cluster status", number);
@@ -181,10 +174,7 @@ gboolean act_cluster_link(const Act *act, GError **error)
 static gboolean restart_all(const Act *act, const json_t *status, const char *name,
                             GError **error)
 {
-    size_t index;
-    const json_t *node;
-    json_array_foreach(json_object_get(status, "nodes"), index, node)
-    {
+    JSON_EACH (node, json_object_get(status, "nodes")) {
         const char *node_name = wire_get_string(node, "name", "");
         Connection *connection = steps_member(act, node_name, NULL, error);
         if (!connection ||
@@ -203,10 +193,7 @@ static gboolean restart_all(const Act *act, const json_t *status, const char *na
 
 static gboolean all_are_there(const json_t *status, GError **error)
 {
-    size_t index;
-    const json_t *node;
-    json_array_foreach(json_object_get(status, "nodes"), index, node)
-    {
+    JSON_EACH (node, json_object_get(status, "nodes")) {
         if (wire_get_boolean(node, "member", FALSE))
             continue;
         return wire_fail(error, WIRE_ERROR_STATE,

@@ -103,8 +103,7 @@ gboolean act_image_remove(const Act *act, GError **error)
     VolumeDeleteParams params = volume_delete_params(act->params);
     g_autoptr(json_t) listed = act_call(act, connection, "volume.list", json_object(), error);
     const json_t *volumes = json_object_get(listed, "volumes");
-    for (size_t i = 0; i < json_array_size(volumes); i++) {
-        const json_t *volume = json_array_get(volumes, i);
+    JSON_EACH (volume, volumes) {
         const char *id = wire_get_string(volume, "volume", ""), *file = strrchr(id, '/');
         g_autofree char *image =
             g_strdup_printf("%.*s:%s", (int)strcspn(id, ":"), id, file ? file + 1 : "");

@@ -33,22 +33,20 @@ static gboolean is_answered_for(const Act *act, guint index)
 static void join_rows(const Act *act, json_t *all, const json_t *result, const char *node,
                       GHashTable *seen)
 {
-    size_t index;
-    json_t *row, *rows = json_object_get(result, act->command->key);
+    json_t *reason, *rows = json_object_get(result, act->command->key);
     g_autofree char *hint = wire_text_clean(wire_get_string(result, "hint", ""), -1, FALSE);
     if (!json_array_size(rows) && act->options->format == OUTPUT_TABLE)
         fprintf(stderr, "%s has no %s%s%s%s\n", node,
                 volume_list_params(act->params).unused ? "unused " : "", act->command->key,
                 *hint ? "; " : "", hint);
     const char *storage;
-    json_object_foreach(json_object_get(result, "silent"), storage, row)
+    json_object_foreach(json_object_get(result, "silent"), storage, reason)
     {
-        g_autofree char *why = output_cell(NULL, row);
+        g_autofree char *why = output_cell(NULL, reason);
         if (act->options->format == OUTPUT_TABLE)
             fprintf(stderr, "Warning: %s could not list storage %s: %s\n", node, storage, why);
     }
-    json_array_foreach(rows, index, row)
-    {
+    JSON_EACH (row, rows) {
         g_autoptr(json_t) bare = json_copy(row);
         json_object_del(bare, "node");
         char *text = json_dumps(bare, JSON_COMPACT | JSON_SORT_KEYS);
@@ -159,8 +157,7 @@ json_t *act_find_rows(const Act *act, const char *name, GError **error)
     if (list.command->run == act_list_shared && !client_add_peers(act->client, &options, error))
         return NULL;
     g_autoptr(json_t) rows = ask_all(&list);
-    for (size_t i = 0; i < json_array_size(rows); i++) {
-        json_t *row = json_array_get(rows, i);
+    JSON_EACH (row, rows) {
         const char *first = wire_get_string(row, list.command->columns->key, "");
         if (act_is_named(row, name) || g_str_equal(first, name))
             json_array_append(found, row);
@@ -242,10 +239,7 @@ gboolean act_text(const Act *act, GError **error)
     const json_t *value = json_object_get(result, act->command->key);
     g_autofree char *object = json_is_object(value) ? json_dumps(value, JSON_INDENT(2)) : NULL;
     g_autoptr(GString) text = g_string_new(object ? object : json_string_value(value));
-    size_t index;
-    json_t *line;
-    json_array_foreach(value, index, line)
-    {
+    JSON_EACH (line, value) {
         if (json_is_string(line))
             g_string_append_printf(text, "%s\n", json_string_value(line));
         else {

@@ -117,10 +117,7 @@ Connection *steps_member(const Act *act, const char *name, const char *address, 
 GPtrArray *steps_others(const Act *act, const json_t *status, const char *why, GError **error)
 {
     g_autoptr(GPtrArray) others = g_ptr_array_new();
-    size_t index;
-    const json_t *node;
-    json_array_foreach(json_object_get(status, "nodes"), index, node)
-    {
+    JSON_EACH (node, json_object_get(status, "nodes")) {
         const char *name = wire_get_string(node, "name", "");
         if (wire_get_boolean(node, "local", FALSE))
             continue;
@@ -142,26 +139,18 @@ GPtrArray *steps_others(const Act *act, const json_t *status, const char *why, G
  * the nodes that it does not see. */
 static const char *own_problem(const json_t *status)
 {
-    size_t index;
-    const json_t *problem;
-    json_array_foreach(json_object_get(status, "problems"), index, problem)
-    {
+    JSON_EACH (problem, json_object_get(status, "problems"))
         if (strcmp(wire_get_string(problem, "severity", ""), "error") == 0 &&
             json_equal(json_object_get(problem, "object"), json_object_get(status, "node")))
             return wire_get_string(problem, "text", NULL);
-    }
     return NULL;
 }
 
 const json_t *steps_own_addresses(const json_t *status)
 {
-    size_t index;
-    const json_t *node;
-    json_array_foreach(json_object_get(status, "nodes"), index, node)
-    {
+    JSON_EACH (node, json_object_get(status, "nodes"))
         if (wire_get_boolean(node, "local", FALSE))
             return json_object_get(node, "addresses");
-    }
     return NULL;
 }
 

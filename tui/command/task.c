@@ -139,23 +139,16 @@ static void say_path(const char *what, const json_t *entry, const char *more)
 
 void act_tell_kept(const json_t *result)
 {
-    size_t index;
-    const json_t *entry;
     const json_t *kept = json_object_get(result, "kept");
-    json_array_foreach(kept, index, entry)
-    {
+    JSON_EACH (entry, kept)
         say_path("stays", entry, wire_get_string(entry, "why", "it is needed"));
-    }
     /* On a terminal the outcome says it. */
-    json_array_foreach(isatty(STDERR_FILENO) ? NULL : json_object_get(result, "pending"), index,
-                       entry)
-    {
+    JSON_EACH (entry, isatty(STDERR_FILENO) ? NULL : json_object_get(result, "pending")) {
         g_autofree char *field =
             text_clean(json_is_string(entry) ? json_string_value(entry) : "");
         fprintf(stderr, "%s holds from the guest's next start on\n", field);
     }
-    json_array_foreach(json_object_get(result, "remarks"), index, entry)
-    {
+    JSON_EACH (entry, json_object_get(result, "remarks")) {
         g_autofree char *remark =
             text_clean(json_is_string(entry) ? json_string_value(entry) : "");
         fprintf(stderr, "%s\n", remark);
@@ -202,17 +195,13 @@ gboolean act_follow_task(const Act *act, Connection *connection, const char *tas
  * refused anyway. */
 static gboolean tell_removal(const Act *act, GError **error)
 {
-    size_t index;
-    const json_t *entry;
-
     Connection *connection = act_find_connection(act, error);
     g_autoptr(json_t) plan =
         connection ? client_call(act->client, connection, "guest.removal",
                                  act_params(act, wire_method_find("guest.removal")),
                                  REMOVAL_DEADLINE, error)
                    : NULL;
-    json_array_foreach(json_object_get(plan, "files"), index, entry)
-    {
+    JSON_EACH (entry, json_object_get(plan, "files")) {
         gint64 bytes = wire_get_integer(entry, "bytes", -1);
         g_autofree char *size =
             bytes < 0 ? g_strdup("with all in it")
@@ -354,13 +343,9 @@ static void on_notified(Connection *connection, const char *method, const json_t
     const Watching *watching = user;
     if (strcmp(method, "watch.delta") != 0)
         return;
-    size_t index;
-    json_t *event;
-    json_array_foreach(json_object_get(params, "objects"), index, event)
-    {
+    JSON_EACH (event, json_object_get(params, "objects"))
         if (g_hash_table_contains(watching->ready, connection))
             print_event(watching->act, event);
-    }
     if (wire_get_boolean(params, "ready", FALSE))
         g_hash_table_add(watching->ready, connection);
 }
