@@ -1,7 +1,7 @@
 #include "tui/command/act.h"
 
-#include "backend/wire/error.h"
-#include "backend/wire/message.h"
+#include "backend/wire/params/stream.h"
+#include "backend/wire/params/task.h"
 #include "backend/wire/text.h"
 #include "tui/command/ask.h"
 #include "tui/command/output.h"
@@ -36,9 +36,23 @@ gboolean act_line(const Act *act, const char *format, ...)
     return act_write(act, line);
 }
 
+void act_remark(const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    g_autofree char *raw = g_strdup_vprintf(format, arguments), *clean = text_clean(raw);
+    va_end(arguments);
+    fprintf(stderr, "%s\n", clean);
+}
+
+gboolean act_is_table(const Act *act)
+{
+    return act->options->format == OUTPUT_TABLE;
+}
+
 gboolean act_print(const Act *act, const json_t *value)
 {
-    gboolean table = act->options->format == OUTPUT_TABLE;
+    gboolean table = act_is_table(act);
     g_autofree char *text = NULL;
     if (!table && act->results)
         return json_array_append(act->results, (json_t *)(gintptr)value) == 0;
@@ -51,6 +65,13 @@ gboolean act_print(const Act *act, const json_t *value)
     else
         text = output_json(value);
     return act_write(act, text);
+}
+
+gboolean act_is_unchanged(const char *before, const char *after)
+{
+    if (g_str_equal(before, after))
+        act_remark("nothing was changed");
+    return g_str_equal(before, after);
 }
 
 gboolean act_agrees(const Act *act, const char *question)
@@ -105,6 +126,20 @@ json_t *act_call(const Act *act, Connection *connection, const char *method, jso
     return NULL;
 }
 
+json_t *act_call_node(const Act *act, guint index, const char *method, json_t *params,
+                      GError **error)
+{
+    const ClientNode *node = client_node(act->client, index);
+    if (node->error)
+        g_propagate_error(error, g_error_copy(node->error));
+    return act_call(act, node->error ? NULL : node->connection, method, params, error);
+}
+
+json_t *act_task_params(const char *task)
+{
+    return task_show_params_json(&(TaskShowParams){.task = task});
+}
+
 json_t *act_call_method(const Act *act, Connection **connection, GError **error)
 {
     Connection *found = act_find_connection(act, error);
@@ -123,9 +158,10 @@ int act_open_stream(Connection *connection, const json_t *answer, GError **error
 json_t *act_end_stream(const Act *act, Connection *connection, const json_t *answer,
                        GError **error)
 {
-    g_autoptr(json_t) ended =
-        act_call(act, connection, "stream.wait",
-                 json_pack("{s:s}", "stream", wire_get_string(answer, "stream", "")), error);
+    g_autoptr(json_t) ended = act_call(act, connection, "stream.wait",
+                                       stream_wait_params_json(&(StreamWaitParams){
+                                           .stream = wire_get_string(answer, "stream", "")}),
+                                       error);
     const char *why = wire_get_string(ended, "error", NULL);
     if (!why || json_is_integer(json_object_get(ended, "exit")))
         return g_steal_pointer(&ended);

@@ -2,6 +2,8 @@
 #pragma once
 
 #include "backend/wire/each.h"
+#include "backend/wire/error.h"
+#include "backend/wire/message.h"
 #include "tui/command/client.h"
 #include "tui/command/table.h"
 
@@ -27,6 +29,12 @@ int act_complain(const GError *error);
 gboolean act_print(const Act *act, const json_t *value);
 gboolean act_write(const Act *act, const char *text);
 gboolean act_line(const Act *act, const char *format, ...) G_GNUC_PRINTF(2, 3);
+/* A line on standard error, for the person, without control characters. */
+void act_remark(const char *format, ...) G_GNUC_PRINTF(1, 2);
+/* Whether the output is for a person: not JSON or YAML. */
+gboolean act_is_table(const Act *act);
+/* Whether an edited text is as it was, which the person is then told. */
+gboolean act_is_unchanged(const char *before, const char *after);
 /* Asks a question that ends in [y/N], unless --yes is given. */
 gboolean act_agrees(const Act *act, const char *question);
 
@@ -46,6 +54,9 @@ json_t *act_params(const Act *act, const WireMethod *method);
  * follow a search that has failed. */
 json_t *act_call(const Act *act, Connection *connection, const char *method, json_t *params,
                  GError **error);
+/* The same at the client's node of that index; its error if it is not connected. */
+json_t *act_call_node(const Act *act, guint index, const char *method, json_t *params,
+                      GError **error);
 /* Finds the node, and calls the command's method there. connection may be NULL. */
 json_t *act_call_method(const Act *act, Connection **connection, GError **error);
 /* Joins the stream that an answer names; -1 also without an answer. */
@@ -54,73 +65,9 @@ int act_open_stream(Connection *connection, const json_t *answer, GError **error
 json_t *act_end_stream(const Act *act, Connection *connection, const json_t *answer,
                        GError **error);
 
-/* place.c: the node on which the cluster of that connection would create the command's guest.
- * Says why on standard error. The caller frees the name. */
-char *act_choose_node(const Act *act, Connection *connection, GError **error);
-/* audit.c */
-gboolean act_audit(const Act *act, GError **error);
-/* show.c: over all nodes where nothing names an object */
-gboolean act_list(const Act *act, GError **error);
-/* What several nodes see alike is one row, with all of them. */
-gboolean act_list_shared(const Act *act, GError **error);
-/* A list that is the same at all nodes of a cluster: one of them is asked. */
-gboolean act_list_once(const Act *act, GError **error);
-gboolean act_show(const Act *act, GError **error);
-gboolean act_show_row(const Act *act, GError **error);
 /* The rows of the noun's ls that have this name, as a new array; NOT_FOUND when none has. */
 json_t *act_find_rows(const Act *act, const char *name, GError **error);
-gboolean act_image_stored(const Act *act, GError **error);
-gboolean act_text(const Act *act, GError **error);
-gboolean act_whoami(const Act *act, GError **error);
-gboolean act_api(const Act *act, GError **error);
-/* backup.c */
-gboolean act_backup_all(const Act *act, GError **error);
-gboolean act_backup_prune(const Act *act, GError **error);
-/* cluster.c */
-gboolean act_cluster_status(const Act *act, GError **error);
-/* join.c */
-gboolean act_cluster_join(const Act *act, GError **error);
-/* quorum_device.c */
-gboolean act_cluster_quorum_device(const Act *act, GError **error);
-/* rekey.c */
-gboolean act_cluster_rekey(const Act *act, GError **error);
-gboolean act_cluster_remove(const Act *act, GError **error);
-/* reconfigure.c */
-gboolean act_cluster_address(const Act *act, GError **error);
-gboolean act_cluster_link(const Act *act, GError **error);
-gboolean act_cluster_rename(const Act *act, GError **error);
-/* console_settings.c */
-gboolean act_console_settings(const Act *act, GError **error);
-/* settings.c */
-gboolean act_cluster_settings(const Act *act, GError **error);
-/* migrate.c */
-gboolean act_guest_migrate(const Act *act, GError **error);
-/* networks.c */
-gboolean act_network_set(const Act *act, GError **error);
-/* create.c */
-gboolean act_guest_create(const Act *act, GError **error);
-/* notes.c */
-gboolean act_guest_notes(const Act *act, GError **error);
-/* set.c */
-gboolean act_guest_set(const Act *act, GError **error);
-/* By the method that adds such an object: it must exist, and keeps what is not given. */
-gboolean act_set(const Act *act, GError **error);
-gboolean act_image_remove(const Act *act, GError **error);
-gboolean act_storage_set(const Act *act, GError **error);
-/* view.c */
-gboolean act_view(const Act *act, GError **error);
-/* screenshot.c */
-gboolean act_screenshot(const Act *act, GError **error);
-/* definition.c */
-gboolean act_guest_edit(const Act *act, GError **error);
-/* upload.c */
-gboolean act_image_put(const Act *act, GError **error);
-/* drain.c */
-gboolean act_node_drain(const Act *act, GError **error);
-gboolean act_guest_recover(const Act *act, GError **error);
-/* task.c */
-gboolean act_change(const Act *act, GError **error);
-gboolean act_guest_delete(const Act *act, GError **error);
+
 /* Has the parameter `confirm` typed, where the method has one and it is not given. */
 gboolean act_confirm(const Act *act, GError **error);
 /* Waits for a task's end, with its progress on a terminal; the object it ended as. */
@@ -136,9 +83,36 @@ gboolean act_finish(const Act *act, Connection *connection, const json_t *answer
 /* What a task has to say to the person who waited (its result's "kept", "pending" and
  * "remarks"), on standard error. */
 void act_tell_kept(const json_t *result);
-gboolean act_log(const Act *act, GError **error);
-gboolean act_events(const Act *act, GError **error);
-/* stream.c */
-gboolean act_console(const Act *act, GError **error);
-gboolean act_display(const Act *act, GError **error);
-gboolean act_exec(const Act *act, GError **error);
+/* The parameters of a call about that task; a new object. */
+json_t *act_task_params(const char *task);
+
+/* ---- the functions of the commands, by file ---- */
+
+/* show.c: over all nodes where nothing names an object */
+ActFunction act_list, act_show, act_show_row, act_image_stored, act_text, act_whoami, act_api;
+/* What several nodes see alike is one row, with all of them. */
+ActFunction act_list_shared;
+/* A list that is the same at all nodes of a cluster: one of them is asked. */
+ActFunction act_list_once;
+/* set.c. act_set() goes by the method that adds such an object: it must exist, and keeps what
+ * is not given. */
+ActFunction act_set, act_guest_set, act_storage_set, act_image_remove;
+ActFunction act_change, act_guest_delete, act_log, act_events;         /* task.c */
+ActFunction act_audit;                                                 /* audit.c */
+ActFunction act_backup_all, act_backup_prune;                          /* backup.c */
+ActFunction act_cluster_status;                                        /* cluster.c */
+ActFunction act_cluster_join;                                          /* join.c */
+ActFunction act_cluster_quorum_device;                                 /* quorum_device.c */
+ActFunction act_cluster_rekey, act_cluster_remove;                     /* rekey.c */
+ActFunction act_cluster_address, act_cluster_link, act_cluster_rename; /* reconfigure.c */
+ActFunction act_cluster_settings;                                      /* settings.c */
+ActFunction act_console_settings;                                      /* console_settings.c */
+ActFunction act_guest_create;                                          /* create.c */
+ActFunction act_guest_edit, act_guest_notes;                           /* definition.c */
+ActFunction act_guest_migrate;                                         /* migrate.c */
+ActFunction act_node_drain, act_guest_recover;                         /* drain.c */
+ActFunction act_network_set;                                           /* networks.c */
+ActFunction act_image_put;                                             /* upload.c */
+ActFunction act_console, act_exec;                                     /* stream.c */
+ActFunction act_display, act_screenshot;                               /* display.c */
+ActFunction act_view;                                                  /* view.c */

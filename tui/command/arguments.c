@@ -1,7 +1,6 @@
 #include "tui/command/arguments.h"
 
-#include "backend/wire/error.h"
-#include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
 #include "tui/command/guests.h"
 #include "tui/command/help.h"
 #include "tui/command/own.h"
@@ -38,7 +37,9 @@ static gboolean put(Parser *parser, const WireParameter *parameter, const char *
 {
     if (parameter->type == WIRE_TYPE_BYTES && *text == '+' &&
         wire_parameters_find(parser->command->parameters, "grow")) {
-        json_object_set(parser->out->params, "grow", json_true());
+        (void)json_object_update_new(
+            parser->out->params,
+            guest_disk_resize_params_json(&(GuestDiskResizeParams){.grow = true}));
         text++;
     }
     g_autofree char *file = NULL;
@@ -293,7 +294,9 @@ static gboolean check(const Parser *parser, GError **error)
         return FALSE;
     }
     if (command->type && wire_parameter_find(command_method(command), "type"))
-        json_object_set_new(parser->out->params, "type", json_string(command->type));
+        (void)json_object_update_new(
+            parser->out->params,
+            guest_create_params_json(&(GuestCreateParams){.type = command->type}));
     return TRUE;
 }
 

@@ -135,11 +135,24 @@ char *ask_edit(const char *text, const char *name, gsize max, GError **error)
                                    why ? why : "nothing was changed");
 }
 
+static int open_terminal(void)
+{
+    return open("/dev/tty", O_RDWR | O_NOCTTY | O_CLOEXEC);
+}
+
+static char *ask_once(const char *question, gboolean echo)
+{
+    int terminal = open_terminal();
+    if (terminal < 0)
+        return NULL;
+    char *answer = ask(terminal, question, echo);
+    close(terminal);
+    return answer;
+}
+
 gboolean ask_is_possible(void)
 {
-    if (ask_is_dialog())
-        return TRUE;
-    int terminal = open("/dev/tty", O_RDWR | O_NOCTTY | O_CLOEXEC);
+    int terminal = open_terminal();
     if (terminal >= 0)
         close(terminal);
     return terminal >= 0;
@@ -149,15 +162,12 @@ char **ask_on_terminal(const Prompt *prompt)
 {
     if (ask_is_dialog())
         return prompt_console(prompt);
-    int terminal = open("/dev/tty", O_RDWR | O_NOCTTY | O_CLOEXEC);
+    int terminal = open_terminal();
     if (terminal < 0)
         return NULL;
-    say(terminal, prompt->title);
-    say(terminal, "\n");
-    if (*prompt->instruction) {
-        say(terminal, prompt->instruction);
-        say(terminal, "\n");
-    }
+    g_autofree char *head = g_strconcat(prompt->title, "\n", prompt->instruction,
+                                        *prompt->instruction ? "\n" : "", NULL);
+    say(terminal, head);
     char **answers = g_new0(char *, prompt->count + 1);
     for (guint i = 0; i < prompt->count; i++) {
         g_autofree char *question = make_question(prompt->fields[i].label);
@@ -174,12 +184,7 @@ char **ask_on_terminal(const Prompt *prompt)
 
 char *ask_line(const char *question)
 {
-    int terminal = open("/dev/tty", O_RDWR | O_NOCTTY | O_CLOEXEC);
-    if (terminal < 0)
-        return NULL;
-    char *answer = ask(terminal, question, TRUE);
-    close(terminal);
-    return answer;
+    return ask_once(question, TRUE);
 }
 
 char *ask_secret(const char *label)
@@ -187,11 +192,6 @@ char *ask_secret(const char *label)
     char line[LINE_MAX_LENGTH];
     if (!isatty(STDIN_FILENO))
         return fgets(line, sizeof line, stdin) ? g_strndup(line, strcspn(line, "\r\n")) : NULL;
-    int terminal = open("/dev/tty", O_RDWR | O_NOCTTY | O_CLOEXEC);
-    if (terminal < 0)
-        return NULL;
     g_autofree char *question = make_question(label);
-    char *answer = ask(terminal, question, FALSE);
-    close(terminal);
-    return answer;
+    return ask_once(question, FALSE);
 }

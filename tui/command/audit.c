@@ -1,12 +1,7 @@
 /* gantry audit ls: the audit logs of all nodes as one. */
 #include "tui/model/audit.h"
-#include "backend/wire/error.h"
-#include "backend/wire/message.h"
 #include "backend/wire/params/audit.h"
-#include "backend/wire/text.h"
 #include "tui/command/act.h"
-
-#include <stdio.h>
 
 enum { ENTRIES_DEFAULT = 200 };
 
@@ -18,10 +13,9 @@ static json_t *ask_nodes(const Act *act, GError **error)
         g_ptr_array_new_with_free_func((GDestroyNotify)g_error_free);
     for (guint i = 0; i < client_count(act->client); i++) {
         const ClientNode *node = client_node(act->client, i);
-        GError *failure = node->error ? g_error_copy(node->error) : NULL;
-        g_autoptr(json_t) result = failure ? NULL
-                                           : act_call(act, node->connection, act->method->name,
-                                                      act_params(act, act->method), &failure);
+        GError *failure = NULL;
+        g_autoptr(json_t) result =
+            act_call_node(act, i, act->method->name, act_params(act, act->method), &failure);
         if (result)
             json_object_set(logs, connection_peer(node->connection)->node,
                             json_object_get(result, act->command->key));
@@ -32,12 +26,9 @@ static json_t *ask_nodes(const Act *act, GError **error)
         g_propagate_error(error, g_ptr_array_steal_index(failures, 0));
         return NULL;
     }
-    for (guint i = 0; i < failures->len; i++) {
-        const GError *failure = failures->pdata[i];
-        g_autofree char *message = wire_text_clean(failure->message, -1, FALSE);
-        fprintf(stderr, "gantry: %s; of that node, only what the cluster keeps is listed\n",
-                message);
-    }
+    for (guint i = 0; i < failures->len; i++)
+        act_remark("gantry: %s; of that node, only what the cluster keeps is listed",
+                   ((const GError *)failures->pdata[i])->message);
     return g_steal_pointer(&logs);
 }
 

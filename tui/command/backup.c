@@ -1,6 +1,5 @@
 /* backup prune and backup all: the commands whose options say what is deleted. */
 #include "backend/wire/params/backup.h"
-#include "backend/wire/message.h"
 #include "tui/command/act.h"
 #include "tui/command/output.h"
 #include "tui/command/steps.h"

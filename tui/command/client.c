@@ -20,8 +20,7 @@ struct Client {
     gboolean interrupted; /* by SIGINT: may be taken back */
     gboolean ended;       /* by the others */
     gboolean whole;       /* the others of the cluster were added */
-    void (*notified)(Connection *connection, const char *method, const json_t *params,
-                     gpointer user);
+    ClientNotified notified;
     gpointer user;
 };
 
@@ -77,12 +76,18 @@ static void node_free(gpointer data)
 
 static const ConnectionEvents client_events = {on_changed, on_notified, on_warned};
 
+static Connection *connect_to(Client *client, const Target *target, const char *ssh_config,
+                              Connection *via)
+{
+    ConnectionOptions options = {
+        .ssh_config = ssh_config, .via = via, .once = TRUE, .unattended = !ask_is_possible()};
+    return connection_new(target, &options, &client_events, client);
+}
+
 static void add_target(Client *client, const Target *target, const char *ssh_config)
 {
     ClientNode *node = g_new0(ClientNode, 1);
-    ConnectionOptions options = {
-        .ssh_config = ssh_config, .once = TRUE, .unattended = !ask_is_possible()};
-    node->connection = connection_new(target, &options, &client_events, client);
+    node->connection = connect_to(client, target, ssh_config, NULL);
     g_ptr_array_add(client->nodes, node);
 }
 
@@ -278,12 +283,9 @@ static gboolean next_way(Client *client, Peer *peer, const char *ssh_config)
     if (peer->way >= peer->ways->len)
         return FALSE;
     const Way *way = &g_array_index(peer->ways, Way, peer->way++);
-    ConnectionOptions options = {.ssh_config = ssh_config,
-                                 .via = way->through ? peer->through : NULL,
-                                 .once = TRUE,
-                                 .unattended = !ask_is_possible()};
     connection_close(peer->node->connection);
-    peer->node->connection = connection_new(way->target, &options, &client_events, client);
+    peer->node->connection =
+        connect_to(client, way->target, ssh_config, way->through ? peer->through : NULL);
     return TRUE;
 }
 
@@ -414,10 +416,7 @@ ClientNode *client_node(Client *client, guint index)
     return g_ptr_array_index(client->nodes, index);
 }
 
-void client_listen(Client *client,
-                   void (*notified)(Connection *connection, const char *method,
-                                    const json_t *params, gpointer user),
-                   gpointer user)
+void client_listen(Client *client, ClientNotified notified, gpointer user)
 {
     client->notified = notified;
     client->user = user;

@@ -17,6 +17,8 @@ typedef struct {
 } ClientNode;
 
 typedef struct Client Client;
+typedef void (*ClientNotified)(Connection *connection, const char *method, const json_t *params,
+                               gpointer user);
 
 /* Connects to all targets at once and waits for all. Where none is given it is
  * the agent of this machine, if one is there. NULL when the targets are wrong;
@@ -50,10 +52,7 @@ gboolean client_speaks(const Client *client, int minor);
 guint client_count(const Client *client);
 ClientNode *client_node(Client *client, guint index);
 /* Notifications go there; NULL: nowhere. */
-void client_listen(Client *client,
-                   void (*notified)(Connection *connection, const char *method,
-                                    const json_t *params, gpointer user),
-                   gpointer user);
+void client_listen(Client *client, ClientNotified notified, gpointer user);
 
 /* Calls and waits. Steals params. deadline in ms, 0: none. A new reference. */
 json_t *client_call(Client *client, Connection *connection, const char *method, json_t *params,

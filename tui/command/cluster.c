@@ -1,6 +1,4 @@
 /* cluster status: the cluster as one node sees it, for people. */
-#include "backend/wire/error.h"
-#include "backend/wire/message.h"
 #include "tui/command/act.h"
 #include "tui/command/output.h"
 #include "tui/model/cluster_words.h"
@@ -26,8 +24,8 @@ static const CommandColumn link_columns[] = {
 static void append_head(GString *text, const json_t *status)
 {
     const char *state = wire_get_string(status, "state", "?");
-    g_autofree char *cluster = text_clean(wire_get_string(status, "cluster", "?"));
-    g_autofree char *node = text_clean(wire_get_string(status, "node", "?"));
+    const char *cluster = wire_get_string(status, "cluster", "?");
+    const char *node = wire_get_string(status, "node", "?");
     if (g_str_equal(state, "none")) {
         g_string_append_printf(
             text, "%s is in no cluster. Make one with: gantry cluster create NAME\n", node);
@@ -55,23 +53,6 @@ static void append_head(GString *text, const json_t *status)
                            wire_get_string(status, "ring", "?"));
 }
 
-static void append_description(GString *text, const json_t *status)
-{
-    const char *words = wire_get_string(json_object_get(status, "settings"), "description", "");
-    g_autofree char *clean = text_clean(words);
-    if (*words)
-        g_string_append_printf(text, "%s\n", clean);
-}
-
-static void append_device(GString *text, const json_t *device)
-{
-    g_autofree char *words = qdevice_words(device);
-    if (!words)
-        return;
-    g_autofree char *clean = text_clean(words);
-    g_string_append_printf(text, "quorum device %s\n", clean);
-}
-
 static void append_ring(GString *text, const json_t *ring)
 {
     if (!json_is_object(ring))
@@ -91,10 +72,8 @@ static json_t *clock_words(const json_t *node)
 {
     if (!json_is_real(json_object_get(node, "clock_ms")))
         return json_null();
-    g_autofree char *words =
-        g_strdup_printf("%+.0f ms, to %.0f", wire_get_number(node, "clock_ms", 0),
+    return json_sprintf("%+.0f ms, to %.0f", wire_get_number(node, "clock_ms", 0),
                         wire_get_number(node, "clock_uncertainty_ms", 0));
-    return wire_string(words);
 }
 
 /* How far a node's documents are, and what it says of its store when it does not work. */
@@ -103,11 +82,10 @@ static json_t *store_words(const json_t *store)
     if (!json_is_object(store))
         return json_null();
     const char *state = wire_get_string(store, "state", "?");
-    if (g_str_equal(state, "working"))
-        return json_integer(wire_get_integer(store, "revision", 0));
-    g_autofree char *words = g_strdup_printf(
-        "%" G_GINT64_FORMAT " %s", (gint64)wire_get_integer(store, "revision", 0), state);
-    return wire_string(words);
+    gint64 revision = wire_get_integer(store, "revision", 0);
+    return g_str_equal(state, "working")
+               ? json_integer(revision)
+               : json_sprintf("%" G_GINT64_FORMAT " %s", revision, state);
 }
 
 /* Rows for a table: what a node is, in a word. */
@@ -134,35 +112,34 @@ static void append_table(GString *text, const CommandColumn *columns, const json
     g_string_append_printf(text, "\n%s", table);
 }
 
-static void append_problems(GString *text, const json_t *problems)
-{
-    if (json_array_size(problems) > 0)
-        g_string_append_c(text, '\n');
-    JSON_EACH (problem, problems) {
-        g_autofree char *clean = text_clean(wire_get_string(problem, "text", ""));
-        g_string_append_printf(text, "%s: %s\n", wire_get_string(problem, "severity", "error"),
-                               clean);
-    }
-}
-
 /* Status 1 when something is wrong, so that a script need not read. */
 static gboolean print_status(const Act *act, const json_t *status)
 {
-    JSON_EACH (problem, json_object_get(status, "problems"))
+    const json_t *problems = json_object_get(status, "problems");
+    JSON_EACH (problem, problems)
         if (g_str_equal(wire_get_string(problem, "severity", ""), "error"))
             *act->status = 1;
-    if (act->options->format != OUTPUT_TABLE)
+    if (!act_is_table(act))
         return act_print(act, status);
     g_autoptr(GString) text = g_string_new(NULL);
     g_autoptr(json_t) nodes = node_rows(json_object_get(status, "nodes"));
     append_head(text, status);
-    append_description(text, status);
-    append_device(text, json_object_get(status, "device"));
+    const char *description =
+        wire_get_string(json_object_get(status, "settings"), "description", "");
+    if (*description)
+        g_string_append_printf(text, "%s\n", description);
+    g_autofree char *device = qdevice_words(json_object_get(status, "device"));
+    if (device)
+        g_string_append_printf(text, "quorum device %s\n", device);
     append_ring(text, json_object_get(status, "ring_statistics"));
     append_table(text, node_columns, nodes);
     append_table(text, link_columns, json_object_get(status, "links"));
-    append_problems(text, json_object_get(status, "problems"));
-    return act_write(act, text->str);
+    g_string_append(text, json_array_size(problems) ? "\n" : "");
+    JSON_EACH (problem, problems)
+        g_string_append_printf(text, "%s: %s\n", wire_get_string(problem, "severity", "error"),
+                               wire_get_string(problem, "text", ""));
+    g_autofree char *clean = text_clean(text->str);
+    return act_write(act, clean);
 }
 
 gboolean act_cluster_status(const Act *act, GError **error)

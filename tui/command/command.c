@@ -1,7 +1,5 @@
 #include "tui/command/command.h"
 
-#include "backend/wire/error.h"
-#include "backend/wire/message.h"
 #include "config.h"
 #include "tui/command/act.h"
 #include "tui/command/arguments.h"
@@ -13,7 +11,6 @@
 #include "tui/command/own.h"
 #include "tui/command/spelling.h"
 #include "tui/model/parameter.h"
-#include "tui/screen/text.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -99,17 +96,16 @@ static gboolean offer_own_keys(const WireParameter *rows, const CommandOptions *
         !isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO) || !ask_is_possible())
         return TRUE;
     g_autoptr(json_t) files = parameter_own_keys();
-    g_autofree char *list =
-        wire_parameter_to_text(wire_parameters_find(rows, "sshkeys"), files);
+    const WireParameter *keys = wire_parameters_find(rows, "sshkeys");
+    g_autofree char *list = wire_parameter_to_text(keys, files);
     if (json_array_size(files) == 0)
         return TRUE;
-    g_autofree char *clean = text_clean(list);
-    g_autofree char *question = g_strdup_printf("Let your SSH keys log in (%s)? [Y/n] ", clean);
+    g_autofree char *question = g_strdup_printf("Let your SSH keys log in (%s)? [Y/n] ", list);
     g_autofree char *answer = ask_line(question);
     if (!answer)
         return wire_fail(error, WIRE_ERROR_CANCELLED, "nothing was created");
     if (!*g_strstrip(answer) || g_ascii_tolower(*answer) == 'y')
-        json_object_set(params, "sshkeys", files);
+        json_object_set(params, keys->name, files);
     return TRUE;
 }
 

@@ -1,6 +1,6 @@
 #include "tui/command/complete.h"
 
-#include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
 #include "tui/command/arguments.h"
 #include "tui/command/guests.h"
 #include "tui/command/spelling.h"
@@ -87,8 +87,8 @@ static void on_list(const json_t *result, const GError *error, gpointer user)
         for (size_t i = 0; i < G_N_ELEMENTS(source->keys) && source->keys[i]; i++) {
             const json_t *value = json_object_get(object, source->keys[i]);
             offer_value(ask, value);
-            for (size_t k = 0; k < json_array_size(value); k++)
-                offer_value(ask, json_array_get(value, k));
+            JSON_EACH (word, value)
+                offer_value(ask, word);
         }
     }
 }
@@ -96,10 +96,10 @@ static void on_list(const json_t *result, const GError *error, gpointer user)
 static void on_changed(Connection *connection, gpointer user)
 {
     Ask *ask = user;
+    GuestShowParams params = {.guest = ask->source->of_guest ? ask->first : NULL};
     if (connection_state(connection) == CONNECTION_CONNECTED)
         rpc_call(connection_rpc(connection), ask->source->method,
-                 json_pack("{s:s*}", "guest", ask->source->of_guest ? ask->first : NULL),
-                 COMPLETE_DEADLINE, on_list, ask);
+                 guest_show_params_json(&params), COMPLETE_DEADLINE, on_list, ask);
     else if (connection_state(connection) != CONNECTION_CONNECTING)
         ask->done = TRUE; /* not reached, or it would ask something */
 }
@@ -135,12 +135,8 @@ static void offer_objects(Ask ask, WireNames names, const char *parameter)
 
 static void offer_nouns(const char *prefix)
 {
-    const char *last = "";
-    for (const Command *c = command_table(); c->noun; c++) {
-        if (strcmp(c->noun, last) != 0)
-            offer(prefix, c->noun);
-        last = c->noun;
-    }
+    for (const Command *c = command_table(); c->noun; c++)
+        offer(prefix, c->noun);
     offer(prefix, "help");
     offer(prefix, "version");
 }
@@ -179,8 +175,8 @@ static void offer_values(Ask ask, const WireParameter *p)
         offer(ask.prefix, *choice);
     g_autoptr(json_t) files =
         p->names == WIRE_NAMES_FILE ? parameter_find_files(ask.prefix) : NULL;
-    for (size_t i = 0; i < json_array_size(files); i++)
-        offer_value(&ask, json_array_get(files, i));
+    JSON_EACH (file, files)
+        offer_value(&ask, file);
     WireNames names = wire_parameter_names(p);
     if (names == WIRE_NAMES_GUEST && ask.command->several && strchr(ask.prefix, ':')) {
         names = g_str_has_prefix(ask.prefix, GUESTS_TAG) ? WIRE_NAMES_TAG : WIRE_NAMES_POOL;

@@ -1,6 +1,4 @@
 /* cluster console-settings: what the cluster says for the consoles of all its people. */
-#include "backend/wire/error.h"
-#include "backend/wire/message.h"
 #include "backend/wire/params/cluster.h"
 #include "tui/app/names.h"
 #include "tui/command/act.h"
@@ -9,7 +7,6 @@
 #include "tui/command/own.h"
 #include "tui/screen/edit.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #define CALLED "console-settings.yaml"
@@ -56,7 +53,7 @@ static gboolean show(const Act *act, Connection *connection, GError **error)
     g_autoptr(json_t) answer = ask(act, connection, error);
     if (!answer)
         return FALSE;
-    if (act->options->format != OUTPUT_TABLE)
+    if (!act_is_table(act))
         return act_print(act, answer);
     return act_write(act, wire_get_string(answer, "text", ""));
 }
@@ -93,12 +90,8 @@ static gboolean edit(const Act *act, Connection *connection, GError **error)
         return FALSE;
     const char *before = wire_get_string(answer, "text", template);
     g_autofree char *text = edit_well(before, error);
-    if (!text)
-        return FALSE;
-    if (strcmp(text, before) == 0) {
-        fputs("nothing was changed\n", stderr);
-        return TRUE;
-    }
+    if (!text || act_is_unchanged(before, text))
+        return text != NULL;
     return put(act, connection, text, wire_get_integer(answer, "revision", 0), error);
 }
 

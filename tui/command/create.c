@@ -1,5 +1,5 @@
 /* guest create: on the node that is asked, or on the one that the cluster chooses. */
-#include "backend/wire/error.h"
+#include "backend/placement/answer.h"
 #include "tui/command/act.h"
 #include "tui/command/own.h"
 
@@ -12,7 +12,15 @@ gboolean act_guest_create(const Act *act, GError **error)
     Connection *connection = act_find_connection(act, error);
     if (!connection || !connection_peer(connection)->peers)
         return connection && act_change(act, error);
-    g_autofree char *node = act_choose_node(act, connection, error);
-    return node && client_focus(act->client, node, act->options, error) &&
+    const WireMethod *method = wire_method_find("guest.place_new");
+    g_autoptr(json_t) result =
+        act_call(act, connection, method->name, act_params(act, method), error);
+    const PlacementAnswer placed = placement_answer(result);
+    if (!result)
+        return FALSE;
+    if (!placed.node)
+        return wire_fail(error, WIRE_ERROR_STATE, "nothing was created: %s", placed.reason);
+    act_remark("%s", placed.reason ? placed.reason : placed.node);
+    return client_focus(act->client, placed.node, act->options, error) &&
            act_change(act, error);
 }

@@ -1,20 +1,24 @@
-/* guest display: a VM's screen in the workstation's own VNC viewer.
+/* guest display and guest screenshot: a VM's screen in the workstation's own VNC viewer, or in
+ * a file.
  *
  * The picture comes through the session to the node, SSH or the local socket, so no port is
  * open there. Here the viewer finds it at an address of this machine alone, and one viewer gets
  * it. */
-#include "backend/wire/error.h"
-#include "backend/wire/message.h"
+#include "backend/wire/io.h"
 #include "backend/wire/pump.h"
 #include "tui/command/act.h"
+#include "tui/command/own.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <glib-unix.h>
 #include <netinet/in.h>
 #include <stdio.h>
 #include <sys/socket.h>
 #include <unistd.h>
+
+enum { PIECE = 65536 };
 
 /* How the usual viewers take a host and a port. */
 static const struct {
@@ -83,32 +87,45 @@ static int wait_for_viewer(const Act *act, int listener, GError **error)
 }
 
 typedef struct {
-    int viewer, stream;
+    int stream, own; /* own: the viewer's socket, or a file */
+    gboolean is_file;
+    int failure; /* with a file: an errno, or 0 */
     gint ended;
 } Joined;
 
 static gpointer run_join(gpointer data)
 {
     Joined *joined = data;
-    (void)pump_run((PumpEnd){joined->viewer, joined->viewer},
-                   (PumpEnd){joined->stream, joined->stream}, NULL);
+    char piece[PIECE];
+    ssize_t length = 0;
+    if (!joined->is_file)
+        (void)pump_run((PumpEnd){joined->own, joined->own},
+                       (PumpEnd){joined->stream, joined->stream}, NULL);
+    else
+        do
+            length = io_read_up_to(joined->stream, piece, sizeof piece);
+        while (length > 0 && io_write_all(joined->own, piece, (size_t)length));
+    joined->failure = length ? errno : 0;
     g_atomic_int_set(&joined->ended, 1);
     g_main_context_wakeup(NULL);
     return NULL;
 }
 
-/* The session needs the main loop meanwhile. */
-static gboolean join(const Act *act, int viewer, int stream, GError **error)
+/* The session needs the main loop meanwhile. Closes both descriptors. */
+static gboolean join(const Act *act, Joined joined, GError **error)
 {
-    Joined joined = {viewer, stream, 0};
     GThread *thread = g_thread_new("display", run_join, &joined);
     gboolean good = TRUE;
     while (good && !g_atomic_int_get(&joined.ended))
         good = client_iterate(act->client, error);
-    (void)shutdown(viewer, SHUT_RDWR);
-    (void)shutdown(stream, SHUT_RDWR);
+    (void)shutdown(joined.own, SHUT_RDWR);
+    (void)shutdown(joined.stream, SHUT_RDWR);
     g_thread_join(thread);
-    return good;
+    (void)close(joined.own);
+    (void)close(joined.stream);
+    return good && (!joined.failure ||
+                    wire_fail(error, WIRE_ERROR_FAILED, "the picture can't be written: %s",
+                              g_strerror(joined.failure)));
 }
 
 gboolean act_display(const Act *act, GError **error)
@@ -125,9 +142,29 @@ gboolean act_display(const Act *act, GError **error)
     g_autoptr(json_t) answer =
         act_call(act, connection, act->method->name, act_params(act, act->method), error);
     int stream = act_open_stream(connection, answer, error);
-    gboolean good = stream >= 0 && join(act, viewer, stream, error);
-    (void)close(viewer);
-    if (stream >= 0)
+    if (stream < 0)
+        (void)close(viewer);
+    return stream >= 0 && join(act, (Joined){stream, viewer}, error);
+}
+
+gboolean act_screenshot(const Act *act, GError **error)
+{
+    const char *path = screenshot_arguments(act->params).file;
+    Connection *connection;
+    g_autoptr(json_t) answer = act_call_method(act, &connection, error);
+    int stream = act_open_stream(connection, answer, error);
+    if (stream < 0)
+        return FALSE;
+    int file = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+    if (file < 0) {
+        wire_error_set(error, WIRE_ERROR_FAILED, "%s can't be made: %s", path,
+                       g_strerror(errno));
         (void)close(stream);
-    return good;
+        return FALSE;
+    }
+    gboolean good = join(act, (Joined){stream, file, .is_file = TRUE}, error);
+    g_autoptr(json_t) ended = good ? act_end_stream(act, connection, answer, error) : NULL;
+    if (!ended)
+        (void)unlink(path);
+    return ended != NULL;
 }

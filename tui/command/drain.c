@@ -1,14 +1,9 @@
 /* node drain and undrain: the node's own task makes the plan, which is shown and asked about,
  * and a second one does it, whether this command waits for it or not. guest recover is one
  * task, without a plan. */
-#include "backend/wire/error.h"
-#include "backend/wire/message.h"
 #include "backend/wire/params/node.h"
 #include "tui/command/migrate.h"
-
 #include "tui/command/steps.h"
-
-#include <string.h>
 
 static json_t *start(const Act *act, Connection *connection, gboolean plan, GError **error)
 {
@@ -42,17 +37,10 @@ static gboolean follow(const Act *act, Connection *connection, const json_t *beg
     gboolean good =
         act_follow_task(act, connection, wire_get_string(begun, "task", ""), &ended, error);
     const json_t *rows = json_object_get(json_object_get(ended, "result"), "guests");
-    if (ended && act->options->format != OUTPUT_TABLE)
+    if (ended && !act_is_table(act))
         return act_print(act, ended) && good;
     *stay = print_rows(act, rows);
     return good;
-}
-
-static gboolean begin(const Act *act, Connection *connection, GError **error)
-{
-    guint stay = 0;
-    g_autoptr(json_t) begun = start(act, connection, FALSE, error);
-    return follow(act, connection, begun, &stay, error);
 }
 
 gboolean act_guest_recover(const Act *act, GError **error)
@@ -80,11 +68,14 @@ gboolean act_node_drain(const Act *act, GError **error)
     guint obstacles = move_print_plans(act, plans, given.plan);
     if (given.plan)
         return TRUE;
-    /* The node is in maintenance from now on, or no more, all the same. */
-    if (json_array_size(plans) == 0)
-        return begin(act, connection, error) && (act->options->format != OUTPUT_TABLE ||
-                                                 act_line(act, "there is no guest to move"));
     if (obstacles && !given.skip)
         return move_refuse(obstacles, error);
-    return steps_confirm(act, "moved", error) && begin(act, connection, error);
+    /* Without guests the node is in maintenance from now on, or no more, all the same. */
+    gboolean empty = json_array_size(plans) == 0;
+    if (!empty && !steps_confirm(act, "moved", error))
+        return FALSE;
+    guint stay = 0;
+    g_autoptr(json_t) moving = start(act, connection, FALSE, error);
+    return follow(act, connection, moving, &stay, error) &&
+           (!empty || !act_is_table(act) || act_line(act, "there is no guest to move"));
 }

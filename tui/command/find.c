@@ -1,6 +1,5 @@
 /* Finding the node that a command is about. */
-#include "backend/wire/error.h"
-#include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
 #include "tui/command/act.h"
 
 /* The parameter that names an object, and the method that looks it up. */
@@ -30,17 +29,13 @@ static Connection *search(const Act *act, const WireParameter *parameter, const 
     Connection *found = NULL;
     for (guint i = 0; i < client_count(act->client); i++) {
         const ClientNode *node = client_node(act->client, i);
-        g_autoptr(GError) failure = node->error ? g_error_copy(node->error) : NULL;
-        g_autoptr(json_t) result = NULL;
-        if (!failure) {
-            json_t *params = json_object();
-            json_object_set(params,
-                            parameter->type == WIRE_TYPE_GUEST ? "guest" : parameter->name,
-                            (json_t *)(gintptr)name);
-            if (parameter->type == WIRE_TYPE_GUEST && client_speaks(act->client, 1))
-                json_object_set_new(params, "brief", json_true());
-            result = act_call(act, node->connection, look_up, params, &failure);
-        }
+        g_autoptr(GError) failure = NULL;
+        GuestShowParams guest = {.guest = json_string_value(name),
+                                 .brief = client_speaks(act->client, 1)};
+        json_t *params = parameter->type == WIRE_TYPE_GUEST
+                             ? guest_show_params_json(&guest)
+                             : json_pack("{s:O}", parameter->name, name);
+        g_autoptr(json_t) result = act_call_node(act, i, look_up, params, &failure);
         if (result && found)
             return wire_fail_field_null(
                 error, WIRE_ERROR_AMBIGUOUS, parameter->name,
@@ -76,14 +71,11 @@ static gboolean was_tried(const Act *act, const char *name)
 static Connection *find_speaker(const Act *act, const char *guest)
 {
     for (guint i = 0; i < client_count(act->client); i++) {
-        const ClientNode *node = client_node(act->client, i);
-        g_autoptr(json_t) known = node->error ? NULL
-                                              : act_call(act, node->connection,
-                                                         "cluster.guests", json_object(), NULL);
+        Connection *connection = client_node(act->client, i)->connection;
+        g_autoptr(json_t) known = act_call_node(act, i, "cluster.guests", json_object(), NULL);
         JSON_EACH (one, json_object_get(known, "guests"))
             if (act_is_named(one, guest))
-                return was_tried(act, wire_get_string(one, "node", "")) ? NULL
-                                                                        : node->connection;
+                return was_tried(act, wire_get_string(one, "node", "")) ? NULL : connection;
         if (known)
             return NULL;
     }

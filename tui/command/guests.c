@@ -1,7 +1,6 @@
 #include "tui/command/guests.h"
 
-#include "backend/wire/error.h"
-#include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
 #include "backend/wire/text.h"
 #include "tui/command/own.h"
 #include "tui/command/spelling.h"
@@ -77,10 +76,8 @@ static gboolean has_all(const Act *act, const json_t *guests)
 static void list_nodes(const Act *act, guint from, json_t *guests, GPtrArray *failures)
 {
     for (guint i = from; i < client_count(act->client); i++) {
-        const ClientNode *node = client_node(act->client, i);
-        GError *failure = node->error ? g_error_copy(node->error) : NULL;
-        g_autoptr(json_t) answer = act_call(act, failure ? NULL : node->connection,
-                                            "guest.list", json_object(), &failure);
+        GError *failure = NULL;
+        g_autoptr(json_t) answer = act_call_node(act, i, "guest.list", json_object(), &failure);
         json_t *listed = json_object_get(answer, "guests");
         JSON_EACH (guest, listed)
             json_object_set_new(guest, ANSWERED_BY, json_integer(i));
@@ -93,9 +90,7 @@ static void list_nodes(const Act *act, guint from, json_t *guests, GPtrArray *fa
 /* All guests that the cluster has on record, also those of lost nodes; may be NULL. */
 static json_t *list_recorded(const Act *act)
 {
-    const ClientNode *node = client_node(act->client, 0);
-    g_autoptr(json_t) answer = act_call(act, node->error ? NULL : node->connection,
-                                        "cluster.guests", json_object(), NULL);
+    g_autoptr(json_t) answer = act_call_node(act, 0, "cluster.guests", json_object(), NULL);
     return json_incref(json_object_get(answer, "guests"));
 }
 
@@ -227,25 +222,25 @@ static Act act_for(const Act *act, const SelectedGuest *guest)
     Act one = *act;
     one.params = json_copy(act->params);
     one.connection = guest->connection;
-    json_object_set_new(one.params, "guest", wire_string(guest->id));
+    (void)json_object_update_new(
+        one.params, guest_show_params_json(&(GuestShowParams){.guest = guest->id}));
     return one;
 }
 
-/* Takes the error over. FALSE when the person wants no more. */
-static gboolean tell_failure(const Act *act, const SelectedGuest *guest, GError *failure)
+/* Takes the error over. FALSE when the person wants no more: the guests from `untouched` on are
+ * then left as they are. */
+static gboolean tell_failure(const Act *act, const GArray *guests, guint index, guint untouched,
+                             GError *failure)
 {
     g_autoptr(GError) error = failure;
-    g_prefix_error(&error, "%s: ", guest->name);
+    g_prefix_error(&error, "%s: ", g_array_index(guests, SelectedGuest, index).name);
     if (error)
         *act->status = act_complain(error);
-    return !error || wire_error_code(error) != WIRE_ERROR_CANCELLED;
-}
-
-static void tell_untouched(const GArray *guests, guint from)
-{
-    for (guint i = from; i < guests->len; i++)
-        fprintf(stderr, "gantry: %s: nothing was done\n",
-                g_array_index(guests, SelectedGuest, i).name);
+    gboolean going = !error || wire_error_code(error) != WIRE_ERROR_CANCELLED;
+    for (guint i = untouched; !going && i < guests->len; i++)
+        act_remark("gantry: %s: nothing was done",
+                   g_array_index(guests, SelectedGuest, i).name);
+    return going;
 }
 
 static void run_in_turn(const Act *act, const GArray *guests)
@@ -255,11 +250,10 @@ static void run_in_turn(const Act *act, const GArray *guests)
         const SelectedGuest *guest = &g_array_index(guests, SelectedGuest, i);
         Act one = act_for(act, guest);
         GError *failure = NULL;
-        if (act->command->run != act_change && act->options->format == OUTPUT_TABLE)
+        if (act->command->run != act_change && act_is_table(act))
             act_line(act, "%s%s %s:", i ? "\n" : "", guest->id, guest->name);
         act->command->run(&one, &failure);
-        going = tell_failure(act, guest, failure);
-        tell_untouched(guests, going ? guests->len : i + 1);
+        going = tell_failure(act, guests, i, i + 1, failure);
         json_decref(one.params);
     }
 }
@@ -275,8 +269,7 @@ static void run_at_once(const Act *act, GArray *guests)
         GError *failure = NULL;
         json_t *answer = act_call_method(&one, &guest->connection, &failure);
         json_array_append_new(answers, answer ? answer : json_null());
-        going = tell_failure(act, guest, failure);
-        tell_untouched(guests, going ? guests->len : i + 1);
+        going = tell_failure(act, guests, i, i + 1, failure);
         json_decref(one.params);
     }
     for (guint i = 0; i < json_array_size(answers); i++) {
@@ -284,7 +277,7 @@ static void run_at_once(const Act *act, GArray *guests)
         GError *failure = NULL;
         if (!json_is_null(json_array_get(answers, i)))
             act_finish(act, guest->connection, json_array_get(answers, i), &failure);
-        tell_failure(act, guest, failure);
+        tell_failure(act, guests, i, guests->len, failure);
     }
 }
 
@@ -319,5 +312,5 @@ gboolean guests_run(const Act *act, GError **error)
         run_at_once(&all, guests);
     else
         run_in_turn(&all, guests);
-    return act->options->format == OUTPUT_TABLE || act_print(act, results);
+    return act_is_table(act) || act_print(act, results);
 }

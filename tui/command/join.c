@@ -1,20 +1,17 @@
 /* cluster join: this person's sessions to a member and to each joining node carry the
  * exchange. The member says what a joiner needs (cluster.add), the joiner takes it
  * (cluster.accept); when the joiner can't, the member takes it back. */
-#include "backend/wire/error.h"
-#include "backend/wire/message.h"
 #include "backend/wire/params/cluster.h"
+#include "backend/wire/params/guest.h"
 #include "tui/command/act.h"
 #include "tui/command/network.h"
 #include "tui/command/numbers.h"
 #include "tui/command/own.h"
 #include "tui/command/steps.h"
-#include "tui/screen/text.h"
 
 #include <string.h>
 
 enum {
-
     LINKS = 2,
     SETTLE = 10000000, /* microseconds that a cluster may take to be quorate */
     ASK_AGAIN = 250000
@@ -57,7 +54,6 @@ static gboolean choose_all(const Join *join, Joiner *joiner, const json_t *conne
 {
     static const char *const options[] = {"link0", "link1"};
     for (int i = 0; i < LINKS && join->addresses[i]; i++) {
-
         joiner->addresses[i] =
             join->given[i] ? g_strdup(join->given[i])
                            : network_choose(join->connections, join->addresses[i], connections);
@@ -80,7 +76,7 @@ static json_t *ask_settled(const Join *join, GError **error)
     gint64 end = g_get_monotonic_time() + SETTLE;
     for (;;) {
         g_autoptr(json_t) status =
-            steps_ask(join->act, join->member, "cluster.status", json_object(), error);
+            steps_ask(join->act, join->member, "cluster.status", NULL, error);
         if (!status || wire_get_boolean(status, "quorate", FALSE) ||
             g_strcmp0(wire_get_string(status, "state", NULL), "none") == 0 ||
             g_get_monotonic_time() > end)
@@ -93,15 +89,17 @@ static json_t *ask_settled(const Join *join, GError **error)
  * nothing. */
 static json_t *ask_guests(const Join *join, Connection *connection, const char *node)
 {
-    g_autoptr(json_t) answer = steps_ask(join->act, connection, "cluster.guests",
-                                         json_pack("{s:s*}", "node", node), NULL);
+    g_autoptr(json_t) answer =
+        steps_ask(join->act, connection, "cluster.guests",
+                  cluster_guests_params_json(&(ClusterGuestsParams){.node = node}), NULL);
     return json_incref(json_object_get(answer, "guests"));
 }
 
 static json_t *ask_definition(const Join *join, Connection *connection, const char *id)
 {
+    GuestDefinitionParams params = {.guest = id, .saved = true};
     return steps_ask(join->act, connection, "guest.definition",
-                     json_pack("{s:s,s:b}", "guest", id, "saved", TRUE), NULL);
+                     guest_definition_params_json(&params), NULL);
 }
 
 /* Containers of two machines may well have one path: then their definitions differ. */
@@ -170,8 +168,7 @@ static gboolean look_at_member(Join *join, GError **error)
 {
     join->status = ask_settled(join, error);
     join->connections =
-        join->status ? steps_ask(join->act, join->member, "link.list", json_object(), error)
-                     : NULL;
+        join->status ? steps_ask(join->act, join->member, "link.list", NULL, error) : NULL;
     if (!join->connections || !steps_check_member(join->member, join->status, error))
         return FALSE;
     join->cluster = wire_get_string(join->status, "cluster", "");
@@ -186,11 +183,6 @@ static gboolean look_at_member(Join *join, GError **error)
     return take_links(join, error);
 }
 
-static gboolean is_same_name(const char *a, const char *b)
-{
-    return g_ascii_strcasecmp(a, b) == 0;
-}
-
 /* The last of the joiners is judged: one that is in no cluster can't be the member of its name,
  * which is seen, nor may two that join have one name. */
 static gboolean has_free_name(const Join *join, const char *name, GError **error)
@@ -198,10 +190,10 @@ static gboolean has_free_name(const Join *join, const char *name, GError **error
     const char *whose = NULL;
     JSON_EACH (node, json_object_get(join->status, "nodes"))
         if (wire_get_boolean(node, "member", FALSE) &&
-            is_same_name(wire_get_string(node, "name", ""), name))
+            g_ascii_strcasecmp(wire_get_string(node, "name", ""), name) == 0)
             whose = "has a node of that name";
     for (guint i = 0; i + 1 < join->joiners->len; i++)
-        if (is_same_name(((const Joiner *)join->joiners->pdata[i])->name, name))
+        if (g_ascii_strcasecmp(((const Joiner *)join->joiners->pdata[i])->name, name) == 0)
             whose = "would get two nodes of that name";
     if (!whose)
         return TRUE;
@@ -222,10 +214,9 @@ static gboolean look_at_joiner(Join *join, const char *target, GError **error)
     joiner->name = connection_name(node->connection);
     g_ptr_array_add(join->joiners, joiner);
     g_autoptr(json_t) status =
-        steps_ask(join->act, joiner->connection, "cluster.status", json_object(), error);
+        steps_ask(join->act, joiner->connection, "cluster.status", NULL, error);
     g_autoptr(json_t) connections =
-        status ? steps_ask(join->act, joiner->connection, "link.list", json_object(), error)
-               : NULL;
+        status ? steps_ask(join->act, joiner->connection, "link.list", NULL, error) : NULL;
     if (!connections)
         return FALSE;
     const char *present = wire_get_string(status, "cluster", NULL);
@@ -269,14 +260,13 @@ static void append_numbers(GString *text, const Join *join)
         const Joiner *joiner = join->joiners->pdata[j];
         for (guint i = 0; i < joiner->changes->len; i++) {
             const NumberChange *change = joiner->changes->pdata[i];
-            g_autofree char *name = text_clean(change->name);
             if (first)
                 g_string_append(text,
                                 "\nGuests whose numbers are taken get others; tags, notes "
                                 "and all else stay:\n\n");
             first = FALSE;
             g_string_append_printf(text, "  %-16s %s %s becomes number %d\n", joiner->name,
-                                   change->id, name, change->number);
+                                   change->id, change->name, change->number);
         }
     }
 }
@@ -304,7 +294,7 @@ static void print_plan(const Join *join)
                         "Until the first of them has joined, the cluster of one node is not "
                         "quorate for seconds.\n");
     append_numbers(text, join);
-    steps_say(join->act, text->str);
+    steps_say(join->act, "%s", text->str);
 }
 
 /* ---- doing it ---- */
@@ -312,19 +302,16 @@ static void print_plan(const Join *join)
 static gboolean accept_on(const Join *join, const Joiner *joiner, const json_t *added,
                           GError **error)
 {
-    json_t *params = json_pack("{s:O,s:O}", "config", json_object_get(added, "config"), "key",
-                               json_object_get(added, "key"));
-    g_autoptr(json_t) accepted =
-        steps_ask(join->act, joiner->connection, "cluster.accept", params, error);
-    return accepted && steps_finish(join->act, joiner->connection,
-                                    wire_get_string(accepted, "task", ""), error);
+    ClusterAcceptParams params = cluster_accept_params(added);
+    return steps_do(join->act, joiner->connection, "cluster.accept",
+                    cluster_accept_params_json(&params), error);
 }
 
 /* The joiner could not: the member need not wait for it. */
 static void take_back(const Join *join, const char *task)
 {
-    g_autoptr(json_t) cancelled = act_call(join->act, join->member, "task.cancel",
-                                           json_pack("{s:s}", "task", task), NULL);
+    g_autoptr(json_t) cancelled =
+        act_call(join->act, join->member, "task.cancel", act_task_params(task), NULL);
     g_autoptr(json_t) ended =
         cancelled ? act_wait_task(join->act, join->member, task, NULL) : NULL;
 }
@@ -360,13 +347,11 @@ static gboolean join_all(const Join *join, GError **error)
         const Joiner *joiner = join->joiners->pdata[i];
         if (!join_one(join, joiner, error))
             return FALSE;
-        g_autofree char *line =
-            g_strdup_printf("%s is a member of %s\n", joiner->name, join->cluster);
-        steps_say(join->act, line);
+        steps_say(join->act, "%s is a member of %s\n", joiner->name, join->cluster);
         json_array_append_new(
             rows, json_pack("{s:s,s:s}", "node", joiner->name, "cluster", join->cluster));
     }
-    return join->act->options->format == OUTPUT_TABLE || act_print(join->act, rows);
+    return act_is_table(join->act) || act_print(join->act, rows);
 }
 
 gboolean act_cluster_join(const Act *act, GError **error)

@@ -1,19 +1,14 @@
 /* guest migrate: a plan for all guests that were named, shown and asked about; then they
  * move, one after the other. */
 #include "tui/command/migrate.h"
-#include "backend/wire/error.h"
-#include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
-#include "backend/wire/task.h"
 #include "tui/command/act.h"
 #include "tui/command/guests.h"
 #include "tui/command/own.h"
-
 #include "tui/command/steps.h"
 #include "tui/screen/text.h"
 
 #include <stdio.h>
-#include <string.h>
 
 typedef struct {
     GuestMigrateParams params;
@@ -26,13 +21,9 @@ static json_t *run_task(const Act *act, const Migration *migration, const char *
 {
     g_autoptr(json_t) begun = act_call(act, migration->connection, method,
                                        guest_migrate_params_json(&migration->params), error);
-    g_autoptr(json_t) ended = begun ? act_wait_task(act, migration->connection,
-                                                    wire_get_string(begun, "task", ""), error)
-                                    : NULL;
-    if (!ended || task_state_of(ended) == TASK_DONE)
-        return g_steal_pointer(&ended);
-    return wire_fail_null(error, WIRE_ERROR_FAILED, "%s: %s", migration->params.guest,
-                          wire_get_string(ended, "error", "see gantry task log"));
+    return begun ? steps_result(act, migration->connection, wire_get_string(begun, "task", ""),
+                                migration->params.guest, error)
+                 : NULL;
 }
 
 /* Finds the guest's node, and adds its plan to the plans. */
@@ -49,26 +40,6 @@ static gboolean plan_one(const Act *act, Migration *migration, json_t *plans, GE
     return task != NULL;
 }
 
-static void append_obstacles(GString *text, const json_t *plan)
-{
-    JSON_EACH (obstacle, json_object_get(plan, "obstacles")) {
-        g_autofree char *what = text_clean(wire_get_string(obstacle, "text", "?"));
-        g_autofree char *fix = text_clean(wire_get_string(obstacle, "fix", ""));
-        g_string_append_printf(text, "      can't: %s\n%s%s%s", what,
-                               *fix ? "        fix: " : "", fix, *fix ? "\n" : "");
-    }
-}
-
-/* Copied, and yet to stay where it is. */
-static void append_kept(GString *text, const json_t *plan)
-{
-    JSON_EACH (entry, json_object_get(plan, "kept")) {
-        g_autofree char *path = text_clean(wire_get_string(entry, "path", "?"));
-        g_autofree char *why = text_clean(wire_get_string(entry, "why", ""));
-        g_string_append_printf(text, "      stays there, too: %s: %s\n", path, why);
-    }
-}
-
 /* ", memory 96.0 MiB"; nothing for nothing. */
 static void append_size(GString *text, const char *what, gint64 bytes)
 {
@@ -79,19 +50,28 @@ static void append_size(GString *text, const char *what, gint64 bytes)
 
 static void append_one(GString *text, const json_t *plan)
 {
-    g_autofree char *name = text_clean(wire_get_string(plan, "name", "?"));
     g_string_append_printf(
-        text, "  %-8s %-12s %s -> %s  %-7s  ", wire_get_string(plan, "guest", "?"), name,
-        wire_get_string(plan, "from", "?"), wire_get_string(plan, "node", "?"),
-        wire_get_string(plan, "mode", "?"));
+        text, "  %-8s %-12s %s -> %s  %-7s  ", wire_get_string(plan, "guest", "?"),
+        wire_get_string(plan, "name", "?"), wire_get_string(plan, "from", "?"),
+        wire_get_string(plan, "node", "?"), wire_get_string(plan, "mode", "?"));
     append_size(text, "memory", wire_get_integer(plan, "memory_bytes", 0));
     append_size(text, "copies", wire_get_integer(plan, "disk_bytes", 0));
     g_string_append_printf(text, "about %d s\n", (int)wire_get_integer(plan, "seconds", 0));
-    g_autofree char *reason = text_clean(wire_get_string(plan, "reason", ""));
+    const char *reason = wire_get_string(plan, "reason", "");
     if (*reason)
         g_string_append_printf(text, "      why: %s\n", reason);
-    append_kept(text, plan);
-    append_obstacles(text, plan);
+    /* Copied, and yet to stay where it is. */
+    JSON_EACH (entry, json_object_get(plan, "kept"))
+        g_string_append_printf(text, "      stays there, too: %s: %s\n",
+                               wire_get_string(entry, "path", "?"),
+                               wire_get_string(entry, "why", ""));
+    JSON_EACH (obstacle, json_object_get(plan, "obstacles")) {
+        const char *fix = wire_get_string(obstacle, "fix", "");
+        g_string_append_printf(text, "      can't: %s\n",
+                               wire_get_string(obstacle, "text", "?"));
+        if (*fix)
+            g_string_append_printf(text, "        fix: %s\n", fix);
+    }
 }
 
 guint move_print_plans(const Act *act, const json_t *plans, gboolean only)
@@ -102,8 +82,9 @@ guint move_print_plans(const Act *act, const json_t *plans, gboolean only)
         append_one(text, plan);
         obstacles += (guint)json_array_size(json_object_get(plan, "obstacles"));
     }
-    if (act->options->format == OUTPUT_TABLE)
-        act_write(act, text->str);
+    g_autofree char *clean = text_clean(text->str);
+    if (act_is_table(act))
+        act_write(act, clean);
     else if (only)
         act_print(act, plans);
     if (only && obstacles)
@@ -127,13 +108,13 @@ static gboolean migrate_all(const Act *act, const Migration *migrations, const j
         json_t *ended = run_task(act, &migrations[i], act->method->name, error);
         if (!ended)
             return FALSE;
-        if (act->options->format == OUTPUT_TABLE)
+        if (act_is_table(act))
             act_line(act, "%s is on %s", wire_get_string(plan, "name", "?"),
                      wire_get_string(plan, "node", "?"));
         act_tell_kept(json_object_get(ended, "result"));
         json_array_append_new(rows, ended);
     }
-    return act->options->format == OUTPUT_TABLE || act_print(act, rows);
+    return act_is_table(act) || act_print(act, rows);
 }
 
 gboolean act_guest_migrate(const Act *act, GError **error)

@@ -1,11 +1,8 @@
 /* network set, add, bridge and remove: the difference first, then the change, then the node is
  * reached anew, over the new network, and the person says whether it stays. Without that the
  * node undoes it. */
-#include "backend/wire/error.h"
-#include "backend/wire/message.h"
 #include "backend/wire/params/network.h"
 #include "tui/command/act.h"
-
 #include "tui/command/ask.h"
 #include "tui/command/own.h"
 #include "tui/command/steps.h"
@@ -52,7 +49,7 @@ static void show_plan(const Act *act, Connection *connection, const json_t *plan
                            "It is undone after %d s unless you confirm it over the new "
                            "network.\n",
                            (int)wire_get_integer(plan, "seconds", 0));
-    steps_say(act, text->str);
+    steps_say(act, "%s", text->str);
 }
 
 /* Where it was, and each address that the change gives it. */
@@ -96,9 +93,8 @@ static TrialState look(Trial *trial)
     trial->left = (int)wire_get_integer(found, "left", 0);
     if (wire_get_boolean(found, "in_force", FALSE))
         return TRIAL_OPEN;
-    g_autoptr(json_t) task =
-        client_call(trial->act->client, trial->connection, "task.show",
-                    json_pack("{s:s}", "task", trial->task), TRIAL_DEADLINE, NULL);
+    g_autoptr(json_t) task = client_call(trial->act->client, trial->connection, "task.show",
+                                         act_task_params(trial->task), TRIAL_DEADLINE, NULL);
     return json_is_number(json_object_get(task, "ended")) ? TRIAL_OVER : TRIAL_BEGINS;
 }
 
@@ -126,7 +122,6 @@ static gboolean wait_in_force(Trial *trial, gboolean *open, GError **error)
 
 static gboolean is_kept(const Trial *trial)
 {
-
     const char *name = connection_name(trial->connection);
     gboolean remote = connection_target(trial->connection)->host != NULL;
     g_autofree char *question = g_strdup_printf(
@@ -144,7 +139,7 @@ static gboolean decide(const Trial *trial, GError **error)
 {
     g_autoptr(json_t) done = steps_ask(trial->act, trial->connection,
                                        is_kept(trial) ? "network.confirm" : "task.cancel",
-                                       json_pack("{s:s}", "task", trial->task), error);
+                                       act_task_params(trial->task), error);
     return done != NULL;
 }
 
@@ -161,16 +156,17 @@ static gboolean follow(Trial *trial, GError **error)
     }
     if (!steps_finish(trial->act, trial->connection, trial->task, error))
         return FALSE;
-    g_autoptr(json_t) done = json_pack("{s:s,s:s}", "node", connection_name(trial->connection),
-                                       "network", trial->network);
-    return steps_end(trial->act, done, "%s is changed, and stays so\n", trial->network);
+    return steps_end(trial->act,
+                     json_pack("{s:s,s:s}", "node", connection_name(trial->connection),
+                               "network", trial->network),
+                     "%s is changed, and stays so\n", trial->network);
 }
 
 gboolean act_network_set(const Act *act, GError **error)
 {
     Connection *connection = act_find_connection(act, error);
     g_autoptr(json_t) plan =
-        connection ? steps_ask(act, connection, "network.plan", plan_params(act), error) : NULL;
+        steps_ask(act, connection, "network.plan", plan_params(act), error);
     if (!plan)
         return FALSE;
     show_plan(act, connection, plan);
@@ -180,14 +176,8 @@ gboolean act_network_set(const Act *act, GError **error)
         steps_ask(act, connection, act->method->name, act_params(act, act->method), error);
     if (!begun)
         return FALSE;
-    Trial trial = {act,
-                   connection,
-                   network_of(act, plan),
-                   wire_get_string(begun, "task", ""),
-                   find_addresses(act),
-                   0,
-                   0};
-    gboolean good = follow(&trial, error);
-    g_ptr_array_unref(trial.addresses);
-    return good;
+    g_autoptr(GPtrArray) addresses = find_addresses(act);
+    Trial trial = {act, connection, network_of(act, plan), wire_get_string(begun, "task", ""),
+                   addresses};
+    return follow(&trial, error);
 }

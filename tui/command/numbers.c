@@ -33,29 +33,20 @@ GHashTable *numbers_new(void)
     return g_hash_table_new_full(NULL, NULL, NULL, g_free);
 }
 
-void numbers_take(GHashTable *taken, const json_t *guests)
-{
-    JSON_EACH (guest, guests)
-        g_hash_table_insert(taken, GINT_TO_POINTER(number_of(guest)), identity_of(guest));
-}
-
 void numbers_keep(GHashTable *taken, const json_t *guest)
 {
     g_hash_table_insert(taken, GINT_TO_POINTER(number_of(guest)), identity_of(guest));
 }
 
+void numbers_take(GHashTable *taken, const json_t *guests)
+{
+    JSON_EACH (guest, guests)
+        numbers_keep(taken, guest);
+}
+
 static gint by_number(gconstpointer a, gconstpointer b)
 {
     return number_of(*(json_t *const *)a) - number_of(*(json_t *const *)b);
-}
-
-static GPtrArray *sorted(const json_t *guests)
-{
-    GPtrArray *list = g_ptr_array_new();
-    JSON_EACH (guest, guests)
-        g_ptr_array_add(list, guest);
-    g_ptr_array_sort(list, by_number);
-    return list;
 }
 
 static int lowest_free(GHashTable *taken, int from)
@@ -68,7 +59,10 @@ static int lowest_free(GHashTable *taken, int from)
 GPtrArray *numbers_forecast(GHashTable *taken, const json_t *guests)
 {
     GPtrArray *changes = g_ptr_array_new_with_free_func(change_free);
-    g_autoptr(GPtrArray) list = sorted(guests);
+    g_autoptr(GPtrArray) list = g_ptr_array_new();
+    JSON_EACH (guest, guests)
+        g_ptr_array_add(list, guest);
+    g_ptr_array_sort(list, by_number);
     for (guint i = 0; i < list->len; i++) {
         const json_t *guest = list->pdata[i];
         gpointer number = GINT_TO_POINTER(number_of(guest)), owner;

@@ -165,12 +165,6 @@ static Grid grid_fill(const CommandColumn *columns, const json_t *rows)
     return grid;
 }
 
-static void pad(GString *text, int columns)
-{
-    for (; columns > 0; columns--)
-        g_string_append_c(text, ' ');
-}
-
 /* The widest cell of a column that is narrower than the column, and how many are not. */
 static int next_width(const Grid *grid, size_t column, size_t *longer)
 {
@@ -227,14 +221,10 @@ char *output_table(const CommandColumn *columns, const json_t *rows)
     for (size_t r = 0; r < grid.rows; r++) {
         for (size_t c = 0; c < grid.columns; c++) {
             const char *cell = grid.cells[r][c];
-            int missing = grid.widths[c] - text_columns(cell, true);
-            if (grid.right[c])
-                pad(text, missing);
-            g_string_append(text, cell);
-            if (!grid.right[c] && c + 1 < grid.columns)
-                pad(text, missing);
-            if (c + 1 < grid.columns)
-                g_string_append(text, "  ");
+            int missing = MAX(grid.widths[c] - text_columns(cell, true), 0);
+            gboolean last = c + 1 == grid.columns;
+            g_string_append_printf(text, "%*s%s%*s", grid.right[c] ? missing : 0, "", cell,
+                                   last ? 0 : 2 + (grid.right[c] ? 0 : missing), "");
         }
         g_string_append_c(text, '\n');
     }
@@ -364,9 +354,8 @@ static void walk(Walk *self, const char *prefix,
             const char *suffix;
             CommandColumn column = column_of(self->kind, key, &suffix);
             g_autofree char *cell = output_cell(&column, value);
-            g_string_append(self->text, name);
-            pad(self->text, self->width - text_columns(name, true));
-            g_string_append_printf(self->text, "  %s%s\n", cell,
+            g_string_append_printf(self->text, "%s%*s  %s%s\n", name,
+                                   self->width - text_columns(name, true), "", cell,
                                    json_is_number(value) ? suffix : "");
         }
     }
@@ -416,11 +405,6 @@ static int append_yaml(void *user, unsigned char *bytes, size_t size)
     return 1;
 }
 
-static void emit(yaml_emitter_t *emitter, yaml_event_t *event)
-{
-    (void)yaml_emitter_emit(emitter, event);
-}
-
 /* What plain YAML would read as something else than a string is quoted. */
 static gboolean needs_quotes(const char *text)
 {
@@ -432,23 +416,14 @@ static gboolean needs_quotes(const char *text)
     return !*text || strchr("0123456789+-.", *text) != NULL;
 }
 
-static void emit_scalar(yaml_emitter_t *emitter, const char *text, gboolean quoted)
+static void emit_scalar(yaml_emitter_t *emitter, const char *text, gboolean is_string)
 {
     yaml_event_t event;
     (void)yaml_scalar_event_initialize(
-        &event, NULL, NULL, (const yaml_char_t *)text, (int)strlen(text), !quoted, quoted,
-        quoted ? YAML_DOUBLE_QUOTED_SCALAR_STYLE : YAML_ANY_SCALAR_STYLE);
-    emit(emitter, &event);
-}
-
-static void emit_string(yaml_emitter_t *emitter, const char *text)
-{
-    yaml_event_t event;
-    gboolean quoted = needs_quotes(text);
-    (void)yaml_scalar_event_initialize(
-        &event, NULL, NULL, (const yaml_char_t *)text, (int)strlen(text), 1, 1,
-        quoted ? YAML_DOUBLE_QUOTED_SCALAR_STYLE : YAML_ANY_SCALAR_STYLE);
-    emit(emitter, &event);
+        &event, NULL, NULL, (const yaml_char_t *)text, (int)strlen(text), 1, is_string,
+        is_string && needs_quotes(text) ? YAML_DOUBLE_QUOTED_SCALAR_STYLE
+                                        : YAML_ANY_SCALAR_STYLE);
+    (void)yaml_emitter_emit(emitter, &event);
 }
 
 /* Depth is bounded by WIRE_DEPTH_MAX: the value came over the wire. */
@@ -459,26 +434,26 @@ static void emit_value(yaml_emitter_t *emitter,
     if (json_is_object(value)) {
         (void)yaml_mapping_start_event_initialize(&event, NULL, NULL, 1,
                                                   YAML_BLOCK_MAPPING_STYLE);
-        emit(emitter, &event);
+        (void)yaml_emitter_emit(emitter, &event);
         const char *key;
         json_t *item;
         json_object_foreach((json_t *)(gintptr)value, key, item)
         {
-            emit_string(emitter, key);
+            emit_scalar(emitter, key, TRUE);
             emit_value(emitter, item);
         }
         (void)yaml_mapping_end_event_initialize(&event);
-        emit(emitter, &event);
+        (void)yaml_emitter_emit(emitter, &event);
     } else if (json_is_array(value)) {
         (void)yaml_sequence_start_event_initialize(&event, NULL, NULL, 1,
                                                    YAML_BLOCK_SEQUENCE_STYLE);
-        emit(emitter, &event);
+        (void)yaml_emitter_emit(emitter, &event);
         JSON_EACH (item, value)
             emit_value(emitter, item);
         (void)yaml_sequence_end_event_initialize(&event);
-        emit(emitter, &event);
+        (void)yaml_emitter_emit(emitter, &event);
     } else if (json_is_string(value)) {
-        emit_string(emitter, json_string_value(value));
+        emit_scalar(emitter, json_string_value(value), TRUE);
     } else {
         char *text = json_dumps(value, JSON_ENCODE_ANY | JSON_REAL_PRECISION(15));
         emit_scalar(emitter, text ? text : "null", FALSE);
@@ -496,14 +471,14 @@ char *output_yaml(const json_t *value)
     yaml_emitter_set_unicode(&emitter, 1);
     yaml_emitter_set_width(&emitter, -1);
     (void)yaml_stream_start_event_initialize(&event, YAML_UTF8_ENCODING);
-    emit(&emitter, &event);
+    (void)yaml_emitter_emit(&emitter, &event);
     (void)yaml_document_start_event_initialize(&event, NULL, NULL, NULL, 1);
-    emit(&emitter, &event);
+    (void)yaml_emitter_emit(&emitter, &event);
     emit_value(&emitter, value);
     (void)yaml_document_end_event_initialize(&event, 1);
-    emit(&emitter, &event);
+    (void)yaml_emitter_emit(&emitter, &event);
     (void)yaml_stream_end_event_initialize(&event);
-    emit(&emitter, &event);
+    (void)yaml_emitter_emit(&emitter, &event);
     yaml_emitter_delete(&emitter);
     return g_string_free(text, FALSE);
 }

@@ -3,8 +3,6 @@
  * This person's sessions carry the certificates: the host signs what one member has made,
  * and all other members get it (agent/cluster/certificates.h). On the host only Debian's
  * corosync-qnetd is needed, and there the person is root or may become it by sudo. */
-#include "backend/wire/error.h"
-#include "backend/wire/message.h"
 #include "backend/wire/params/cluster.h"
 #include "tui/command/act.h"
 #include "tui/command/network.h"
@@ -56,7 +54,7 @@ static char *choose_address(const Device *device, const char *line, GError **err
 {
     g_auto(GStrv) known = g_strsplit_set(line, " \t\r", -1);
     g_autoptr(json_t) connections =
-        steps_ask(device->act, device->member, "link.list", json_object(), error);
+        steps_ask(device->act, device->member, "link.list", NULL, error);
     if (!connections)
         return NULL;
     JSON_EACH (own, steps_own_addresses(device->status)) {
@@ -95,53 +93,48 @@ static void print_plan(const Device *device)
     size_t size = json_array_size(json_object_get(device->status, "nodes"));
     gboolean half = g_str_equal(device->algorithm, "ffsplit");
     int votes = half ? 1 : (int)size - 1;
-    g_autofree char *text = g_strdup_printf(
-        "Quorum device for the cluster %s, of %zu nodes:\n\n"
-        "  host        %s, which the nodes reach at %s (TCP port 5403)\n"
-        "  algorithm   %s: %s\n"
-        "  votes       %d, so %zu in all, of which %zu are needed\n\n"
-        "The nodes get certificates that %s signs. corosync on the nodes reads the "
-        "changed corosync.conf and corosync-qdevice is started beside it; nothing else "
-        "restarts. It stays only when the device votes on all nodes.\n",
-        device->cluster, size, device->host, device->address, device->algorithm,
-        half ? "when the nodes lose each other, one half goes on"
-             : "the last node standing goes on, but without the device none may be lost",
-        votes, size + (size_t)votes, (size + (size_t)votes) / 2 + 1, device->host);
-    steps_say(device->act, text);
+    steps_say(device->act,
+              "Quorum device for the cluster %s, of %zu nodes:\n\n"
+              "  host        %s, which the nodes reach at %s (TCP port 5403)\n"
+              "  algorithm   %s: %s\n"
+              "  votes       %d, so %zu in all, of which %zu are needed\n\n"
+              "The nodes get certificates that %s signs. corosync on the nodes reads the "
+              "changed corosync.conf and corosync-qdevice is started beside it; nothing else "
+              "restarts. It stays only when the device votes on all nodes.\n",
+              device->cluster, size, device->host, device->address, device->algorithm,
+              half ? "when the nodes lose each other, one half goes on"
+                   : "the last node standing goes on, but without the device none may be lost",
+              votes, size + (size_t)votes, (size + (size_t)votes) / 2 + 1, device->host);
 }
 
 /* ---- doing it ---- */
 
-static char *sign(const Device *device, const char *request, GError **error)
+static gboolean certify(const Device *device, GError **error)
 {
+    ClusterDevicePrepareParams prepare = {.authority = device->authority};
+    g_autoptr(json_t) prepared =
+        steps_ask(device->act, device->member, "cluster.device_prepare",
+                  cluster_device_prepare_params_json(&prepare), error);
     g_autofree char *command = g_strdup_printf("%s sh %s", sign_command, device->cluster);
-    return remote_run(device->remote, command, request, error);
-}
-
-static gboolean spread(const Device *device, const char *bundle, GError **error)
-{
-    for (guint i = 0; i < device->others->len; i++) {
-        g_autoptr(json_t) done = steps_ask(
-            device->act, device->others->pdata[i], "cluster.device_accept",
-            json_pack("{s:s,s:s}", "authority", device->authority, "bundle", bundle), error);
+    g_autofree char *signed_one =
+        prepared ? remote_run(device->remote, command, wire_get_string(prepared, "request", ""),
+                              error)
+                 : NULL;
+    if (!signed_one)
+        return FALSE;
+    ClusterDeviceCertifyParams certified = {.certificate = signed_one};
+    g_autoptr(json_t) taken = steps_ask(device->act, device->member, "cluster.device_certify",
+                                        cluster_device_certify_params_json(&certified), error);
+    ClusterDeviceAcceptParams spread = {.authority = device->authority,
+                                        .bundle = wire_get_string(taken, "bundle", "")};
+    for (guint i = 0; taken && i < device->others->len; i++) {
+        g_autoptr(json_t) done =
+            steps_ask(device->act, device->others->pdata[i], "cluster.device_accept",
+                      cluster_device_accept_params_json(&spread), error);
         if (!done)
             return FALSE;
     }
-    return TRUE;
-}
-
-static gboolean certify(const Device *device, GError **error)
-{
-    g_autoptr(json_t) prepared =
-        steps_ask(device->act, device->member, "cluster.device_prepare",
-                  json_pack("{s:s}", "authority", device->authority), error);
-    g_autofree char *signed_one =
-        prepared ? sign(device, wire_get_string(prepared, "request", ""), error) : NULL;
-    g_autoptr(json_t) taken =
-        signed_one ? steps_ask(device->act, device->member, "cluster.device_certify",
-                               json_pack("{s:s}", "certificate", signed_one), error)
-                   : NULL;
-    return taken && spread(device, wire_get_string(taken, "bundle", ""), error);
+    return taken != NULL;
 }
 
 static gboolean add(Device *device, GError **error)
@@ -165,26 +158,27 @@ static gboolean add(Device *device, GError **error)
     if (!device->others || !look_at_host(device, error))
         return FALSE;
     print_plan(device);
+    ClusterDeviceAddParams params = {.host = device->address, .algorithm = device->algorithm};
     return steps_confirm(device->act, "changed", error) && certify(device, error) &&
-           steps_do(
-               device->act, device->member, "cluster.device_add",
-               json_pack("{s:s,s:s}", "host", device->address, "algorithm", device->algorithm),
-               error);
+           steps_do(device->act, device->member, "cluster.device_add",
+                    cluster_device_add_params_json(&params), error);
 }
 
 static gboolean take_out(const Device *device, GError **error)
 {
     const char *present =
         wire_get_string(json_object_get(device->status, "device"), "host", "");
-    g_autofree char *text = g_strdup_printf(
-        "The quorum device %s leaves the cluster %s: corosync reads the changed "
-        "corosync.conf and corosync-qdevice ends on all nodes; nothing else restarts.\n",
-        present, device->cluster);
+    if (*present)
+        steps_say(
+            device->act,
+            "The quorum device %s leaves the cluster %s: corosync reads the changed "
+            "corosync.conf and corosync-qdevice ends on all nodes; nothing else restarts.\n",
+            present, device->cluster);
     /* Known by its address, or by the name that was typed when it was added. */
-    steps_say(device->act, *present ? text : "");
+    ClusterDeviceRemoveParams params = {.confirm = *present ? present : device->host};
     return (!*present || steps_confirm(device->act, "changed", error)) &&
            steps_do(device->act, device->member, "cluster.device_remove",
-                    json_pack("{s:s}", "confirm", *present ? present : device->host), error);
+                    cluster_device_remove_params_json(&params), error);
 }
 
 gboolean act_cluster_quorum_device(const Act *act, GError **error)
@@ -200,9 +194,10 @@ gboolean act_cluster_quorum_device(const Act *act, GError **error)
     gboolean good = device.status && (adding ? add(&device, error) : take_out(&device, error));
     g_autoptr(json_t) done =
         json_pack("{s:s,s:s?}", "cluster", device.cluster, "device", device.address);
-    good = good &&
-           (adding ? steps_end(act, done, "%s votes in %s\n", device.address, device.cluster)
-                   : steps_end(act, done, "%s has no quorum device\n", device.cluster));
+    if (good && adding)
+        steps_end(act, json_incref(done), "%s votes in %s\n", device.address, device.cluster);
+    else if (good)
+        steps_end(act, json_incref(done), "%s has no quorum device\n", device.cluster);
     remote_close(device.remote);
     g_clear_pointer(&device.others, g_ptr_array_unref);
     json_decref(device.status);

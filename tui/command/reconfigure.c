@@ -1,7 +1,5 @@
-/* cluster address, connection, rename: how a cluster is connected and called. A plan first,
+/* cluster address, link, rename: how a cluster is connected and called. A plan first,
  * then the task of a member; a rename goes on over a session to each node. */
-#include "backend/wire/error.h"
-#include "backend/wire/message.h"
 #include "backend/wire/params/cluster.h"
 #include "tui/command/act.h"
 #include "tui/command/network.h"
@@ -28,10 +26,9 @@ static gboolean has_address(const Act *act, const json_t *node, const char *addr
     if (!wire_get_boolean(node, "member", FALSE))
         return TRUE;
     Connection *connection = steps_member(act, name, address, error);
-    g_autoptr(json_t) connections =
-        connection ? steps_ask(act, connection, "link.list", json_object(), error) : NULL;
+    g_autoptr(json_t) connections = steps_ask(act, connection, "link.list", NULL, error);
     g_autoptr(json_t) status =
-        connections ? steps_ask(act, connection, "cluster.status", json_object(), error) : NULL;
+        connections ? steps_ask(act, connection, "cluster.status", NULL, error) : NULL;
     if (!status || !steps_check_reachable(status, address, "address", error))
         return FALSE;
     if (network_has(connections, address) || !g_hostname_is_ip_address(address))
@@ -66,7 +63,8 @@ static void plan_address(const Act *act, const json_t *node, int number, const c
     const char *before =
         json_string_value(json_array_get(json_object_get(node, "addresses"), (size_t)number));
     gboolean member = wire_get_boolean(node, "member", FALSE);
-    g_autofree char *text = g_strdup_printf(
+    steps_say(
+        act,
         "%s, link %d: %s instead of %s\n\n"
         "Each member first checks that it has its address on the link. "
         "corosync takes another address only on a new link: so link %d goes at all "
@@ -78,7 +76,6 @@ static void plan_address(const Act *act, const json_t *node, int number, const c
         member ? ""
                : "The node is not seen now: it needs the new file before it gets in again, by "
                  "gantry cluster join.\n");
-    steps_say(act, text);
 }
 
 /* NODE=ADDRESS of further nodes. */
@@ -95,8 +92,7 @@ static gboolean have_addresses(const Act *act, const json_t *status, WireStrings
                                    word);
         if (!has_address(act, node, halves[1], error))
             return FALSE;
-        g_autofree char *line = g_strdup_printf("%s: %s\n", halves[0], halves[1]);
-        steps_say(act, line);
+        steps_say(act, "%s: %s\n", halves[0], halves[1]);
     }
     return TRUE;
 }
@@ -119,13 +115,14 @@ gboolean act_cluster_address(const Act *act, GError **error)
         !have_addresses(act, status, params.also, error))
         return FALSE;
     plan_address(act, node, number, address);
-    g_autoptr(json_t) done = cluster_address_params_json(&params);
     return steps_confirm(act, "changed", error) &&
-           steps_do(act, connection, "cluster.address", json_copy(done), error) &&
-           steps_end(act, done, "%s has %s on link %d\n", name, address, number);
+           steps_do(act, connection, "cluster.address", cluster_address_params_json(&params),
+                    error) &&
+           steps_end(act, cluster_address_params_json(&params), "%s has %s on link %d\n", name,
+                     address, number);
 }
 
-/* ---- connection ---- */
+/* ---- link ---- */
 
 static gboolean read_number(WireStrings words, guint64 *number, GError **error)
 {
@@ -145,7 +142,7 @@ static void plan_link(const Act *act, WireStrings words, gboolean adding)
                                    "nothing restarts. When not all members are connected over "
                                    "it then, it is taken back.\n"
                                  : " the cluster goes over what is left. Nothing restarts.\n");
-    steps_say(act, text->str);
+    steps_say(act, "%s", text->str);
 }
 
 gboolean act_cluster_link(const Act *act, GError **error)
@@ -160,12 +157,13 @@ gboolean act_cluster_link(const Act *act, GError **error)
     plan_link(act, words, adding);
     if (!steps_confirm(act, "changed", error))
         return FALSE;
-    gboolean good = adding ? steps_do(act, connection, "cluster.link_add",
-                                      json_pack("{s:O}", "addresses", words.items), error)
-                           : steps_do(act, connection, "cluster.link_remove",
-                                      json_pack("{s:I}", "link", (json_int_t)number), error);
-    g_autoptr(json_t) done = json_object();
-    return good && steps_end(act, done, "the link is %s\n", adding ? "up" : "gone");
+    json_t *params =
+        adding ? cluster_link_add_params_json(&(ClusterLinkAddParams){.addresses = words})
+               : cluster_link_remove_params_json(
+                     &(ClusterLinkRemoveParams){.link = (gint64)number, .given.link = true});
+    return steps_do(act, connection, adding ? "cluster.link_add" : "cluster.link_remove",
+                    params, error) &&
+           steps_end(act, json_object(), "the link is %s\n", adding ? "up" : "gone");
 }
 
 /* ---- rename ---- */
@@ -177,29 +175,14 @@ static gboolean restart_all(const Act *act, const json_t *status, const char *na
     JSON_EACH (node, json_object_get(status, "nodes")) {
         const char *node_name = wire_get_string(node, "name", "");
         Connection *connection = steps_member(act, node_name, NULL, error);
-        if (!connection ||
-            !steps_do(act, connection, "cluster.restart", json_object(), error)) {
+        if (!steps_do(act, connection, "cluster.restart", NULL, error)) {
             g_prefix_error(error,
                            "the cluster is called %s, but not yet at all nodes (gantry -H NODE "
                            "cluster restart): ",
                            name);
             return FALSE;
         }
-        g_autofree char *line = g_strdup_printf("%s knows the new name\n", node_name);
-        steps_say(act, line);
-    }
-    return TRUE;
-}
-
-static gboolean all_are_there(const json_t *status, GError **error)
-{
-    JSON_EACH (node, json_object_get(status, "nodes")) {
-        if (wire_get_boolean(node, "member", FALSE))
-            continue;
-        return wire_fail(error, WIRE_ERROR_STATE,
-                         "%s is not seen in the cluster: start it first, it would keep the "
-                         "earlier name",
-                         wire_get_string(node, "name", ""));
+        steps_say(act, "%s knows the new name\n", node_name);
     }
     return TRUE;
 }
@@ -209,21 +192,19 @@ gboolean act_cluster_rename(const Act *act, GError **error)
     Connection *connection;
     const char *name = cluster_rename_params(act->params).name;
     g_autoptr(json_t) status = steps_cluster(act, &connection, error);
-    if (!status || !all_are_there(status, error))
+    if (!status || !steps_check_whole(status, "it would keep the earlier name", error))
         return FALSE;
     size_t size = json_array_size(json_object_get(status, "nodes"));
-    g_autofree char *text = g_strdup_printf(
+    steps_say(
+        act,
         "%s is to be called %s.\n\n"
         "First corosync.conf is changed on all nodes. Then corosync is started anew on one "
         "node after the other, each waits until it is back; guests go on running.%s\n",
         wire_get_string(status, "cluster", ""), name,
         size < 3 ? "\nWhile it starts, for seconds, the cluster is not quorate." : "");
-    steps_say(act, text);
-    g_autoptr(json_t) done = json_pack("{s:s}", "cluster", name);
-
     return steps_confirm(act, "changed", error) &&
-           steps_do(act, connection, "cluster.rename", json_pack("{s:s}", "name", name),
-                    error) &&
+           steps_do(act, connection, "cluster.rename", act_params(act, act->method), error) &&
            restart_all(act, status, name, error) &&
-           steps_end(act, done, "the cluster is called %s\n", name);
+           steps_end(act, json_pack("{s:s}", "cluster", name), "the cluster is called %s\n",
+                     name);
 }

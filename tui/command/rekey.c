@@ -1,10 +1,8 @@
 /* cluster rekey, and cluster remove, which offers it. The new key goes to each node over this
  * person's session with it, not from node to node: who has the old key could read it there. */
-#include "backend/wire/error.h"
-#include "backend/wire/message.h"
 #include "backend/wire/params/cluster.h"
 #include "tui/command/act.h"
-
+#include "tui/command/own.h"
 #include "tui/command/steps.h"
 
 #include <string.h>
@@ -22,28 +20,31 @@ static char *make_key(GError **error)
     return text;
 }
 
-/* The key's name, once that node has it. */
-static char *hand_over(const Act *act, Connection *connection, const char *key, GError **error)
+/* The answer has the key's name. */
+static json_t *hand_over(const Act *act, Connection *connection, const char *key,
+                         GError **error)
 {
-    g_autoptr(json_t) taken =
-        steps_ask(act, connection, "cluster.key_accept", json_pack("{s:s}", "key", key), error);
-    return taken ? g_strdup(wire_get_string(taken, "key", "")) : NULL;
+    return steps_ask(act, connection, "cluster.key_accept",
+                     cluster_key_accept_params_json(&(ClusterKeyAcceptParams){.key = key}),
+                     error);
 }
 
 static gboolean change_key(const Act *act, Connection *member, const GPtrArray *others,
                            GError **error)
 {
     g_autofree char *key = make_key(error);
-    g_autofree char *name = key ? hand_over(act, member, key, error) : NULL;
-    gboolean good = name != NULL;
+    if (!key)
+        return FALSE;
+    g_autoptr(json_t) taken = hand_over(act, member, key, error);
+    gboolean good = taken != NULL;
     for (guint i = 0; good && i < others->len; i++) {
-        g_autofree char *there = hand_over(act, others->pdata[i], key, error);
+        g_autoptr(json_t) there = hand_over(act, others->pdata[i], key, error);
         good = there != NULL;
     }
-    if (key)
-        explicit_bzero(key, strlen(key));
+    explicit_bzero(key, strlen(key));
+    ClusterRekeyParams params = {.key = wire_get_string(taken, "key", "")};
     return good &&
-           steps_do(act, member, "cluster.rekey", json_pack("{s:s}", "key", name), error);
+           steps_do(act, member, "cluster.rekey", cluster_rekey_params_json(&params), error);
 }
 
 gboolean act_cluster_rekey(const Act *act, GError **error)
@@ -56,16 +57,15 @@ gboolean act_cluster_rekey(const Act *act, GError **error)
     if (!others)
         return FALSE;
     const char *cluster = wire_get_string(status, "cluster", "");
-    g_autofree char *text = g_strdup_printf(
+    steps_say(
+        act,
         "A new key for the cluster %s, of %u nodes.\n\n"
         "Each node gets it over a session of yours, then all take it at once. Nothing restarts "
         "and no guest notices. Whoever has a copy of the old key gets in no more.\n",
         cluster, others->len + 1);
-    steps_say(act, text);
-    if (!steps_confirm(act, "changed", error) || !change_key(act, member, others, error))
-        return FALSE;
-    g_autoptr(json_t) done = json_pack("{s:s}", "cluster", cluster);
-    return steps_end(act, done, "the cluster has a new key\n");
+    return steps_confirm(act, "changed", error) && change_key(act, member, others, error) &&
+           steps_end(act, json_pack("{s:s}", "cluster", cluster),
+                     "the cluster has a new key\n");
 }
 
 gboolean act_cluster_remove(const Act *act, GError **error)
@@ -73,13 +73,14 @@ gboolean act_cluster_remove(const Act *act, GError **error)
     const char *node = cluster_remove_params(act->params).node;
     if (!act_change(act, error))
         return FALSE;
-    if (act->no_wait || act->options->format != OUTPUT_TABLE || *act->status != 0)
+    if (act->no_wait || !act_is_table(act) || *act->status != 0)
         return TRUE;
-    g_autofree char *text = g_strdup_printf(
-        "%s still has the cluster's key, and so has whoever gets hold of its disk.\n", node);
-    steps_say(act, text);
+    steps_say(act,
+              "%s still has the cluster's key, and so has whoever gets hold of its disk.\n",
+              node);
     if (act_agrees(act, "Make a new key? [y/N] ")) {
-        json_object_set_new(act->params, "yes", json_true());
+        (void)json_object_update_new(act->params,
+                                     confirm_arguments_json(&(ConfirmArguments){.yes = true}));
         return act_cluster_rekey(act, error);
     }
     steps_say(act, "gantry cluster rekey makes a new one.\n");

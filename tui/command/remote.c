@@ -8,7 +8,6 @@
 #include <errno.h>
 #include <glib-unix.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 

@@ -2,15 +2,11 @@
  *
  * guest set: a guest's words (guest.set) and its fields (guest.configure) by one command. The
  * difference of the fields comes first, and somebody at a terminal is asked. */
-#include "backend/wire/error.h"
-#include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
 #include "backend/wire/params/storage.h"
 #include "backend/wire/params/volume.h"
 #include "tui/command/act.h"
 
-#include "tui/screen/text.h"
-
-#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -20,10 +16,9 @@ static void show_difference(const WireMethod *method, const json_t *before,
     for (const WireParameter *row = method->parameters; row->name; row++) {
         g_autofree char *new = wire_parameter_to_text(row, json_object_get(params, row->name));
         g_autofree char *old = wire_parameter_to_text(row, json_object_get(before, row->name));
-        g_autofree char *clean = text_clean(old ? old : "");
         if (new && row->label && g_strcmp0(new, old) != 0)
-            fprintf(stderr, "%s: %s%s%s\n", row->name, clean, old ? " -> " : "",
-                    row->secret ? "a new one" : new);
+            act_remark("%s: %s%s%s", row->name, old ? old : "", old ? " -> " : "",
+                       row->secret ? "a new one" : new);
     }
 }
 
@@ -32,13 +27,14 @@ static gboolean configure(const Act *act, Connection *connection, const WireMeth
                           json_t *params, GError **error)
 {
     g_autoptr(json_t) shown =
-        client_call(act->client, connection, "guest.fields",
-                    act_params(act, wire_method_find("guest.fields")), ANSWER_DEADLINE, error);
+        act_call(act, connection, "guest.fields",
+                 act_params(act, wire_method_find("guest.fields")), error);
     if (!shown)
         return FALSE;
     show_difference(method, json_object_get(shown, "fields"), params);
-    if (!json_object_get(params, "digest") && isatty(STDIN_FILENO))
-        json_object_set(params, "digest", json_object_get(shown, "digest"));
+    GuestConfigureParams seen = {.digest = wire_get_string(shown, "digest", NULL)};
+    if (isatty(STDIN_FILENO))
+        (void)json_object_update_missing_new(params, guest_configure_params_json(&seen));
     if (isatty(STDIN_FILENO) && !act_agrees(act, "Change it? [y/N] "))
         return wire_fail(error, WIRE_ERROR_CANCELLED, "nothing was changed");
     g_autoptr(json_t) begun =

@@ -1,5 +1,4 @@
 /* cluster settings: what is set for the whole cluster, shown and changed. */
-#include "backend/wire/message.h"
 #include "backend/wire/struct.h"
 #include "tui/command/act.h"
 #include "tui/command/output.h"
@@ -32,7 +31,7 @@ static gboolean show(const Act *act, GError **error)
                                         "cluster.settings", json_object(), error);
     if (!answer)
         return FALSE;
-    if (act->options->format != OUTPUT_TABLE)
+    if (!act_is_table(act))
         return act_print(act, answer);
     g_autoptr(json_t) rows = rows_of(act->method, answer);
     g_autofree char *table = output_table(columns, rows);

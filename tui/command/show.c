@@ -1,6 +1,4 @@
 /* Commands that read. */
-#include "backend/wire/error.h"
-#include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
 #include "backend/wire/params/volume.h"
 #include "backend/wire/task.h"
@@ -35,7 +33,7 @@ static void join_rows(const Act *act, json_t *all, const json_t *result, const c
 {
     json_t *reason, *rows = json_object_get(result, act->command->key);
     g_autofree char *hint = wire_text_clean(wire_get_string(result, "hint", ""), -1, FALSE);
-    if (!json_array_size(rows) && act->options->format == OUTPUT_TABLE)
+    if (!json_array_size(rows) && act_is_table(act))
         fprintf(stderr, "%s has no %s%s%s%s\n", node,
                 volume_list_params(act->params).unused ? "unused " : "", act->command->key,
                 *hint ? "; " : "", hint);
@@ -43,7 +41,7 @@ static void join_rows(const Act *act, json_t *all, const json_t *result, const c
     json_object_foreach(json_object_get(result, "silent"), storage, reason)
     {
         g_autofree char *why = output_cell(NULL, reason);
-        if (act->options->format == OUTPUT_TABLE)
+        if (act_is_table(act))
             fprintf(stderr, "Warning: %s could not list storage %s: %s\n", node, storage, why);
     }
     JSON_EACH (row, rows) {
@@ -72,11 +70,9 @@ static json_t *ask_all(const Act *act)
         const ClientNode *node = client_node(act->client, i);
         if (same && !node->error && is_answered_for(act, i))
             continue;
-        g_autoptr(GError) error = node->error ? g_error_copy(node->error) : NULL;
-        g_autoptr(json_t) result = NULL;
-        if (!error)
-            result = act_call(act, node->connection, act->method->name,
-                              act_params(act, act->method), &error);
+        g_autoptr(GError) error = NULL;
+        g_autoptr(json_t) result =
+            act_call_node(act, i, act->method->name, act_params(act, act->method), &error);
         if (error)
             *act->status = act_complain(error);
         else if (act->command->run == act_list_shared)
@@ -92,20 +88,19 @@ static json_t *ask_all(const Act *act)
 /* A table needs only the values of its columns: a fifth of the work for many rows. */
 static void ask_for_columns(const Act *act)
 {
-    json_t *params = act->params;
-    if (!wire_parameter_find(act->method, "rows") || act->options->format != OUTPUT_TABLE ||
+    GuestListParams params = guest_list_params(act->params);
+    if (!wire_parameter_find(act->method, "rows") || !act_is_table(act) ||
         !client_speaks(act->client,
                        WIRE_PROTOCOL_MINOR)) /* an older one refuses a later column */
         return;
-    /* The fields that a person names are not in the order of the columns. */
-    gboolean named = json_object_get(params, "fields") != NULL;
-    json_object_set_new(params, "rows", json_boolean(!named));
-    if (named)
-        return;
-    json_t *fields = json_array();
+    g_autoptr(json_t) keys = json_array();
     for (const CommandColumn *column = act->command->columns; column->key; column++)
-        json_array_append_new(fields, json_string(column->key));
-    json_object_set_new(params, "fields", fields);
+        json_array_append_new(keys, json_string(column->key));
+    /* The fields that a person names are not in the order of the columns. */
+    params.rows = !params.given.fields;
+    params.given.rows = true;
+    params.fields = WIRE_OR(params, fields, wire_strings(keys));
+    (void)json_object_update_new(act->params, guest_list_params_json(&params));
 }
 
 gboolean act_list(const Act *act, GError **error)
@@ -141,7 +136,7 @@ gboolean act_list_shared(const Act *act, GError **error)
     if (!client_add_peers(act->client, act->options, error))
         return FALSE;
     g_autoptr(json_t) rows = ask_all(act);
-    gboolean is_told = *act->status != 0 || act->options->format == OUTPUT_TABLE;
+    gboolean is_told = *act->status != 0 || act_is_table(act);
     return (json_array_size(rows) == 0 && is_told) || act_print(act, rows);
 }
 
@@ -185,7 +180,7 @@ gboolean act_show_row(const Act *act, GError **error)
     g_autoptr(json_t) rows = act_find_rows(act, named_arguments(act->params).name, error);
     if (json_array_size(rows) == 0)
         return rows != NULL;
-    if (act->options->format != OUTPUT_TABLE)
+    if (!act_is_table(act))
         return act_print(act, json_array_size(rows) == 1 ? json_array_get(rows, 0) : rows);
     print_each(act, rows);
     return TRUE;
@@ -199,7 +194,7 @@ gboolean act_show(const Act *act, GError **error)
     if (client_count(act->client) > 1 && !located) {
         /* node show over several nodes: one after the other */
         g_autoptr(json_t) all = ask_all(act);
-        if (act->options->format != OUTPUT_TABLE)
+        if (!act_is_table(act))
             return act_print(act, all);
         print_each(act, all);
         return TRUE;
@@ -234,18 +229,14 @@ gboolean act_text(const Act *act, GError **error)
     g_autoptr(json_t) result = act_call_method(act, NULL, error);
     if (!result)
         return FALSE;
-    if (act->options->format != OUTPUT_TABLE)
+    if (!act_is_table(act))
         return act_print(act, result);
     const json_t *value = json_object_get(result, act->command->key);
     g_autofree char *object = json_is_object(value) ? json_dumps(value, JSON_INDENT(2)) : NULL;
     g_autoptr(GString) text = g_string_new(object ? object : json_string_value(value));
     JSON_EACH (line, value) {
-        if (json_is_string(line))
-            g_string_append_printf(text, "%s\n", json_string_value(line));
-        else {
-            g_autofree char *cell = output_cell(NULL, line);
-            g_string_append_printf(text, "%s\n", cell);
-        }
+        g_autofree char *cell = json_is_string(line) ? NULL : output_cell(NULL, line);
+        g_string_append_printf(text, "%s\n", cell ? cell : json_string_value(line));
     }
     if (text->len && text->str[text->len - 1] != '\n')
         g_string_append_c(text, '\n');

@@ -1,7 +1,5 @@
 #include "tui/command/steps.h"
 
-#include "backend/wire/error.h"
-#include "backend/wire/message.h"
 #include "backend/wire/task.h"
 #include "tui/command/ask.h"
 #include "tui/command/own.h"
@@ -17,24 +15,31 @@ enum { STEP_DEADLINE = 300000 /* ms */, USUAL = 80, WIDEST = 100 /* columns */ }
 json_t *steps_ask(const Act *act, Connection *connection, const char *method, json_t *params,
                   GError **error)
 {
-    g_autoptr(GError) failure = NULL;
+    g_autoptr(json_t) given = params ? params : json_object();
+    if (!connection)
+        return NULL;
     json_t *result =
-        client_call(act->client, connection, method, params, STEP_DEADLINE, &failure);
+        client_call(act->client, connection, method, json_incref(given), STEP_DEADLINE, error);
     if (!result)
-        g_propagate_prefixed_error(error, g_steal_pointer(&failure),
-                                   "%s: ", connection_name(connection));
+        g_prefix_error(error, "%s: ", connection_name(connection));
     return result;
+}
+
+json_t *steps_result(const Act *act, Connection *connection, const char *task,
+                     const char *subject, GError **error)
+{
+    g_autoptr(json_t) ended = act_wait_task(act, connection, task, error);
+    if (!ended || task_state_of(ended) == TASK_DONE)
+        return g_steal_pointer(&ended);
+    return wire_fail_null(error, WIRE_ERROR_FAILED, "%s: %s", subject,
+                          wire_get_string(ended, "error", "see gantry task log"));
 }
 
 gboolean steps_finish(const Act *act, Connection *connection, const char *task, GError **error)
 {
-    g_autoptr(json_t) ended = act_wait_task(act, connection, task, error);
-    if (!ended)
-        return FALSE;
-    if (task_state_of(ended) == TASK_DONE)
-        return TRUE;
-    return wire_fail(error, WIRE_ERROR_FAILED, "%s: %s", connection_name(connection),
-                     wire_get_string(ended, "error", "see gantry task log"));
+    g_autoptr(json_t) ended =
+        steps_result(act, connection, task, connection_name(connection), error);
+    return ended != NULL;
 }
 
 gboolean steps_do(const Act *act, Connection *connection, const char *method, json_t *params,
@@ -44,9 +49,10 @@ gboolean steps_do(const Act *act, Connection *connection, const char *method, js
     return begun && steps_finish(act, connection, wire_get_string(begun, "task", ""), error);
 }
 
-void steps_say(const Act *act, const char *text)
+G_GNUC_PRINTF(2, 0) static void say(const Act *act, const char *format, va_list arguments)
 {
-    FILE *out = act->options->format == OUTPUT_TABLE ? stdout : stderr;
+    g_autofree char *text = g_strdup_vprintf(format, arguments);
+    FILE *out = act_is_table(act) ? stdout : stderr;
     struct winsize size = {0};
     int columns = ioctl(fileno(out), TIOCGWINSZ, &size) == 0 ? size.ws_col : 0;
     int width = columns ? MIN(columns, WIDEST) : USUAL;
@@ -57,15 +63,23 @@ void steps_say(const Act *act, const char *text)
     (void)fflush(out);
 }
 
-gboolean steps_end(const Act *act, const json_t *result, const char *format, ...)
+void steps_say(const Act *act, const char *format, ...)
 {
-    if (act->options->format != OUTPUT_TABLE)
-        return act_print(act, result);
     va_list arguments;
     va_start(arguments, format);
-    g_autofree char *text = g_strdup_vprintf(format, arguments);
+    say(act, format, arguments);
     va_end(arguments);
-    steps_say(act, text);
+}
+
+gboolean steps_end(const Act *act, json_t *result, const char *format, ...)
+{
+    g_autoptr(json_t) stolen = result;
+    if (!act_is_table(act))
+        return act_print(act, stolen);
+    va_list arguments;
+    va_start(arguments, format);
+    say(act, format, arguments);
+    va_end(arguments);
     return TRUE;
 }
 
@@ -114,20 +128,27 @@ Connection *steps_member(const Act *act, const char *name, const char *address, 
                           connection_name(node->connection));
 }
 
+gboolean steps_check_whole(const json_t *status, const char *why, GError **error)
+{
+    JSON_EACH (node, json_object_get(status, "nodes"))
+        if (!wire_get_boolean(node, "member", FALSE))
+            return wire_fail(
+                error, WIRE_ERROR_STATE,
+                "%s is not seen in the cluster: %s, so start it, or remove it from the cluster",
+                wire_get_string(node, "name", ""), why);
+    return TRUE;
+}
+
 GPtrArray *steps_others(const Act *act, const json_t *status, const char *why, GError **error)
 {
     g_autoptr(GPtrArray) others = g_ptr_array_new();
+    if (!steps_check_whole(status, why, error))
+        return NULL;
     JSON_EACH (node, json_object_get(status, "nodes")) {
-        const char *name = wire_get_string(node, "name", "");
         if (wire_get_boolean(node, "local", FALSE))
             continue;
-        if (!wire_get_boolean(node, "member", FALSE))
-            return wire_fail_null(
-                error, WIRE_ERROR_STATE,
-                "%s is not seen in the cluster: %s, so start it, or remove it from "
-                "the cluster",
-                name, why);
-        Connection *connection = steps_member(act, name, NULL, error);
+        Connection *connection =
+            steps_member(act, wire_get_string(node, "name", ""), NULL, error);
         if (!connection)
             return NULL;
         g_ptr_array_add(others, connection);
@@ -189,9 +210,7 @@ gboolean steps_check_reachable(const json_t *status, const char *address, const 
 json_t *steps_cluster(const Act *act, Connection **connection, GError **error)
 {
     *connection = act_find_connection(act, error);
-    g_autoptr(json_t) status =
-        *connection ? steps_ask(act, *connection, "cluster.status", json_object(), error)
-                    : NULL;
+    g_autoptr(json_t) status = steps_ask(act, *connection, "cluster.status", NULL, error);
     return status && steps_check_member(*connection, status, error) ? g_steal_pointer(&status)
                                                                     : NULL;
 }

@@ -1,6 +1,5 @@
 /* guest console and guest exec: streams on this terminal. */
-#include "backend/wire/error.h"
-#include "backend/wire/message.h"
+#include "backend/wire/params/stream.h"
 #include "backend/wire/params/guest.h"
 #include "tui/command/act.h"
 #include "tui/command/own.h"
@@ -18,11 +17,10 @@ static void on_resized(int rows, int columns, gpointer user)
 {
     const Sized *sized = user;
     RpcClient *rpc = connection_rpc(sized->connection);
+    StreamResizeParams params = {.stream = sized->stream, .rows = rows, .columns = columns};
     if (rpc)
-        rpc_call(rpc, "stream.resize",
-                 json_pack("{s:s,s:i,s:i}", "stream", sized->stream, "rows", rows, "columns",
-                           columns),
-                 ANSWER_DEADLINE, NULL, NULL);
+        rpc_call(rpc, "stream.resize", stream_resize_params_json(&params), ANSWER_DEADLINE,
+                 NULL, NULL);
 }
 
 /* The status of the program that ended becomes this one's. A console may end without one. */
@@ -58,8 +56,7 @@ gboolean act_console(const Act *act, GError **error)
     TerminalOptions options = {.raw = TRUE, .resized = on_resized, .user = &sized};
     fprintf(stderr, "Connected to %s. Ctrl-] leaves.\r\n", params.guest);
     gboolean left = FALSE;
-    gboolean good = terminal_join(act->client, descriptor, &options, &left, error);
-    if (!good)
+    if (!terminal_join(act->client, descriptor, &options, &left, error))
         return FALSE;
     fprintf(stderr, "\r\n%s\r\n", left ? "Left the console." : "The console has ended.");
     return left || take_end(act, connection, answer, FALSE, error);

@@ -1,6 +1,5 @@
 #include "tui/command/table.h"
 
-#include "backend/wire/message.h"
 #include "tui/command/act.h"
 #include "tui/command/own.h"
 
@@ -235,10 +234,8 @@ static const CommandColumn whoami_columns[] = {{"node", "NODE"},         {"user"
 #define PLANNED .confirms = true, .attended = true
 
 /* Of what has no method to show it: its row of the noun's ls. */
-#define SHOWS(what)   .without = "*", OWN(NAMED), .help = "shows " what
-#define POWER_CUT     "data that is not yet written to disk is lost"
-#define LATER_DATA    "all data written since the snapshot is lost"
-#define SNAPSHOT_GOES "the snapshot is deleted for good"
+#define SHOWS(what) .without = "*", OWN(NAMED), .help = "shows " what
+#define POWER_CUT   "data that is not yet written to disk is lost"
 
 static const Command commands[] = {
     {"node", "ls", act_list, "node.list", "nodes", node_columns, .help = "lists the nodes"},
@@ -268,12 +265,9 @@ static const Command commands[] = {
     {"guest", "pause", act_change, "guest.pause", .several = true, .needless = "paused"},
     {"guest", "resume", act_change, "guest.resume", .several = true, .needless = "running"},
     {"guest", "save", act_change, "guest.save", .several = true, .needless = "saved"},
-    {"guest", "discard", act_change, "guest.discard", .several = true,
-     .loses = "the saved memory is lost"},
+    {"guest", "discard", act_change, "guest.discard", .several = true},
     {"guest", "autostart", act_change, "guest.autostart", .several = true},
     {"guest", "snapshot", act_change, "guest.snapshot", .several = true, .creates = "name"},
-    {"guest", "rollback", act_change, "guest.rollback", .loses = LATER_DATA},
-    {"guest", "snapshot-delete", act_change, "guest.snapshot_delete", .loses = SNAPSHOT_GOES},
     {"guest", "clone", act_change, "guest.clone", .creates = "guest"},
     {"guest", "disk-add", act_change, "guest.disk_add", .creates = "disk"},
     {"guest", "disk-import", act_change, "guest.disk_import", .creates = "disk"},
@@ -353,15 +347,11 @@ static const Command commands[] = {
      .optional = "size", .help = "changes the size of a volume that no guest uses"},
     {"volume", "copy", act_change, "volume.copy", .creates = "volume"},
     {"volume", "snapshot", act_change, "volume.snapshot", .creates = "snapshot"},
-    {"volume", "rollback", act_change, "volume.rollback", .loses = LATER_DATA},
-    {"volume", "snapshot-delete", act_change, "volume.snapshot_delete", .loses = SNAPSHOT_GOES},
     {"backup", "ls", act_list_shared, "backup.list", "backups", backup_columns,
      .optional = "of"},
     {"backup", "show", act_show_row, "backup.list", SHOWS("a backup")},
     {"backup", "run", act_change, "backup.run", .several = true, .creates = "backup"},
     {"backup", "all", act_backup_all, "backup.all", .confirms = true},
-    {"backup", "delete", act_change, "backup.delete",
-     .loses = "the backup is deleted for good"},
     {"backup", "restore", act_change, "backup.restore", .creates = "guest"},
     {"backup", "job-add", act_change, "backup.job_add", .creates = "name"},
     {"backup", "jobs", act_list_once, "backup.jobs", "jobs", job_columns},
@@ -485,6 +475,10 @@ static void add_command(GArray *table, Command command)
         add_parameters(all, groups, NULL);
     command.at_node |= can_choose_node(method, (gpointer)all->data);
     add_parameters(all, command.at_node ? node : NULL, NULL);
+    /* One that needs a name typed, or shows what would go, asks in its own way. */
+    if (method && !command.loses && !command.confirms &&
+        !wire_parameter_find(method, "confirm"))
+        command.loses = method->loses;
     add_parameters(all, command.confirms || command.loses ? yes : NULL, NULL);
     command.parameters = (gpointer)g_array_free(all, FALSE);
     if (method && !command.help)

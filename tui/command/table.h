@@ -5,6 +5,8 @@
 #include "backend/wire/object.h"
 
 typedef struct Act Act;
+/* FALSE with an error, or TRUE with the exit status in the Act. */
+typedef gboolean ActFunction(const Act *act, GError **error);
 
 typedef struct {
     const char *key;
@@ -27,8 +29,7 @@ typedef struct {
 typedef struct {
     const char *noun;
     const char *verb; /* NULL: the noun stands alone */
-    /* FALSE with an error, or TRUE with the exit status in the Act. */
-    gboolean (*run)(const Act *act, GError **error);
+    ActFunction *run;
     const char *method; /* gives it parameters, role and help; may be NULL */
     const char *key;    /* of the array or text in the result */
     const CommandColumn *columns;
@@ -43,7 +44,8 @@ typedef struct {
     bool several;         /* it takes several guests, tags and pools */
     const char *needless; /* guests of a tag or a pool in this state are left alone */
     const char *creates; /* the member of the task's result, or the parameter, that is the id */
-    const char *loses;   /* what is lost by it: a person is asked first */
+    const char
+        *loses; /* what is lost by it, so a person is asked first; default: the method's */
     /* Filled in by command_table(): */
     const WireParameter *parameters; /* all of them; never NULL */
     bool at_node;                    /* its parameter `node` says which node is asked */

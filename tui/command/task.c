@@ -1,9 +1,9 @@
 /* Commands that change, tasks and their logs, and the stream of events. */
-#include "backend/wire/task.h"
-#include "backend/wire/error.h"
-#include "backend/wire/message.h"
+#include "backend/wire/params/task.h"
 #include "backend/wire/params/guest.h"
+#include "backend/wire/params/watch.h"
 #include "backend/wire/phrase.h"
+#include "backend/wire/task.h"
 #include "tui/command/act.h"
 #include "tui/command/ask.h"
 #include "tui/command/output.h"
@@ -46,7 +46,6 @@ static void draw_progress(const json_t *task)
 }
 
 typedef struct {
-    const Act *act;
     Connection *connection;
     const char *task;
     gboolean drawn;
@@ -70,32 +69,33 @@ static gboolean on_timer(gpointer user)
     RpcClient *rpc = connection_rpc(progress->connection);
     if (rpc && !progress->asking) {
         progress->asking = TRUE;
-        rpc_call(rpc, "task.show", json_pack("{s:s}", "task", progress->task), ANSWER_DEADLINE,
-                 on_look, progress);
+        rpc_call(rpc, "task.show", act_task_params(progress->task), ANSWER_DEADLINE, on_look,
+                 progress);
     }
     return G_SOURCE_CONTINUE;
 }
 
+/* A line for each text of an array. */
+static void remark_each(const json_t *texts, const char *before, const char *after)
+{
+    JSON_EACH (text, texts)
+        act_remark("%s%s%s", before, json_is_string(text) ? json_string_value(text) : "",
+                   after);
+}
+
 static void print_warnings(const json_t *result)
 {
-    const json_t *warnings = json_object_get(result, "warnings");
-    for (size_t i = 0; i < json_array_size(warnings); i++) {
-        const char *text = json_string_value(json_array_get(warnings, i));
-        g_autofree char *clean = text_clean(text ? text : "");
-        fprintf(stderr, "Warning: %s\n", clean);
-    }
+    remark_each(json_object_get(result, "warnings"), "Warning: ", "");
 }
 
 json_t *act_wait_task(const Act *act, Connection *connection, const char *task, GError **error)
 {
     Progress *progress = g_new0(Progress, 1);
-    progress->act = act;
-    progress->connection = connection;
-    progress->task = task;
+    *progress = (Progress){connection, task};
     if (isatty(STDERR_FILENO))
         progress->timer = g_timeout_add(LOOK_INTERVAL, on_timer, progress);
-    json_t *ended = client_call(act->client, connection, "task.wait",
-                                json_pack("{s:s}", "task", task), 0, error);
+    json_t *ended =
+        client_call(act->client, connection, "task.wait", act_task_params(task), 0, error);
     if (progress->timer)
         g_source_remove(progress->timer);
     progress->timer = 0;
@@ -124,39 +124,24 @@ static gboolean ask_interrupted(const Act *act, Connection *connection, const ch
         return answer && (*answer == 'w' || *answer == 'W');
     g_autoptr(GError) failure = NULL;
     g_autoptr(json_t) done =
-        act_call(act, connection, "task.cancel", json_pack("{s:s}", "task", task), &failure);
+        act_call(act, connection, "task.cancel", act_task_params(task), &failure);
     if (!done)
         (void)act_complain(failure);
     return TRUE; /* for what was begun to be finished or undone */
 }
 
-static void say_path(const char *what, const json_t *entry, const char *more)
-{
-    g_autofree char *path = text_clean(wire_get_string(entry, "path", "?"));
-    g_autofree char *clean = text_clean(more);
-    fprintf(stderr, "%s: %s (%s)\n", what, path, clean);
-}
-
 void act_tell_kept(const json_t *result)
 {
-    const json_t *kept = json_object_get(result, "kept");
-    JSON_EACH (entry, kept)
-        say_path("stays", entry, wire_get_string(entry, "why", "it is needed"));
-    /* On a terminal the outcome says it. */
-    JSON_EACH (entry, isatty(STDERR_FILENO) ? NULL : json_object_get(result, "pending")) {
-        g_autofree char *field =
-            text_clean(json_is_string(entry) ? json_string_value(entry) : "");
-        fprintf(stderr, "%s holds from the guest's next start on\n", field);
-    }
-    JSON_EACH (entry, json_object_get(result, "remarks")) {
-        g_autofree char *remark =
-            text_clean(json_is_string(entry) ? json_string_value(entry) : "");
-        fprintf(stderr, "%s\n", remark);
-    }
+    JSON_EACH (entry, json_object_get(result, "kept"))
+        act_remark("stays: %s (%s)", wire_get_string(entry, "path", "?"),
+                   wire_get_string(entry, "why", "it is needed"));
+    if (!isatty(STDERR_FILENO)) /* on a terminal the outcome says it */
+        remark_each(json_object_get(result, "pending"), "",
+                    " holds from the guest's next start on");
+    remark_each(json_object_get(result, "remarks"), "", "");
     const char *unrecorded = wire_get_string(result, "unrecorded", NULL);
-    g_autofree char *why = unrecorded ? text_clean(unrecorded) : NULL;
-    if (why)
-        fprintf(stderr, "done, but there may be no record of it: %s\n", why);
+    if (unrecorded)
+        act_remark("done, but there may be no record of it: %s", unrecorded);
 }
 
 gboolean act_follow_task(const Act *act, Connection *connection, const char *task,
@@ -206,7 +191,8 @@ static gboolean tell_removal(const Act *act, GError **error)
         g_autofree char *size =
             bytes < 0 ? g_strdup("with all in it")
                       : g_format_size_full((guint64)bytes, G_FORMAT_SIZE_IEC_UNITS);
-        say_path("goes", entry, wire_get_string(entry, "why", size));
+        act_remark("goes: %s (%s)", wire_get_string(entry, "path", "?"),
+                   wire_get_string(entry, "why", size));
     }
     act_tell_kept(plan);
     return plan != NULL;
@@ -226,7 +212,7 @@ gboolean act_confirm(const Act *act, GError **error)
     g_autofree char *typed = ask_line(question);
     if (typed && *typed) {
         json_t *value = wire_parameter_from_text(p, typed, error);
-        json_object_set_new(params, "confirm", value);
+        json_object_set_new(params, p->name, value);
         return value != NULL;
     }
     return wire_fail_field(error, WIRE_ERROR_PARAMS, "confirm", "repeat %s: --confirm NAME",
@@ -238,9 +224,8 @@ static void tell_outcome(const Act *act, const json_t *answer, const json_t *end
 {
     g_autofree char *own =
         phrase_outcome(&(PhraseFacts){act->method->name, NULL, act->params, answer});
-    g_autofree char *outcome = text_clean(ended ? wire_get_string(ended, "outcome", own) : own);
     if (isatty(STDERR_FILENO))
-        fprintf(stderr, "%s\n", outcome);
+        act_remark("%s", wire_get_string(ended, "outcome", own));
 }
 
 gboolean act_finish(const Act *act, Connection *connection, const json_t *answer,
@@ -253,9 +238,9 @@ gboolean act_finish(const Act *act, Connection *connection, const json_t *answer
     gboolean waits = task && !act->no_wait;
     gboolean good = !waits || act_follow_task(act, connection, task, &ended, error);
     print_warnings(answer);
-    if (good && (waits || !task) && act->options->format == OUTPUT_TABLE)
+    if (good && (waits || !task) && act_is_table(act))
         tell_outcome(act, answer, ended);
-    if (act->options->format != OUTPUT_TABLE && (ended || !waits))
+    if (!act_is_table(act) && (ended || !waits))
         return act_print(act, waits ? ended : answer) && good;
     const char *key = good && (waits || !task) ? act->command->creates : NULL;
     const char *created = key ? wire_get_string(json_object_get(ended, "result"), key,
@@ -290,20 +275,20 @@ gboolean act_log(const Act *act, GError **error)
 {
     Connection *connection = act_find_connection(act, error);
     gboolean follow = log_arguments(act->params).follow;
-    g_autoptr(json_t) params = act_params(act, act->method);
+    TaskLogParams params = task_log_params(act->params);
     while (connection) {
         g_autoptr(json_t) piece =
-            act_call(act, connection, "task.log", json_copy(params), error);
+            act_call(act, connection, "task.log", task_log_params_json(&params), error);
         if (!piece)
             return FALSE;
         const char *text = wire_get_string(piece, "text", "");
-        if (act->options->format != OUTPUT_TABLE && !follow)
+        if (!act_is_table(act) && !follow)
             return act_print(act, piece);
         if (!output_print(text)) {
             *act->status = 1;
             return TRUE;
         }
-        json_object_set(params, "offset", json_object_get(piece, "offset"));
+        params.offset = wire_get_integer(piece, "offset", params.offset);
         if (wire_get_boolean(piece, "end", FALSE) || (!*text && !follow))
             return TRUE;
         if (!*text && !client_pause(act->client, LOG_INTERVAL, error))
@@ -316,7 +301,7 @@ gboolean act_log(const Act *act, GError **error)
 
 static void print_event(const Act *act, const json_t *event)
 {
-    if (act->options->format != OUTPUT_TABLE) {
+    if (!act_is_table(act)) {
         /* One object a line: a stream that a program can read as it comes. */
         char *line = json_dumps(event, WIRE_DUMP);
         g_autofree char *text = g_strconcat(line ? line : "{}", "\n", NULL);
@@ -353,16 +338,15 @@ static void on_notified(Connection *connection, const char *method, const json_t
 gboolean act_events(const Act *act, GError **error)
 {
     g_autoptr(GHashTable) ready = g_hash_table_new(NULL, NULL);
+    g_autoptr(json_t) kinds = json_pack("[s]", "event");
+    const WatchOpenParams params = {.kinds = wire_strings(kinds)};
     Watching self = {.act = act, .ready = ready};
     client_listen(act->client, on_notified, &self);
     guint watching = 0;
     for (guint i = 0; i < client_count(act->client); i++) {
-        const ClientNode *node = client_node(act->client, i);
-        g_autoptr(GError) failure = node->error ? g_error_copy(node->error) : NULL;
-        g_autoptr(json_t) watch = NULL;
-        if (!failure)
-            watch = act_call(act, node->connection, "watch.open",
-                             json_pack("{s:[s]}", "kinds", "event"), &failure);
+        g_autoptr(GError) failure = NULL;
+        g_autoptr(json_t) watch =
+            act_call_node(act, i, "watch.open", watch_open_params_json(&params), &failure);
         if (watch)
             watching++;
         else

@@ -1,13 +1,10 @@
 /* guest view: a VM's screen in this terminal, or in a pane of the console, with its keyboard.
  */
-#include "backend/wire/error.h"
-#include "backend/wire/message.h"
 #include "tui/command/act.h"
 #include "tui/command/rfb.h"
 #include "tui/command/terminal.h"
 
 #include <glib-unix.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
