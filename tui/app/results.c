@@ -119,12 +119,6 @@ static void tell(Result *result)
     g_ptr_array_remove(console->results, result);
 }
 
-Result *result_new(Console *console, const char *method, const char *label, guint count,
-                   const char *name)
-{
-    return result_begin(console, method, NULL, count, name);
-}
-
 Result *result_begin(Console *console, const char *method, const json_t *params, guint count,
                      const char *name)
 {
@@ -187,7 +181,7 @@ static void end_with(Result *result, const ModelTask *task)
                              : "it was cancelled");
 }
 
-void result_follow(Result *result, guint node, const char *task)
+static void follow(Result *result, guint node, const char *task)
 {
     Console *console = result->console;
     const ModelObject *object = model_find(console_model(console), node, OBJECT_TASK, task);
@@ -209,7 +203,7 @@ void result_answer(Result *result, guint node, const char *name, const json_t *a
 {
     const char *task = wire_get_string(answer, "task", NULL);
     if (task) {
-        result_follow(result, node, task);
+        follow(result, node, task);
         return;
     }
     /* A refusal of parameters begins with the method's name, for those who write programs. */

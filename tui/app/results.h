@@ -17,13 +17,8 @@ Result *result_begin(Console *console, const char *method, const json_t *params,
 /* Of one object, from that node: follows the task that the answer names, if it names one. */
 void result_answer(Result *result, guint node, const char *name, const json_t *answer,
                    const GError *error);
-/* The same as result_begin() without parameters. */
-Result *result_new(Console *console, const char *method, const char *label, guint count,
-                   const char *name);
 /* A static text that follows the reason when the only object's task fails. */
 void result_advise(Result *result, const char *advice);
-/* The object's task, on that node. */
-void result_follow(Result *result, guint node, const char *task);
 /* error: why it was not done, or NULL. */
 void result_end(Result *result, const char *name, const char *error);
 

@@ -6,24 +6,28 @@
 #include <math.h>
 #include <string.h>
 
-const WireVerb *verb_of(const char *method)
+static const WireMethod *method_of(const ModelTask *task)
 {
-    static const WireVerb none = {NULL, NULL, NULL};
-    const WireMethod *row = method ? wire_method_find(method) : NULL;
-    return row ? &row->verb : &none;
+    static const WireMethod unknown;
+    const WireMethod *row = task->method ? wire_method_find(task->method) : NULL;
+    return row ? row : &unknown;
+}
+
+bool task_migrates(const ModelTask *task)
+{
+    return method_of(task)->sends;
 }
 
 bool task_is_whole(const ModelObject *object, gpointer model)
 {
     const ModelTask *task = (const ModelTask *)object;
-    if (!verb_of(task->method)->receives)
+    if (!method_of(task)->receives)
         return true;
     const GPtrArray *all = model_objects(model, OBJECT_TASK);
     for (guint i = 0; i < all->len; i++) {
         const ModelTask *other = all->pdata[i];
         bool ended = !isnan(other->ended) && other->ended < task->created;
-        if (!ended && g_strcmp0(other->object, task->object) == 0 &&
-            verb_of(other->method)->sends)
+        if (!ended && g_strcmp0(other->object, task->object) == 0 && task_migrates(other))
             return false;
     }
     return true;

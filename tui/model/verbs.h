@@ -4,8 +4,8 @@
 #include "backend/wire/method.h"
 #include "tui/model/model.h"
 
-/* The verb in the method's row. Never NULL; its words are NULL when the row has none. */
-const WireVerb *verb_of(const char *method);
+/* Whether it takes its guest to another node. */
+bool task_migrates(const ModelTask *task);
 
 /* FALSE for what another task shows already: the far half of a move. A TableScope whose user is
  * the model. */
