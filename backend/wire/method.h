@@ -92,14 +92,6 @@ typedef struct {
     const char *loses; /* what a call loses when it has this parameter; see WireMethod */
 } WireParameter;
 
-/* What a method does, in people's words. Without them the console shows the method's name. */
-typedef struct {
-    const char *plain;    /* "start" */
-    const char *now;      /* "Starting" */
-    const char *done;     /* "started" */
-    bool sends, receives; /* the two halves of a migration, each a task of its node */
-} WireVerb;
-
 typedef struct {
     const char *name;                /* noun.verb */
     WireRole role;                   /* the least role that may call it */
@@ -111,9 +103,9 @@ typedef struct {
     bool stored;        /* it changes the store: how often is limited for each user */
     bool command;       /* `gantry NOUN VERB` calls it, with these parameters */
     bool documents; /* it answers with what the store holds: refused where that can't be read */
-    const char *words; /* of the command that calls it, where those are not its name */
-    bool waits;        /* the answer comes when a task or stream has ended, however late */
-    WireVerb verb;
+    const char *words;    /* of the command that calls it, where those are not its name */
+    bool waits;           /* the answer comes when a task or stream has ended, however late */
+    bool sends, receives; /* the two halves of a migration, each a task of its node */
     /* What it loses for good: "the backup is deleted for good". The console says so, and has a
      * name typed. */
     const char *loses;

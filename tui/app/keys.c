@@ -184,7 +184,7 @@ static void quit(Console *console)
         open ? g_strdup_printf("%u console%s or shell%s will be closed; what runs in a shell "
                                "gets a hang-up.",
                                open, open == 1 ? "" : "s", open == 1 ? "" : "s")
-             : g_strdup("Some acts are not answered yet. They may still be done.");
+             : g_strdup("Some actions are not answered yet. They may still be done.");
     FormSetup form = {.title = "Leave",
                       .text = text,
                       .consent = "leave now",

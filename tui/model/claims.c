@@ -165,7 +165,7 @@ static bool is_migrated(const Model *model, const ModelObject *object)
         !model_make_key(&key, object->node, OBJECT_TASK, guest->task))
         return false;
     const ModelTask *task = g_hash_table_lookup(model->index[OBJECT_TASK], &key);
-    return task && verb_of(task->method)->sends;
+    return task && task_migrates(task);
 }
 
 gboolean claims_leave(Model *model, ModelObject *object)

@@ -99,8 +99,7 @@ static void print_dashboard(const Cluster *cluster)
                                                "load", "guests", "boot", NULL};
     static const char *const guest_columns[] = {
         "id", "name", "node", "state", "cpu", "mem_used", "mem_max", "addresses", NULL};
-    static const char *const task_columns[] = {"created", "state", "method", "object",
-                                               "name",    "owner", NULL};
+    static const char *const task_columns[] = {"created", "state", "what", "owner", NULL};
     const Model *model = cluster_model(cluster);
     const ModelGuest *busiest[GUESTS];
     const ModelTask *newest[TASKS];

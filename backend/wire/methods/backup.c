@@ -268,8 +268,7 @@ static const WireParameter verify_parameters[] = {STORAGE, END_OF_PARAMETERS};
 
 const WireMethod wire_methods_backup[] = {
     TASK_COMMAND("backup.run", OPERATOR, run_parameters,
-                 "backs up a guest, even while it runs; only changes are read and stored",
-                 VERB("back up", "Backing up", "backed up")),
+                 "backs up a guest, even while it runs; only changes are read and stored"),
     TASK_COMMAND("backup.all", OPERATOR, all_parameters,
                  "backs up a node's guests in turn and prunes their old backups"),
     READ_STORE("backup.jobs", NULL, "the scheduled backup jobs",
@@ -282,8 +281,7 @@ const WireMethod wire_methods_backup[] = {
                    "an empty object"),
     READ("backup.list", list_parameters, "the backups of a storage", "backups"),
     TASK_COMMAND("backup.restore", ADMIN, restore_parameters,
-                 "restores a backup, by default as a new guest",
-                 VERB("restore", "Restoring", "restored")),
+                 "restores a backup, by default as a new guest"),
     TASK_COMMAND("backup.restore_all", ADMIN, restore_all_parameters,
                  "restores each guest that the cluster lacks from its newest backup"),
     TASK_COMMAND("backup.export", ADMIN, export_parameters,

@@ -167,8 +167,7 @@ const WireMethod wire_methods_create[] = {
     TASK_COMMAND(
         "guest.change", OPERATOR, change_parameters,
         "makes a guest what a spec says, all or nothing; operators may change only tags, "
-        "notes, the pool, the start at boot and CDs",
-        VERB("change", "Changing", "changed")),
+        "notes, the pool, the start at boot and CDs"),
     TASK_COMMAND("guest.nic_add", ADMIN, nic_add_parameters,
                  "adds a network card to a guest; a running VM gets it immediately"),
     TASK_COMMAND("guest.nic_set", ADMIN, nic_set_parameters,
@@ -181,18 +180,14 @@ const WireMethod wire_methods_create[] = {
      "changes the given settings of a guest", "task, the identifier of the task",
      .words = "guest set"},
     TASK_COMMAND("guest.clone", ADMIN, clone_parameters,
-                 "clones a guest; the clone gets its own name, addresses and keys",
-                 VERB("clone", "Cloning", "cloned")),
+                 "clones a guest; the clone gets its own name, addresses and keys"),
     TASK_ROW("guest.clone_to", ADMIN, clone_parameters,
-             "the task of guest.clone for another node: clones here, then migrates the clone",
-             VERB("clone", "Cloning", "cloned")),
+             "the task of guest.clone for another node: clones here, then migrates the clone"),
     TASK_COMMAND("guest.template", ADMIN, template_parameters,
-                 "turns a guest into a template, which can be cloned but not started",
-                 VERB("change", "Changing", "changed")),
+                 "turns a guest into a template, which can be cloned but not started"),
     TASK_COMMAND(
         "guest.create", ADMIN, create_parameters,
-        "creates a VM (from a disk image, an ISO or empty) or a container (from a template)",
-        VERB("create", "Creating", "created")),
+        "creates a VM (from a disk image, an ISO or empty) or a container (from a template)"),
     {.name = NULL},
 };
 

@@ -125,21 +125,16 @@ static const WireParameter taken_guest_parameters[] = {GUEST, END_OF_PARAMETERS}
 
 const WireMethod wire_methods_move[] = {
     TASK_ROW("node.drain", OPERATOR, drain_parameters,
-             "migrates all guests of the node to other cluster members",
-             VERB("drain", "Draining", "drained")),
+             "migrates all guests of the node to other cluster members"),
     TASK_ROW("node.undrain", OPERATOR, undrain_parameters,
-             "brings back the guests that node.drain migrated away",
-             VERB("undrain", "Undraining", "undrained")),
+             "brings back the guests that node.drain migrated away"),
     TASK_ROW("guest.plan", OPERATOR, migrate_parameters,
              "checks whether a guest can migrate, and lists the obstacles"),
     TASK_ROW("guest.migrate", OPERATOR, migrate_parameters,
-             "migrates a guest to another node of the cluster",
-             VERB("migrate", "Migrating", "migrated", .sends = true)),
-    TASK_ROW(
-        "guest.recover", ADMIN, recover_parameters,
-        "recovers a lost node's guests on nodes with access to their disks, and starts "
-        "those that were running",
-        VERB("recover the guests of", "Recovering the guests of", "has its guests elsewhere")),
+             "migrates a guest to another node of the cluster", .sends = true),
+    TASK_ROW("guest.recover", ADMIN, recover_parameters,
+             "recovers a lost node's guests on nodes with access to their disks, and starts "
+             "those that were running"),
     {"recovery.look", PEER, false, false, look_parameters,
      "the guests of another node, as the cluster knows them, and whose disks this node reaches",
      "guests, by id: each with obstacle or unreached, where it can't be taken"},
@@ -151,8 +146,7 @@ const WireMethod wire_methods_move[] = {
      "whether another node's guest can migrate to this node", "obstacles and disks"},
     {"migration.receive", PEER, true, true, offer_parameters,
      "receives a guest that migrates from another node",
-     "task, and number: the guest's number on this node",
-     VERB("receive", "Receiving", "received", .receives = true)},
+     "task, and number: the guest's number on this node", .receives = true},
     {"migration.send", PEER, true, true, send_parameters,
      "migrates a guest of this node, or only checks; called by this node's task or by the "
      "target node",

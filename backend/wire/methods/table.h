@@ -108,8 +108,6 @@ enum { SECONDS_MAX = 86400 };
 #define LOSES_LATER_DATA "everything written since the snapshot is lost"
 #define LOSES_SNAPSHOT   "the snapshot is deleted for good, and nothing can be rolled back to it"
 
-#define VERB(...) .verb = {__VA_ARGS__}
-
 /* Each ended by a row without a name. */
 extern const WireMethod wire_methods_api[];
 extern const WireMethod wire_methods_backup[];
