@@ -1,7 +1,8 @@
 /* storage/hook - `gantryd disks prepare|release`, which libvirt runs through conf/before-start
- * with a VM's XML on standard input: before its QEMU starts, also for an incoming migration,
- * and after it has ended. It brings and takes the devices of backend/storage/device.h, and
- * calls neither libvirt, which waits for it, nor the agent, which may be down.
+ * with a VM's XML on standard input. `prepare` brings the devices of backend/storage/device.h
+ * before QEMU starts, also for an incoming migration. `release` lets go of them once QEMU has
+ * them open, and again when it has ended. Neither calls libvirt, which waits for the hook, or
+ * the agent, which may be down.
  */
 #pragma once
 

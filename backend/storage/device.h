@@ -17,7 +17,7 @@
 gboolean storage_device_hold(const char *path, GError **error);
 /* The same for a VM that starts: the device waits for its QEMU. */
 gboolean storage_device_hold_for_start(const char *path, GError **error);
-/* That VM has ended. The device goes unless somebody else holds it. Blocks. */
+/* That VM has started, or ended. The device goes unless it is open or held. Blocks. */
 void storage_device_release(const char *path);
 /* Holds a volume that is about to become a guest's disk. A LUN has no owner in its name, so
  * nobody else takes it until this process ends; WIRE_ERROR_BUSY when the node itself or a

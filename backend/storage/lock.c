@@ -12,7 +12,7 @@
 
 #define DIRECTORY "/run/gantry-locks"
 
-enum { WAIT_SECONDS = 2 * STORAGE_LOCK_EXPIRY, PAUSE_MS = 100 };
+enum { WAIT_SECONDS = 2 * STORAGE_LOCK_EXPIRY, PAUSE_MS = 100, PAUSE_MAX_MS = 1000 };
 
 struct StorageLock {
     char *name, *token;
@@ -60,7 +60,7 @@ StorageLock *storage_lock_take(const char *name, gboolean cluster, GError **erro
                               g_strerror(errno));
     g_autoptr(StorageLock) lock = g_new(StorageLock, 1);
     *lock = (StorageLock){g_strdup(name), g_uuid_string_random(), file, 0};
-    for (;;) {
+    for (int pause = PAUSE_MS;; pause = MIN(pause + PAUSE_MS, PAUSE_MAX_MS)) {
         g_autoptr(GError) failure = NULL;
         if (try_once(lock, cluster, &failure))
             return g_steal_pointer(&lock);
@@ -68,7 +68,7 @@ StorageLock *storage_lock_take(const char *name, gboolean cluster, GError **erro
             return wire_fail_null(error, wire_error_code(failure),
                                   "the lock %s can't be taken: %s", name, failure->message);
         /* At random, so that no node always asks just after another. */
-        g_usleep((gulong)g_random_int_range(PAUSE_MS, 4 * PAUSE_MS) * 1000);
+        g_usleep((gulong)g_random_int_range(pause, 2 * pause) * 1000);
     }
 }
 

@@ -105,12 +105,12 @@ static json_t *read_group(const StoragePlace *place, GError **error)
 {
     if (!check_group_name(place, error))
         return NULL;
-    g_autoptr(json_t) rows =
-        lvm_report(place, "vgs", "vg_size,vg_free,vg_uuid,vg_tags,vg_missing_pv_count",
-                   lvm_group(place), error);
+    g_autoptr(json_t) rows = lvm_report(
+        place, "vgs", "vg_size,vg_free,vg_extent_size,vg_uuid,vg_tags,vg_missing_pv_count",
+        lvm_group(place), error);
     json_t *row = json_array_get(rows, 0);
     gboolean whole = row && lvm_number(row, "vg_missing_pv_count") == 0;
-    lvm_active_register(place, whole);
+    lvm_active_register(place, whole ? lvm_text(row, "vg_uuid") : NULL);
     if (rows && !whole)
         wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
                        "storage %s: a disk of the volume group %s is missing: see pvs",
@@ -140,17 +140,8 @@ static gboolean lvm_measure(const StoragePlace *place, StorageRoom *room, GError
 static gboolean lvm_deactivate(const StoragePlace *place, GError **error)
 {
     lvm_active_release_all(place);
-    lvm_active_register(place, FALSE);
+    lvm_active_register(place, NULL);
     return TRUE;
-}
-
-static gboolean lvm_marker(const StoragePlace *place, const char *fresh, char **marker,
-                           GError **error)
-{
-    g_autoptr(json_t) group = read_group(place, error);
-    if (group)
-        *marker = g_strdup(lvm_text(group, "vg_uuid"));
-    return group != NULL;
 }
 
 static void lvm_offer(const StoragePlace *place, json_t *offers)
@@ -435,11 +426,10 @@ static gboolean lvm_resize(const StorageHandle *volume, guint64 size, GError **e
     guint64 now = 0;
     if (!read_size(place, volume->volume, &now, error))
         return FALSE;
-    g_autoptr(json_t) rows =
-        lvm_report(place, "vgs", "vg_extent_size", lvm_group(place), error);
-    if (!rows)
+    g_autoptr(json_t) group = read_group(place, error);
+    if (!group)
         return FALSE;
-    if (size + (guint64)lvm_number(json_array_get(rows, 0), "vg_extent_size") <= now)
+    if (size + (guint64)lvm_number(group, "vg_extent_size") <= now)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "size",
                                "%s:%s is larger than that, and can't be made smaller: what is "
                                "at its end would be lost",
@@ -483,7 +473,7 @@ const StorageDriver storage_driver_lvm = {
     .activate = lvm_activate,
     .deactivate = lvm_deactivate,
     .measure = lvm_measure,
-    .marker = lvm_marker,
+    .marker = lvm_active_marker,
     .offer = lvm_offer,
     .list = lvm_list,
     .locate = lvm_locate,

@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -57,23 +58,32 @@ static gboolean parse(const char *path, Volume *volume)
 
 /* ---- groups ---- */
 
-static void set_flag(const StoragePlace *place, const char *name, gboolean set)
+/* NULL removes it. */
+static void set_flag(const StoragePlace *place, const char *name, const char *text)
 {
-    g_autofree char *flag = file_of(lvm_group(place), name);
-    if (!set)
+    g_autofree char *flag = file_of(lvm_group(place), name), *present = NULL;
+    if (!text)
         (void)unlink(flag);
-    else if (access(flag, F_OK) != 0)
-        (void)g_file_set_contents(flag, "", 0, NULL);
+    else if (!g_file_get_contents(flag, &present, NULL, NULL) || !g_str_equal(present, text))
+        (void)g_file_set_contents(flag, text, -1, NULL);
 }
 
-void lvm_active_register(const StoragePlace *place, gboolean works)
+void lvm_active_register(const StoragePlace *place, const char *uuid)
 {
     g_autofree char *directory = file_of(lvm_group(place), NULL);
-    if (works) {
+    if (uuid) {
         (void)g_mkdir_with_parents(directory, 0700);
-        set_flag(place, SHARED, wire_get_boolean(place->parameters, "shared", FALSE));
+        set_flag(place, SHARED,
+                 wire_get_boolean(place->parameters, "shared", FALSE) ? uuid : NULL);
     }
-    set_flag(place, OFFLINE, !works);
+    set_flag(place, OFFLINE, uuid ? NULL : "");
+}
+
+gboolean lvm_active_marker(const StoragePlace *place, const char *fresh, char **marker,
+                           GError **error)
+{
+    g_autofree char *flag = file_of(lvm_group(place), SHARED);
+    return g_file_get_contents(flag, marker, NULL, error);
 }
 
 gboolean lvm_active_is_reached(const char *path)
@@ -136,17 +146,25 @@ static char *mapping_of(const Volume *volume)
     return g_strconcat(group->str, "-", name->str, NULL);
 }
 
-/* LVM does not know the mapping of a volume that another node has removed, or made anew. */
+/* Not by LVM, which reads all disks first, and does not know the mapping of a volume that
+ * another node has removed or made anew. Only it can take down the layers of RAID or a cache.
+ */
 static gboolean deactivate(const Volume *volume, const char *path)
 {
     const StoragePlace place = {volume->group, NULL};
     g_autofree char *full = g_strconcat(volume->group, "/", volume->name, NULL);
     g_autofree char *mapping = mapping_of(volume);
+    g_autofree char *layers = g_strconcat("/dev/mapper/", mapping, "_*", NULL);
+    glob_t found = {0};
     if (access(path, F_OK) != 0)
         return TRUE;
-    (void)LVM_RUN(&place, NULL, NULL, "lvchange", "--config", "activation/retry_deactivation=0",
-                  "--activate", "n", full);
-    return access(path, F_OK) != 0 || LVM_RUN(&place, NULL, NULL, "dmsetup", "remove", mapping);
+    if (!LVM_RUN(&place, NULL, NULL, "dmsetup", "remove", mapping))
+        return FALSE;
+    (void)unlink(path);
+    if (glob(layers, GLOB_NOSORT, NULL, &found) == 0)
+        (void)LVM_RUN(&place, NULL, NULL, "lvchange", "--activate", "n", full);
+    globfree(&found);
+    return TRUE;
 }
 
 static void release(const Volume *volume, const char *path)

@@ -5,7 +5,7 @@
  * data.
  *
  *   STORAGE_DEVICES/GROUP/           the group is an lvm storage of this node
- *   STORAGE_DEVICES/GROUP/+shared    other nodes have it too
+ *   STORAGE_DEVICES/GROUP/+shared    other nodes have it too; its text is the group's UUID
  *   STORAGE_DEVICES/GROUP/+offline   it has failed here, or was removed
  *   STORAGE_DEVICES/GROUP/VOLUME     Gantry has activated the volume. Its holders have a shared
  *                                    flock on the file; its text says until when a VM starts
@@ -20,8 +20,11 @@
 /* The tag of a volume that Gantry created, and of a shared group that it uses. */
 #define LVM_TAG "gantry"
 
-/* Records whether the storage works on this node. */
-void lvm_active_register(const StoragePlace *place, gboolean works);
+/* Records that the storage works on this node, with its group's UUID; NULL: it does not. */
+void lvm_active_register(const StoragePlace *place, const char *uuid);
+/* The driver's marker(): the UUID that was recorded last. */
+gboolean lvm_active_marker(const StoragePlace *place, const char *fresh, char **marker,
+                           GError **error);
 gboolean lvm_active_is_shared(const char *path);
 gboolean lvm_active_is_reached(const char *path); /* shared, and not offline */
 /* The volume group on that device, if it is a storage's on any node; the caller frees it. */

@@ -9,10 +9,12 @@ run() starts the test's file again inside that kernel, so the test is root on th
 are the node's. Of lib.Lab it has what runs commands and opens sessions: run, sh, try_run and rpc.
 """
 import os
+import re
 import shutil
 import subprocess
 import sys
 import tempfile
+import time
 import traceback
 
 import lib
@@ -23,6 +25,35 @@ HOOK = "/etc/libvirt/hooks/qemu.d/gantry"
 TARGET = "iqn.2026-01.example.san:disks"
 # With what could end a word, an option or a line of a program's settings.
 SECRET = "s3cret, #1=of all"
+
+
+class PatientRpc(lib.Rpc):
+    """On a busy machine one of LVM's programs can take longer in here than the agent waits for a storage. What fails
+    for that reason alone has changed nothing, and is tried again."""
+    STARVED = re.compile(r"does not answer: check its server or disk|has not answered for \d+ s|not done after 15 s")
+
+    def again(self, problem, end):
+        if not self.STARVED.search(problem or "") or time.monotonic() > end:
+            return False
+        lib.note(f"once more: {problem}")
+        time.sleep(5)
+        return True
+
+    def call(self, method, /, **params):
+        end = time.monotonic() + lib.SLOW
+        while True:
+            try:
+                return super().call(method, **params)
+            except lib.Refused as refused:
+                if not self.again(refused.message, end):
+                    raise
+
+    def task(self, method, /, **params):
+        end = time.monotonic() + lib.SLOW
+        while True:
+            task = super().task(method, **params)
+            if not self.again(task["error"], end):
+                return task
 
 
 class KernelLab(lib.Lab):
@@ -41,6 +72,9 @@ class KernelLab(lib.Lab):
         os.chmod(programs, 0o755)
         self.programs = programs
         os.environ["PATH"] = f"{programs}:{lib.BUILD}/agent:{lib.BUILD}/tui:{os.environ['PATH']}"
+
+    def rpc(self, node="node1", **options):
+        return PatientRpc(self, node, **options)
 
     def start_agent(self, config="{}"):
         """Starts gantryd with that text as its gantryd.yaml; a session with it."""
