@@ -273,6 +273,9 @@ static gboolean remove_volume(const StoragePlace *place, const char *name, GErro
 {
     g_autofree char *full = lvm_full_name(place, name);
     g_autoptr(GError) failure = NULL;
+    g_autofree char *device = lvm_device(place, name);
+    if (!lvm_active_reserve(device, error))
+        return FALSE;
     if (CHANGE(place, &failure, "lvremove", "--yes", full) ||
         g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND))
         return TRUE;
@@ -424,7 +427,8 @@ static gboolean lvm_resize(const StorageHandle *volume, guint64 size, GError **e
 {
     const StoragePlace *place = &volume->place;
     guint64 now = 0;
-    if (!read_size(place, volume->volume, &now, error))
+    if (!lvm_active_reserve(volume->address.path, error) ||
+        !read_size(place, volume->volume, &now, error))
         return FALSE;
     g_autoptr(json_t) group = read_group(place, error);
     if (!group)

@@ -158,12 +158,12 @@ static gboolean deactivate(const Volume *volume, const char *path)
     glob_t found = {0};
     if (access(path, F_OK) != 0)
         return TRUE;
-    if (!LVM_RUN(&place, NULL, NULL, "dmsetup", "remove", mapping))
+    gboolean layered = glob(layers, GLOB_NOSORT, NULL, &found) == 0;
+    globfree(&found);
+    if (layered ? !LVM_RUN(&place, NULL, NULL, "lvchange", "--activate", "n", full)
+                : !LVM_RUN(&place, NULL, NULL, "dmsetup", "remove", mapping))
         return FALSE;
     (void)unlink(path);
-    if (glob(layers, GLOB_NOSORT, NULL, &found) == 0)
-        (void)LVM_RUN(&place, NULL, NULL, "lvchange", "--activate", "n", full);
-    globfree(&found);
     return TRUE;
 }
 

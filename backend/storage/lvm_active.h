@@ -30,7 +30,7 @@ gboolean lvm_active_is_reached(const char *path); /* shared, and not offline */
 /* The volume group on that device, if it is a storage's on any node; the caller frees it. */
 char *lvm_active_group_on(const char *device);
 
-/* Holds the name of a volume that is about to be created or renamed, as both leave it active.
+/* Holds the name of a volume that LVM is about to create or change, without activating it.
  */
 gboolean lvm_active_reserve(const char *path, GError **error);
 gboolean lvm_active_hold(const char *path, GError **error);
