@@ -108,6 +108,9 @@ def plain_lun(site):
     kernel_lab.add_lun(lab, 2, "16M")
     done("once the SAN has grown it, the VM is told", rpc, "guest.disk_resize", guest="web", disk="sdb", size=16 * MIB)
     holds("and sees it", f" {16 * MIB}\n", lab.run("virsh", "domblkinfo", "web", "sdb"))
+    done("it is cloned to another storage while it runs", rpc, "guest.clone", guest="web", name="twin", storage="cifs")
+    same("with its data", data, Guest(site, "twin").read(False))
+    delete(site, "twin")
     done("its disk moves away while it runs", rpc, "guest.disk_move", guest="web", disk="sdb", storage="lvm")
     same("with its data", data, guest.read(True))
     site.must("guest.stop", guest="web")
@@ -181,9 +184,10 @@ def test(lab):
     kernel_lab.serve_smb(lab)
     lab.start_libvirt()
     site = SanSite(lab, lab.start_agent())
-    for part in (backups, plain_lun, killed_resize, new_password, reboot):
+    for part in (plain_lun, new_password, reboot, killed_resize):
         part(site)
     volume_matrix.walk(site, ("lvm", "cifs"))
+    backups(site)
     removal(site)
 
 
