@@ -8,83 +8,22 @@
  *
  * Other volumes of the group are nobody's business here.
  */
-#include "backend/storage/tool.h"
+#include "backend/storage/lvm_tool.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
-#include <errno.h>
-#include <fcntl.h>
-#include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
-#include <unistd.h>
 
 #define SNAPSHOT "snap_"
 #define NEXT     "+next" /* no volume has that in its name */
 
 extern const StorageDriver storage_driver_lvmthin;
 
-enum { LOOK = STORAGE_TOOL_LOOK };
-
-static const StorageToolWord known[] = {
-    {"Volume group \"", WIRE_ERROR_UNAVAILABLE,
-     "this node has no such volume group: vgs lists what there is"},
-    {"Failed to find logical volume", WIRE_ERROR_NOT_FOUND, "it is not there"},
-    {"already exists in volume group", WIRE_ERROR_STATE, "it is there already"},
-    {"in use", WIRE_ERROR_BUSY, "a guest or a program has it open"},
-    {"nsufficient free space", WIRE_ERROR_STORAGE, "the volume group is full"},
-    {"matches existing size", WIRE_ERROR_STATE, "it has that size already"},
-    {"/dev/mapper/control", WIRE_ERROR_UNAVAILABLE, "this node's kernel has no device mapper"},
-    {NULL},
-};
-
-#define RUN(place, seconds, output, error, ...)                                                \
-    storage_tool_run(place, known, (const char *const[]){__VA_ARGS__, NULL}, seconds, output,  \
-                     error)
-
-/* LVM suspends a volume while it changes it, and one that is killed then leaves the guest's
- * disk hanging. So a change runs to its end in a session of its own, even when the task is
- * killed, and holds this lock, for which the task's recovery waits. */
-#define LOCK "/run/gantry-lvm.lock"
-
-static gboolean change(const StoragePlace *place, const char *const *argv, GError **error)
-{
-    static const char *const wrapper[] = {"setsid", "-fw", "flock", "-so", LOCK, NULL};
-    g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
-    int lock = open(LOCK, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
-    if (lock >= 0)
-        (void)close(lock);
-    g_strv_builder_addv(builder, (const char **)(gintptr)wrapper);
-    g_strv_builder_addv(builder, (const char **)(gintptr)argv);
-    g_auto(GStrv) all = g_strv_builder_end(builder);
-    return storage_tool_run(place, known, (const char *const *)all, STORAGE_TOOL_CHANGE, NULL,
-                            error);
-}
-#define CHANGE(place, error, ...) change(place, (const char *const[]){__VA_ARGS__, NULL}, error)
-
-static void await_changes(void)
-{
-    int lock = open(LOCK, O_RDONLY | O_CLOEXEC);
-    if (lock < 0)
-        return;
-    while (flock(lock, LOCK_EX) < 0 && errno == EINTR)
-        ;
-    (void)close(lock);
-}
+#define FIELDS "lv_name,lv_size,lv_attr,pool_lv,data_percent,metadata_percent,chunk_size"
 
 static const char *parameter(const StoragePlace *place, const char *name)
 {
     return wire_get_string(place->parameters, name, "");
-}
-
-static char *full_name(const StoragePlace *place, const char *volume)
-{
-    return g_strdup_printf("%s/%s", parameter(place, "group"), volume);
-}
-
-static char *device_of(const StoragePlace *place, const char *volume)
-{
-    return g_strdup_printf("/dev/%s/%s", parameter(place, "group"), volume);
 }
 
 static char *snapshot_name(const char *volume, const char *snapshot)
@@ -94,47 +33,27 @@ static char *snapshot_name(const char *volume, const char *snapshot)
 
 /* ---- asking ---- */
 
-/* The rows of lvs about a group or a volume; an array. Without that setting its errors are in
- * the table, and not on stderr. */
+/* Of a group or a volume. */
 static json_t *read_rows(const StoragePlace *place, const char *what, GError **error)
 {
-    g_autofree char *output = NULL;
-    if (!RUN(place, LOOK, &output, error, "lvs", "--config", "log/report_command_log=0",
-             "--reportformat", "json", "--units", "b", "--nosuffix", "--options",
-             "lv_name,lv_size,lv_attr,pool_lv,data_percent,metadata_percent,chunk_size", what))
-        return NULL;
-    g_autoptr(json_t) report = json_loads(output, 0, NULL);
-    json_t *rows = json_object_get(json_array_get(json_object_get(report, "report"), 0), "lv");
-    if (!json_is_array(rows))
-        wire_error_set(error, WIRE_ERROR_FAILED, "storage %s: lvs answers no table",
-                       place->name);
-    return json_is_array(rows) ? json_incref(rows) : NULL;
+    return lvm_report(place, "lvs", FIELDS, what, error);
 }
 
 /* When the changes that a killed task had begun have ended. */
 static json_t *read_group(const StoragePlace *place, GError **error)
 {
-    await_changes();
-    return read_rows(place, parameter(place, "group"), error);
+    lvm_await_changes();
+    return read_rows(place, lvm_group(place), error);
 }
 
 static gboolean has_row(const json_t *rows, const char *name)
 {
-    for (size_t i = 0; i < json_array_size(rows); i++)
-        if (g_str_equal(wire_get_string(json_array_get(rows, i), "lv_name", ""), name))
-            return TRUE;
-    return FALSE;
-}
-
-/* LVM writes numbers as text. */
-static double number(const json_t *row, const char *field)
-{
-    return strtod(wire_get_string(row, field, "0"), NULL);
+    return lvm_find_row(rows, name) != NULL;
 }
 
 static gboolean lvmthin_measure(const StoragePlace *place, StorageRoom *room, GError **error)
 {
-    g_autofree char *pool = full_name(place, parameter(place, "pool"));
+    g_autofree char *pool = lvm_full_name(place, parameter(place, "pool"));
     g_autoptr(json_t) rows = read_rows(place, pool, error);
     const json_t *row = json_array_get(rows, 0);
     if (!rows)
@@ -142,10 +61,10 @@ static gboolean lvmthin_measure(const StoragePlace *place, StorageRoom *room, GE
     if (*wire_get_string(row, "lv_attr", "-") != 't')
         return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "storage %s: %s is no thin pool",
                          place->name, pool);
-    double size = number(row, "lv_size"), data = number(row, "data_percent") / 100;
+    double size = lvm_number(row, "lv_size"), data = lvm_number(row, "data_percent") / 100;
     *room = (StorageRoom){.total = (guint64)size,
                           .used = (guint64)(size * data),
-                          .fullness = MAX(data, number(row, "metadata_percent") / 100)};
+                          .fullness = MAX(data, lvm_number(row, "metadata_percent") / 100)};
     return TRUE;
 }
 
@@ -157,7 +76,7 @@ static gboolean lvmthin_activate(const StoragePlace *place, GError **error)
 
 static gboolean lvmthin_list(const StoragePlace *place, StorageListing *listing, GError **error)
 {
-    g_autoptr(json_t) rows = read_rows(place, parameter(place, "group"), error);
+    g_autoptr(json_t) rows = read_rows(place, lvm_group(place), error);
     StorageListing found = {0};
     size_t index;
     const json_t *row;
@@ -181,9 +100,9 @@ static gboolean lvmthin_list(const StoragePlace *place, StorageListing *listing,
         StorageVolume *volume = g_new0(StorageVolume, 1);
         volume->name = g_steal_pointer(&name);
         volume->format = "raw";
-        volume->size = (guint64)number(row, "lv_size");
+        volume->size = (guint64)lvm_number(row, "lv_size");
         volume->allocation =
-            (guint64)(number(row, "lv_size") * number(row, "data_percent") / 100);
+            (guint64)(lvm_number(row, "lv_size") * lvm_number(row, "data_percent") / 100);
         g_ptr_array_add(found.volumes, volume);
     }
     g_ptr_array_sort(found.volumes, storage_volume_compare);
@@ -196,9 +115,9 @@ static void lvmthin_offer(const StoragePlace *place, json_t *offers)
 {
     g_autofree char *output = NULL;
     json_t *groups = json_array(), *pools = json_array();
-    const char *chosen = parameter(place, "group");
-    (void)RUN(place, LOOK, &output, NULL, "lvs", "--noheadings", "--separator", "/",
-              "--options", "vg_name,lv_name", "--select", "segtype=thin-pool");
+    const char *chosen = lvm_group(place);
+    (void)LVM_RUN(place, &output, NULL, "lvs", "--noheadings", "--separator", "/", "--options",
+                  "vg_name,lv_name", "--select", "segtype=thin-pool");
     g_auto(GStrv) lines = g_strsplit(output ? output : "", "\n", -1);
     for (size_t i = 0; lines[i]; i++) {
         char *slash = strchr(g_strstrip(lines[i]), '/');
@@ -217,26 +136,26 @@ static void lvmthin_offer(const StoragePlace *place, json_t *offers)
 static gboolean read_stale_block(const StoragePlace *place, guint64 *bytes, GError **error)
 {
     enum { ZERO = 7 }; /* in lv_attr, see lvs(8) */
-    g_autofree char *pool = full_name(place, parameter(place, "pool"));
+    g_autofree char *pool = lvm_full_name(place, parameter(place, "pool"));
     g_autoptr(json_t) rows = read_rows(place, pool, error);
     const json_t *row = json_array_get(rows, 0);
     const char *attributes = wire_get_string(row, "lv_attr", "");
     gboolean zeroes = strlen(attributes) > ZERO && attributes[ZERO] == 'z';
-    *bytes = zeroes ? 0 : (guint64)number(row, "chunk_size");
+    *bytes = zeroes ? 0 : (guint64)lvm_number(row, "chunk_size");
     return rows != NULL;
 }
 
 static gboolean rename_volume(const StoragePlace *place, const char *from, const char *to,
                               GError **error)
 {
-    return CHANGE(place, error, "lvrename", parameter(place, "group"), from, to);
+    return LVM_CHANGE(place, error, "lvrename", lvm_group(place), from, to);
 }
 
 static gboolean activate(const StoragePlace *place, const char *volume, GError **error)
 {
-    g_autofree char *full = full_name(place, volume);
-    return RUN(place, LOOK, NULL, error, "lvchange", "--activate", "y",
-               "--ignoreactivationskip", full);
+    g_autofree char *full = lvm_full_name(place, volume);
+    return LVM_RUN(place, NULL, error, "lvchange", "--activate", "y", "--ignoreactivationskip",
+                   full);
 }
 
 /* A rollback has removed the volume, and its successor is whole: whoever comes first gives it
@@ -272,38 +191,22 @@ static gboolean lvmthin_locate(const StoragePlace *place, const char *volume,
     if ((failure && !activate(place, volume, error)) || !read_stale_block(place, &stale, error))
         return FALSE;
     *address =
-        (StorageAddress){STORAGE_AT_BLOCK, device_of(place, volume), NULL, STORAGE_RAW, stale};
+        (StorageAddress){STORAGE_AT_BLOCK, lvm_device(place, volume), NULL, STORAGE_RAW, stale};
     return TRUE;
 }
 
-static char *lvmthin_volume_at(const StoragePlace *place, const char *where)
-{
-    g_autofree char *prefix = device_of(place, "");
-    return g_str_has_prefix(where, prefix) ? g_strdup(where + strlen(prefix)) : NULL;
-}
-
-static char *lvmthin_where(const StoragePlace *place, const char *volume, StorageFormat format)
-{
-    return device_of(place, volume);
-}
-
 /* ---- making ---- */
-
-static char *lvmthin_name(const VolumeSpec *spec)
-{
-    return g_strdup(spec->name);
-}
 
 static gboolean create(const StoragePlace *place, const char *name, const VolumeSpec *spec,
                        GError **error)
 {
     StorageRoom room = {0};
-    g_autofree char *pool = full_name(place, parameter(place, "pool"));
+    g_autofree char *pool = lvm_full_name(place, parameter(place, "pool"));
     g_autofree char *text = g_strdup_printf("%" G_GUINT64_FORMAT "b", spec->size);
     return lvmthin_measure(place, &room, error) &&
            storage_room_suffices(place, room.total - room.used, spec, error) &&
-           CHANGE(place, error, "lvcreate", "--yes", "--wipesignatures", "y", "--virtualsize",
-                  text, "--name", name, "--thinpool", pool);
+           LVM_CHANGE(place, error, "lvcreate", "--yes", "--wipesignatures", "y",
+                      "--virtualsize", text, "--name", name, "--thinpool", pool);
 }
 
 static gboolean lvmthin_allocate(const StoragePlace *place, const VolumeSpec *spec,
@@ -312,15 +215,15 @@ static gboolean lvmthin_allocate(const StoragePlace *place, const VolumeSpec *sp
     if (!storage_tool_check_name(place, spec->name, error) ||
         !create(place, spec->name, spec, error))
         return FALSE;
-    *volume = lvmthin_name(spec);
+    *volume = lvm_name(spec);
     return TRUE;
 }
 
 static gboolean remove_volume(const StoragePlace *place, const char *name, GError **error)
 {
-    g_autofree char *full = full_name(place, name);
+    g_autofree char *full = lvm_full_name(place, name);
     g_autoptr(GError) failure = NULL;
-    if (CHANGE(place, &failure, "lvremove", "--yes", full) ||
+    if (LVM_CHANGE(place, &failure, "lvremove", "--yes", full) ||
         g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND))
         return TRUE;
     g_propagate_error(error, g_steal_pointer(&failure));
@@ -390,12 +293,12 @@ static gboolean lvmthin_release(const StoragePlace *place, const char *volume, G
 
 static gboolean lvmthin_resize(const StorageHandle *volume, guint64 size, GError **error)
 {
-    g_autofree char *full = full_name(&volume->place, volume->volume);
+    g_autofree char *full = lvm_full_name(&volume->place, volume->volume);
     g_autofree char *text = g_strdup_printf("%" G_GUINT64_FORMAT "b", size);
     g_autoptr(json_t) rows = read_rows(&volume->place, full, error);
     /* It may have grown before a crash, with the QEMU that has it open still to be told. */
-    return rows && (number(json_array_get(rows, 0), "lv_size") == (double)size ||
-                    CHANGE(&volume->place, error, "lvextend", "--size", text, full));
+    return rows && (lvm_number(json_array_get(rows, 0), "lv_size") == (double)size ||
+                    LVM_CHANGE(&volume->place, error, "lvextend", "--size", text, full));
 }
 
 /* ---- snapshots ---- */
@@ -410,9 +313,9 @@ static gboolean lvmthin_snapshot(const StorageHandle *volume, const char *snapsh
                                  const Job *job, GError **error)
 {
     g_autofree char *name = snapshot_name(volume->volume, snapshot);
-    g_autofree char *full = full_name(&volume->place, volume->volume);
+    g_autofree char *full = lvm_full_name(&volume->place, volume->volume);
     return storage_tool_check_snapshot(snapshot, error) &&
-           CHANGE(&volume->place, error, "lvcreate", "--snapshot", "--name", name, full);
+           LVM_CHANGE(&volume->place, error, "lvcreate", "--snapshot", "--name", name, full);
 }
 
 /* A copy of the snapshot takes the volume's place. LVM's own merge would do that in one step,
@@ -422,7 +325,7 @@ static gboolean lvmthin_roll_back(const StorageHandle *volume, const char *snaps
 {
     const StoragePlace *place = &volume->place;
     g_autofree char *name = snapshot_name(volume->volume, snapshot);
-    g_autofree char *from = full_name(place, name);
+    g_autofree char *from = lvm_full_name(place, name);
     g_autofree char *next = g_strconcat(volume->volume, NEXT, NULL);
     g_autoptr(json_t) rows =
         storage_tool_check_snapshot(snapshot, error) ? read_group(place, error) : NULL;
@@ -430,8 +333,8 @@ static gboolean lvmthin_roll_back(const StorageHandle *volume, const char *snaps
         finish_rollback(place, volume->volume);
     else if (!rows || (has_row(rows, next) && !remove_volume(place, next, error)))
         return FALSE;
-    if (!CHANGE(place, error, "lvcreate", "--snapshot", "--setactivationskip", "n",
-                "--activate", "n", "--name", next, from) ||
+    if (!LVM_CHANGE(place, error, "lvcreate", "--snapshot", "--setactivationskip", "n",
+                    "--activate", "n", "--name", next, from) ||
         !remove_volume(place, volume->volume, error))
         return FALSE;
     finish_rollback(place, volume->volume);
@@ -460,7 +363,7 @@ static gboolean lvmthin_begin(const StoragePlace *place, const VolumeSpec *spec,
                               StorageHandle *part, GError **error)
 {
     g_autofree char *name = g_strconcat(spec->name, STORAGE_TOOL_PART, NULL);
-    g_autofree char *device = device_of(place, name);
+    g_autofree char *device = lvm_device(place, name);
     guint64 stale = 0;
     if (!lvmthin_sweep(place, spec->name, error) || !read_stale_block(place, &stale, error) ||
         !create(place, name, spec, error) || !storage_tool_await_device(device, error))
@@ -491,12 +394,12 @@ static gboolean lvmthin_commit(const StorageHandle *part, const VolumeSpec *spec
 static char *find_in_pool(const StoragePlace *place, const StorageAddress *address,
                           guint64 size)
 {
-    g_autofree char *name = address->path ? lvmthin_volume_at(place, address->path) : NULL;
-    g_autofree char *full = name ? full_name(place, name) : NULL;
+    g_autofree char *name = address->path ? lvm_volume_at(place, address->path) : NULL;
+    g_autofree char *full = name ? lvm_full_name(place, name) : NULL;
     g_autoptr(json_t) rows = full ? read_rows(place, full, NULL) : NULL;
     const json_t *row = json_array_get(rows, 0);
     return g_str_equal(wire_get_string(row, "pool_lv", ""), parameter(place, "pool")) &&
-                   number(row, "lv_size") >= (double)size
+                   lvm_number(row, "lv_size") >= (double)size
                ? g_steal_pointer(&full)
                : NULL;
 }
@@ -508,16 +411,16 @@ static gboolean lvmthin_clone(const StoragePlace *place, const StorageAddress *f
 {
     g_autofree char *origin =
         from->format == STORAGE_RAW ? find_in_pool(place, from, spec->size) : NULL;
-    g_autofree char *device = device_of(place, spec->name);
+    g_autofree char *device = lvm_device(place, spec->name);
     if (!origin)
         return storage_tool_make(&storage_driver_lvmthin, place, from, snapshot, spec, job,
                                  clone, error);
     if (!storage_tool_check_name(place, spec->name, error) ||
-        !CHANGE(place, error, "lvcreate", "--snapshot", "--setactivationskip", "n",
-                "--permission", "rw", "--name", spec->name, origin) ||
+        !LVM_CHANGE(place, error, "lvcreate", "--snapshot", "--setactivationskip", "n",
+                    "--permission", "rw", "--name", spec->name, origin) ||
         !storage_tool_await_device(device, error))
         return FALSE;
-    *clone = lvmthin_name(spec);
+    *clone = lvm_name(spec);
     return TRUE;
 }
 
@@ -545,9 +448,9 @@ const StorageDriver storage_driver_lvmthin = {
     .list = lvmthin_list,
     .offer = lvmthin_offer,
     .locate = lvmthin_locate,
-    .volume_at = lvmthin_volume_at,
-    .where = lvmthin_where,
-    .name = lvmthin_name,
+    .volume_at = lvm_volume_at,
+    .where = lvm_where,
+    .name = lvm_name,
     .allocate = lvmthin_allocate,
     .sweep = lvmthin_sweep,
     .release = lvmthin_release,
