@@ -155,7 +155,7 @@ class Terminal:
         return self.line("▌").partition("▌")[2].split("│")[0]
 
     def click(self, text, times=1):
-        """Clicks on the first place of the screen that has the text."""
+        """Clicks on the first place of the screen that has the text, as an xterm reports it."""
         row, line = next((row, line) for row, line in enumerate(self.lines()) if text in line)
         place = f"0;{line.index(text) + 1};{row + 1}"
         self.tmux("send-keys", "-l", "-t", "a", f"{ESC}[<{place}M{ESC}[<{place}m" * times)

@@ -253,7 +253,7 @@ def tree(lab, console):
 
 
 def beside():
-    with Terminal("--mouse", "node1", "node2", size=(160, 50)) as console:
+    with Terminal("--mouse", "node1", "node2", size=(160, 50), term="xterm-256color") as console:
         with proves("a large dashboard has charts with scale and span, storage and backups"):
             console.shows(r"╭─ CPU \d.* last \d+[sm] ─╮", "100%┤", "╭─ Disk I/O ", r"local +node2 +[■·]{10} +[\d.]+%",
                           "╭─ Backups ", "No backup job yet", "╭─ Busiest guests ", "╭─ Tasks ")
@@ -281,7 +281,7 @@ def first_steps():
             console.go("2", r"No guests yet\. Press \+")
             console.go("1", "▌ ○ Image ")
         with proves("Enter takes a step"):
-            console.go("j", "▌ ○ Guest ")
+            console.go("Down", "▌ ○ Guest ")
             console.go("Enter", "Create a guest")
             console.escape()
             console.no_dialog()

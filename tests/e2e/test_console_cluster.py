@@ -113,8 +113,9 @@ def noting():
             console.go("2", "^╭─ Guests ", r"web3 +node3")
             to_row(console, "web3")
             console.go("a", "t  stop ")
-            console.go("N", "(?i)notes.* web3|web3 .*notes")
-            console.shows("^╭─ Guests ")
+            console.type("N")
+            until(lambda: "noted in an editor" in gantry("-H", "node1", "guest", "show", "web3").stdout, console.screen)
+            console.no_dialog()
             console.go("Enter", "web3 on node3", r"noted in an editor")
     os.unlink(editor)
 

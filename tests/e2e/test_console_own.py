@@ -5,6 +5,7 @@ import os
 import subprocess
 
 import lib
+from console_steps import select
 from lib import Failed, proves, until
 from terminal import Terminal
 
@@ -109,8 +110,7 @@ def edited(console):
         with open(script, "w", encoding="utf-8") as file:
             file.write(change)
         console.go(",", "^╭─ Settings of this console ", "Keys and commands")
-        console.type("G")
-        until(lambda: "Keys and commands" in console.selected(), console.screen)
+        select(console, "Keys and commands")
         console.type("Enter")
 
     with proves("they are edited from the settings, and in force at once"):
@@ -132,7 +132,9 @@ def refused():
             to_guests(console)
             console.go("M-d", "Can.t run Touch: the console was started with --readonly")
             console.go("a", "Alt-d Touch")
-            console.go("M-d", "▌Alt-d Touch", "not now: the console was started with --readonly")
+            console.go(["/", "touch"], "▌Touch +the console was started with --readonly")
+            console.escape()
+            console.go("a", "Alt-t Tell")
             console.type("M-t")
             console.shows("Can.t run Tell: the console was started with --readonly")
             if did(console):

@@ -99,7 +99,7 @@ def container(console):
         console.lacks("╭")
         sized(console, 24, 80)
         console.type("C-]", "C-]", "f")
-        console.shows("╭─ ")
+        console.shows("^╭ ")
         sized(console, 19, 78)
 
 

@@ -34,15 +34,15 @@ def views(console):
     yield "dashboard", ["1"], [r"\[1 Home\]", FIGURES, r"node2 +● up +[■·]+ +[\d.]+% +[■·]+ +[\d.]+%", r"╭─ CPU \d",
                                "╭─ Memory ", "╭─ Network ", "╭─ Storage ", "╭─ Tasks ", "No backup job yet"], 2
     yield "nodes", ["3"], ["^╭─ Nodes ", *[rf"{node} +● up +[■·]+ +[\d.]+% +[■·]+ +[\d.]+% +2 +\d"
-                                           for node in ("node1", "node2")]], 4
+                                           for node in ("node1", "node2")]], 3
     yield "node", [g, "Enter"], ["^╭─ node1 ─+ ● up", r"\[Summary\]", r"╭─ Network .*\d.?/s", "100%┤"], 0
-    yield "guests", ["2"], ["^╭─ Guests ", FIGURES], 5
+    yield "guests", ["2"], ["^╭─ Guests ", FIGURES, "Id↑ +Name +Node +State +CPU% +Memory +HA +Address"], 4
     yield "act", [g, "a"], ["Power", "t  stop ", "Protect", "v  take a snapshot", "more actions"], 0
     yield "columns", ["Escape", "o"], ["╭─ Columns ", r"▌\[x\] Id", "Space show or hide"], 0
     yield "sort", ["Escape", "s"], ["╭─ Sort by ", "▌ +Id +ascending"], 0
     yield "guest", ["Escape", g, "Enter"], ["^╭─ vm/100 web1 on node1 ─+ ● running", r"Addresses .*fe80.*\(agent\)",
                                             "Agent +answers", r"Per vCPU +\d", r"Disk I/O +read \d", r"╭─ CPU \d"], 4
-    yield "guest-hardware", ["Tab"], [r"\[Hardware\]", "Processors +1"], 0
+    yield "guest-hardware", ["Tab"], [r"\[Hardware\]", "CPU +1 core", "Memory +96 MiB"], 0
     yield "guest-snapshots", ["Tab"], [r"\[Snapshots\]", "(?i)no snapshot"], 0
     yield "guest-backups", ["Tab"], [r"\[Backups\]", "(?i)no backup"], 0
     yield "guest-tasks", ["Tab"], [r"\[Tasks\]", "No task yet"], 0

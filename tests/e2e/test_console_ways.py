@@ -70,7 +70,8 @@ def through(lab, path):
             until(lambda: "node2" in console.selected(), console.screen)
             console.go("a", "╭─ node2", "leave the cluster")
             console.go(["/", "leave"], "▌leave the cluster")
-            console.go("Enter", "it is reached only through another node")
+            console.go("Enter", "Type node2 to leave")
+            console.go(["node2", "Enter"], "the node is reached only through another one")
 
 
 def test(lab):

@@ -36,6 +36,7 @@ def in_console():
         console.go("2", "^╭─ Guests ")
         console.go("H", "Priority")
         console.type("5", "F10")
+        console.no_dialog()
         console.go("V", r"db +node1 .* 5 ")
 
 

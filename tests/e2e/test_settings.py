@@ -59,8 +59,8 @@ def settings(lab, nodes):
     holds("the status begins with what the cluster is", "Where we try", gantry(lab, "-H", "node1", "cluster", "status").stdout)
     with Terminal("node1") as console:
         console.shows("3/3 nodes", patience=CLUSTER)
-        console.go("C", "What it is +Where we try")
-        console.go("G", "Set for the cluster", "Ask Anna")
+        console.go("C", "Where we try")
+        console.go("BTab", r"\[Settings\]", "Ask Anna")
     check("the page of the cluster shows them", True)
 
 

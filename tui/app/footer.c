@@ -33,16 +33,18 @@ static const struct {
     {.label = "time span", .action = "span"},
 };
 
-static void key_hint(Console *console, int row, int *column, int end, const char *key,
+/* FALSE when it has no room. */
+static bool key_hint(Console *console, int row, int *column, int end, const char *key,
                      const char *label)
 {
     int needed = (int)g_utf8_strlen(key, -1) + 1 + (int)g_utf8_strlen(label, -1) + 2;
     if (*column + needed > end)
-        return;
+        return false;
     piece(console, row, column, ROLE_ACCENT, key);
     piece(console, row, column, ROLE_KEYS, " ");
     piece(console, row, column, ROLE_KEYS, label);
     *column += 2;
+    return true;
 }
 
 static bool is_own(const char *const *own, const char *key)
@@ -66,9 +68,10 @@ static void draw_hints(Console *console, int row, int *column, int end)
         action_key_text(console->keys, action, key, sizeof key);
         if (*key && action->where & where && (!hints[i].needs || hints[i].needs & where) &&
             !is_own(own, key) && (top || action->command != DO_FORM) &&
-            !(where & IN_DASHBOARD && action->where == IN_TABLE))
-            key_hint(console, row, column, end, key, hints[i].label);
-        if (action->command == DO_FORM && where & IN_DASHBOARD)
+            !(where & IN_DASHBOARD && action->where == IN_TABLE) &&
+            !key_hint(console, row, column, end, key, hints[i].label))
+            return;
+        if (action->command == DO_MENU && where & IN_DASHBOARD)
             key_hint(console, row, column, end, "Tab", "panels");
     }
 }

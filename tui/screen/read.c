@@ -33,6 +33,11 @@ static bool read_mouse(Screen *screen)
             screen->mouse.column == mouse.column)
             mouse.what = MOUSE_DOUBLE;
         screen->pressed = now;
+        /* Over a slow line both clicks come at once, and ncurses reports them as one key. */
+        while (getmouse(&event) == OK)
+            if (event.bstate & BUTTON1_PRESSED && event.y == mouse.row &&
+                event.x == mouse.column)
+                mouse.what = MOUSE_DOUBLE;
     }
     screen->mouse = mouse;
     return true;

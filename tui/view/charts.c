@@ -7,7 +7,7 @@
 #include <string.h>
 
 enum {
-    COLUMNS_MIN = 24,
+    COLUMNS_MIN = 26,
     ROWS_GOOD = 5,
     SHAPE = 7, /* columns to a row that look best */
     SCALE = 5, /* columns of "100%" and the axis */
@@ -104,6 +104,8 @@ static void draw_chart(const Console *console, Box box, const Chart *chart,
     draw_frame_of(screen, box, chart, seconds);
     draw_scale(screen, inside, chart->unit, top);
     chart_draw(screen, plot, ROLE_CHART, console->charts, values, wanted, top);
+    if (source_count && !seconds)
+        panel_say_empty(screen, plot, "no figures");
 }
 
 /* How many stand side by side, so that their shape is the best that fits. */

@@ -76,7 +76,9 @@ static void add_part(Console *console, GArray *lines, Part part)
         action_key_text(console->keys, action, key, sizeof key);
         if (*key && action->where & where && part_of(action) == part && !has_key(lines, key) &&
             !is_in_bar(action) && action->command != DO_HELP)
-            add_line(lines, key, action->label, action->help);
+            add_line(lines, key, action->label,
+                     action->command == DO_FILTER ? "the next tab has its language"
+                                                  : action->help);
     }
 }
 
@@ -122,7 +124,7 @@ static void draw_line(Screen *screen, Box place, const KeyLine *line)
 /* The lines flow through as few columns as hold them, which leaves the most room to explain. */
 static void draw_keys(HelpView *view, Screen *screen, Box box)
 {
-    enum { BLANKS = 4, WIDER = 4 /* the first column, which has the long names */ };
+    enum { BLANKS = 4, WIDER = 6 /* the first column, which has the long names */ };
     int wanted = (int)view->lines->len + BLANKS, most = MAX(box.columns / COLUMNS_BRIEF, 1);
     int across = CLAMP((wanted + box.rows - 1) / MAX(box.rows, 1), 1, most);
     across = MAX(across, box.columns / COLUMNS_EXPLAINED);

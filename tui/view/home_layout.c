@@ -11,6 +11,7 @@ enum {
     BOTTOM_MIN = 5,
     LISTS_MIN = 12,
     NODES_SURE = 5,
+    GUESTS_SURE = 2,
     WIDE = 144,
     TALL = 30,
     NODES_COLUMNS = 76,
@@ -58,7 +59,8 @@ static void stack(Box box, const HomeNeeds *needs, Box *out)
     int started = needs->started_first ? take(&left, needs->started_rows, ONE_LINE) : 0;
     int bottom = take(&left, BOTTOM_MIN, BOTTOM_MIN - 1);
     int charts = take(&left, CHARTS_GOOD, CHARTS_MIN);
-    int guests = needs->guests ? take(&left, ONE_LINE, ONE_LINE) : 0;
+    int guests =
+        needs->guests ? take(&left, FRAME + MIN(needs->guests, GUESTS_SURE), ONE_LINE) : 0;
     if (needs->started_rows && !needs->started_first)
         started = take(&left, ONE_LINE, ONE_LINE);
     /* The rest is dealt out row by row, to those that have more to show. */

@@ -1,6 +1,8 @@
 #include "tui/view/table_view.h"
 
 #include "tui/app/shared_settings.h"
+#include "tui/model/units.h"
+#include "tui/model/verbs.h"
 #include "tui/view/page.h"
 #include "tui/widget/panel.h"
 
@@ -31,15 +33,20 @@ void table_view_close(gpointer data)
     g_free(view);
 }
 
-static void describe_fields(Page *page, const Model *model, const ModelObject *object)
+static void describe_task(Page *page, const Model *model, const ModelTask *task)
 {
-    const ModelField *field = model_fields((ObjectKind)object->kind);
-    for (; field->name; field++) {
-        char value[512];
-        model_field_format(model, field, object, value, sizeof value);
-        if (strcmp(value, "-") != 0)
-            page_fact(page, field->title, value);
-    }
+    char text[1024];
+    const ModelNode *node = model_node(model, task->base.node);
+    task_say_what(task, text, sizeof text);
+    page_fact(page, "Task", text);
+    task_say_how(task, text, sizeof text);
+    page_fact_in(page, task->error ? ROLE_ERROR : ROLE_TEXT, "Result", text);
+    page_fact(page, "Node", node ? node->name : NULL);
+    page_fact(page, "By", task->owner);
+    units_when(task->created, (double)g_get_real_time() / G_USEC_PER_SEC, text, sizeof text);
+    page_fact(page, "Time", text);
+    page_section(page, NULL);
+    page_line(page, ROLE_DIM, "Enter shows its log.");
 }
 
 void table_view_detail(gpointer data, Screen *screen, Box box)
@@ -53,12 +60,12 @@ void table_view_detail(gpointer data, Screen *screen, Box box)
         return;
     }
     box = panel_draw(screen, box, &(Panel){.title = "Details"});
-    if (!object) {
+    if (!object || object->kind != OBJECT_TASK) {
         panel_say_empty(screen, box, "The selected row is shown here.");
         return;
     }
     g_autoptr(Page) page = page_new(screen_glyphs(screen));
-    describe_fields(page, model, object);
+    describe_task(page, model, (const ModelTask *)object);
     page_show(page, view->preview);
     box.columns--;
     pager_draw(view->preview, screen, box);

@@ -7,7 +7,7 @@
 typedef struct {
     Console *console;
     Table *table;
-    /* Beside it, where there is room: of a guest or a node, and of anything else. */
+    /* Beside it, where there is room: of a guest or a node, and of a task. */
     ObjectSummary *summary;
     Pager *preview;
 } TableView;

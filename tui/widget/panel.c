@@ -27,7 +27,7 @@ Box panel_draw(Screen *screen, Box box, const Panel *panel)
 {
     int room = box.columns - 2 * CORNER, end = box.column + box.columns - CORNER;
     int title = MIN(width_of(screen, panel->title), room);
-    int note = MIN(width_of(screen, panel->note), room - title - 1);
+    int note = MIN(width_of(screen, panel->note), room - title);
     int foot = MIN(width_of(screen, panel->foot), room);
     if (box.rows < 2 || room < 0)
         return panel_inside(box);

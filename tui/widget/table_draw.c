@@ -24,11 +24,13 @@ typedef struct {
     int gauge; /* of the columns, those before the figure */
 } Place;
 
-/* Its column is as wide as what is in it. A state's is not, lest the row jump when it changes.
- */
-static bool is_measured(const ModelField *field)
+/* A state has room from the start, lest the row jump when it changes. */
+static int liked_width(const Table *table, int index)
 {
-    return !model_field_is_number(field) && field->meaning != MEANS_STATE;
+    const ModelField *field = &model_fields(table->kind)[index];
+    if (model_field_is_number(field) || field->meaning == MEANS_STATE)
+        return MAX(field->width, table->widest[index]);
+    return table->widest[index] + !model_field_is_text(field);
 }
 
 /* How much room the texts of the rows in sight want. */
@@ -40,7 +42,7 @@ static void measure(Table *table, const Screen *screen, guint lines)
         for (guint row = table->top; row < MIN(table->top + lines, table->lines->len); row++) {
             Cell cell;
             const ModelObject *object = table_line(table, row).object;
-            if (!is_measured(&fields[column]))
+            if (model_field_is_number(&fields[column]))
                 break;
             if (!object)
                 continue;
@@ -90,7 +92,7 @@ static int lay_out(Table *table, Box box, int gutter, Place *places)
             (index == table->group && field->storage != STORE_WORDS))
             continue;
         bool is_text = model_field_is_text(field);
-        int liked = is_measured(field) ? table->widest[index] + !is_text : field->width;
+        int liked = liked_width(table, index);
         int width = MAX(liked, (int)strlen(field->title) + (table->sort == index));
         int gauge = gauge_of(table, field);
         places[count] = (Place){field, 0, gauge ? gauge + PERCENT : width, gauge};
