@@ -47,7 +47,7 @@ def select(console, pattern):
     def rows():
         lines = console.lines()
         return [next((i for i, line in enumerate(lines) if re.match(one, line)), None)
-                for one in (rf"│. +{pattern}", "│▌")]
+                for one in (rf"│. +{pattern}", "│[▌>]")]
     for _ in range(24):
         wanted, at = until(lambda: None not in (now := rows()) and now, console.screen)
         if wanted == at:

@@ -6,11 +6,15 @@
 
 static gpointer open_tasks(Console *console, const Subject *subject)
 {
-    return table_view_open(console, &(TableSetup){.kind = OBJECT_TASK,
-                                                  .columns = "created what owner how node",
-                                                  .sort = "-created",
-                                                  .scope = task_is_whole,
-                                                  .user = console_model(console)});
+    return table_view_open(
+        console,
+        &(TableSetup){
+            .kind = OBJECT_TASK,
+            .columns = "created what owner how node",
+            .sort = "-created",
+            .scope = task_is_whole,
+            .empty = "No task has run yet. What you start, copy or back up is listed here.",
+            .user = console_model(console)});
 }
 
 /* Once: then the cursor is the person's again. */
@@ -32,5 +36,6 @@ const ViewClass view_tasks = {.name = "tasks",
                               .open = open_tasks,
                               .close = table_view_close,
                               .draw = draw_tasks,
+                              .detail = table_view_detail,
                               .table = table_view_table,
                               .top = true};
