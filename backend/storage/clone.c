@@ -152,10 +152,12 @@ static gboolean make(const StorageDriver *driver, const StoragePlace *place, Vol
         return driver->allocate(place, spec, &made, error);
     if (origin->history)
         return stream(driver, place, spec, origin, job, error);
-    return driver == origin->volume->driver && driver->link &&
-                   origin->volume->address.format == spec->format
-               ? copy_natively(place, spec, *origin, job, error)
-               : copy_content(driver, place, spec, origin, job, error);
+    /* Ceph's stream asks for each object of an image, so Ceph's own are read as any other. */
+    gboolean native = driver == origin->volume->driver && driver->link &&
+                      origin->volume->address.format == spec->format &&
+                      (origin->linked || !driver->snapshot_locate);
+    return native ? copy_natively(place, spec, *origin, job, error)
+                  : copy_content(driver, place, spec, origin, job, error);
 }
 
 /* ---- free space ---- */

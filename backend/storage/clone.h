@@ -2,7 +2,7 @@
  * storages have:
  *
  *   linked                    a qcow2 file above the origin; a clone of ZFS or Ceph; on btrfs
- * and LVM thin the same as a full copy, which shares all blocks ZFS to ZFS, Ceph to Ceph  the
+ * and LVM thin the same as a full copy, which shares all blocks ZFS to ZFS                the
  * kind's own stream, so that the time follows the data with its history          transfer.h
  *   else                      the driver's clone()
  *

@@ -102,6 +102,8 @@ class Site:
 
     def size(self, guest):
         """Of its first disk."""
+        if (disk := guest.disks()[0])["where"].startswith("rbd/"):
+            return json.loads(self.lab.run("rbd", "info", "--format", "json", disk["where"]))["size"]
         return self.rpc.call("guest.disks", guest=guest.name)["disks"][0]["size"]
 
     def volume_io(self, storage, volume, *commands):
@@ -116,6 +118,15 @@ class ThinSite(Site):
 
     def __init__(self, lab, rpc):
         super().__init__(lab, rpc, lvmthin={"group": "fast", "pool": "pool"})
+        run_task = rpc.task
+
+        def task(method, /, **parameters):
+            """When lvs was too slow for the agent, it refuses the storage until its next look."""
+            def attempt():
+                ended = run_task(method, **parameters)
+                return "does not answer: check its server" not in (ended["error"] or "") and ended
+            return lib.until(attempt, "the thin pool answers", lib.TASK)
+        rpc.task = task
 
     def write(self, disk, mark):
         with open(disk["where"], "r+b", buffering=0) as device:
