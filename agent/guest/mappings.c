@@ -187,6 +187,7 @@ static gpointer survey(gpointer data, GError **error)
     }
     json_array_foreach(devices, index, one)
     {
+        json_object_set(one, "node", json_object_get(data, "node"));
         if (!json_object_get(one, "used_by"))
             add_offer(offers, place_of(one).source, wire_get_string(one, "description", NULL));
     }
@@ -196,17 +197,17 @@ static gpointer survey(gpointer data, GError **error)
 static void serve_devices(Request *request)
 {
     const Agent *agent = request->agent;
-    worker_submit(
-        agent->workers,
-        &(WorkerJob){.key = "the node's devices",
-                     .deadline = LOOK_DEADLINE,
-                     .run = survey,
-                     .data = json_pack("{s:s*,s:o}", "uri", agent->config->libvirt_uri,
-                                       "mappings", mappings_here(agent)),
-                     .free_data = wire_json_free,
-                     .free_result = wire_json_free,
-                     .done = request_on_worked,
-                     .user = request});
+    worker_submit(agent->workers,
+                  &(WorkerJob){.key = "the node's devices",
+                               .deadline = LOOK_DEADLINE,
+                               .run = survey,
+                               .data = json_pack("{s:s,s:s*,s:o}", "node", agent->node, "uri",
+                                                 agent->config->libvirt_uri, "mappings",
+                                                 mappings_here(agent)),
+                               .free_data = wire_json_free,
+                               .free_result = wire_json_free,
+                               .done = request_on_worked,
+                               .user = request});
 }
 
 const HandlerRow handlers_mapping[] = {

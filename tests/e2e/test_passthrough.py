@@ -6,6 +6,7 @@ from lib import becomes, check, done, holds, refused, same
 from making import MIB, inside, media, monitor
 
 USER_DATA = "#cloud-config\nwrite_files:\n  - path: /etc/motd\n    content: <mine> & yours\n"
+READ_RAW = "for disk in /dev/sd?; do head -c 3 $disk | grep raw; done; :"
 PERL = 'lib=/host/lib/x86_64-linux-gnu; $lib/ld-linux-x86-64.so.2 --library-path $lib /host/bin/perl -e "$1"'
 KEYCTL = 'print syscall(250, 0, -3, 1) > 0 ? "works" : $!'  # the identifier of the session's keyring, on amd64
 
@@ -56,9 +57,8 @@ def mappings(lab, rpc, admin):
 
 def vm(lab, rpc, admin):
     lab.sh('printf %s "$1" >/root/user.yaml', USER_DATA)
-    lab.run("gantry", "guest", "create", "vm", "web", "--image", "tiny", "--memory", "256M", "--sockets", "2", "--numa",
-            "--affinity", "0", "--machine-type", "pc-q35-6.2", "--read-iops", "900", "--userdata", "/root/user.yaml",
-            "--user", "anna")
+    lab.run("gantry", "guest", "create", "vm", "web", "--image", "tiny", "--memory", "256M", "--read-iops", "900",
+            "--machine-type", "pc-q35-6.2", "--userdata", "/root/user.yaml", "--user", "anna")
     becomes("a VM is there", "stopped", lambda: rpc.state("web"))
     refused("an admin gives it no path", "not-allowed", "only root", admin, "guest.device_add", guest="web",
             source="/etc")
@@ -71,9 +71,6 @@ def vm(lab, rpc, admin):
     becomes("it reads the node's directory", "first",
             lambda: inside(lab, "web", "mkdir -p /m; mount -t virtiofs media /m; cat /m/word"), 600)
     same("and writes there", "back", inside(lab, "web", "echo back >/m/new") or lab.sh("cat /srv/local/one/new"))
-    same("it has two NUMA nodes", "0-1", inside(lab, "web", "cat /sys/devices/system/node/online"))
-    thread = monitor(lab, "web", "query-cpus-fast")[1]["thread-id"]
-    holds("its CPUs are pinned", "Cpus_allowed_list:\t0\n", lab.sh(f"cat /proc/{thread}/status"))
     same("its machine has its version", "pc-q35-6.2-machine",
          monitor(lab, "web", "qom-get", path="/machine", property="type"))
     same("cloud-init gets its user data as it is", USER_DATA.strip(), inside(lab, "web", "cat /root/user-data"))
@@ -99,7 +96,7 @@ def limits(lab, rpc):
 
 
 def waiting(lab, rpc):
-    done("it is changed", rpc, "guest.configure", guest="web", scsi_controller="vmpvscsi", unset=["affinity"])
+    done("it is changed", rpc, "guest.configure", guest="web", scsi_controller="vmpvscsi", affinity="0")
     holds("a disk that has to wait says so", "pending until web is shut down and started again: sdc",
           words(done("it gets a SATA disk", rpc, "guest.disk_add", guest="web", size=MIB, bus="sata")))
     same("all that waits is listed", ["affinity", "scsi_controller", "sdc"], pending(rpc, "web"))
@@ -120,22 +117,25 @@ def host_disk(lab, rpc):
             guest="web", source=mounted)
     lab.sh('umount /run/m && losetup -d "$1"', mounted)
     name = done("another is added", rpc, "guest.device_add", guest="web", source=disk)["result"]["device"]
-    becomes("the VM reads it", "raw", lambda: inside(lab, "web", "head -c 3 /dev/sdb"))
+    becomes("the VM reads it", "raw", lambda: inside(lab, "web", READ_RAW))
     unchanged("with nothing pending", rpc, "web")
     refused("it is not moved", "state", "neither resizes nor moves", rpc, "guest.disk_move", guest="web", disk=name,
             storage="local")
+    cpu = lab.sh("sed -n 's/^Cpus_allowed_list:.\\([0-9]*\\).*/\\1/p' /proc/self/status")
     done("a second VM is made", rpc, "guest.create", type="vm", name="other", disk=MIB, memory=64 * MIB,
-         cpu="host-model",
-         scsi_controller="lsisas1068", balloon=32 * MIB)
+         cpu="host-model", scsi_controller="lsisas1068", balloon=32 * MIB, sockets=2, numa=True, affinity=cpu)
     refused("which does not get it", "busy", "the running vm web has", rpc, "guest.device_add", guest="other",
             source=disk)
     holds("a snapshot says that it lacks it", f"{name} is the node's {disk}",
           words(done("a snapshot is taken", rpc, "guest.snapshot", guest="web", name="s")))
     done("the running VM gives it back", rpc, "guest.device_remove", guest="web", device=name)
-    becomes("and no longer sees it", "", lambda: inside(lab, "web", "ls /sys/block | grep sdb || :"))
+    becomes("and no longer sees it", "", lambda: inside(lab, "web", READ_RAW))
     done("now the other gets it", rpc, "guest.device_add", guest="other", source=disk)
     done("and starts", rpc, "guest.start", guest="other", paused=True)
     holds("with its controller", "mptsas1068", monitor(lab, "other", "qom-list", path="/machine/peripheral"))
+    cpus = monitor(lab, "other", "query-cpus-fast")
+    same("each socket a NUMA node", [0, 1], [one["props"]["node-id"] for one in cpus])
+    holds("its CPUs pinned", f"Cpus_allowed_list:\t{cpu}\n", lab.sh(f"cat /proc/{cpus[1]['thread-id']}/status"))
     unchanged("and nothing pending", rpc, "other")
     stop(rpc, "web")
     done("a rollback gives the disk back", rpc, "guest.rollback", guest="web", name="s")
