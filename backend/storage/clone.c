@@ -102,8 +102,10 @@ gboolean storage_make_sweep(const StorageHandle *origin, const char *name, GErro
 {
     const StorageDriver *driver = origin->driver;
     g_autofree char *temporary = snapshot_for(name);
-    return !driver->link || (driver->sweep(&origin->place, name, error) &&
-                             driver->snapshot_release(origin, temporary, error));
+    if (!driver->link)
+        return TRUE;
+    gboolean swept = driver->sweep(&origin->place, name, error);
+    return driver->snapshot_release(origin, temporary, swept ? error : NULL) && swept;
 }
 
 gboolean storage_link_check(const StorageHandle *origin, StorageFormat *format, GError **error)

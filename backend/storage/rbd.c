@@ -27,6 +27,7 @@
 extern const StorageDriver storage_driver_rbd;
 
 enum { LOOK = STORAGE_TOOL_LOOK, CHANGE = STORAGE_TOOL_CHANGE, BULK = STORAGE_TOOL_BULK };
+enum { WATCH_TRIES = 15, WATCH_PAUSE = 3000000 /* microseconds */ };
 
 static const char *parameter(const StoragePlace *place, const char *name, const char *other)
 {
@@ -74,6 +75,7 @@ static const StorageToolWord known[] = {
     {"(2) No such file", WIRE_ERROR_NOT_FOUND, "it is not there"},
     {"(17) File exists", WIRE_ERROR_STATE, "it is there already"},
     {"(16) Device or resource busy", WIRE_ERROR_BUSY, "a guest or another client has it"},
+    {"still has watchers", WIRE_ERROR_BUSY, "a guest or another client has it"},
     {"(39) Directory not empty", WIRE_ERROR_BUSY, "it has snapshots"},
     {"(110) Connection timed out", WIRE_ERROR_UNAVAILABLE,
      "no monitor of the cluster answers: check its mon_host, and the network to it"},
@@ -391,10 +393,22 @@ static gboolean remove_image(const StoragePlace *place, const char *name, GError
     return FALSE;
 }
 
+/* Ceph takes 30 seconds to forget a program that was killed with the image open. */
 static gboolean rbd_sweep(const StoragePlace *place, const char *volume, GError **error)
 {
     g_autofree char *part = storage_tool_part(volume);
-    return storage_tool_check_name(place, volume, error) && remove_image(place, part, error);
+    g_autoptr(GError) failure = NULL;
+    if (!storage_tool_check_name(place, volume, error))
+        return FALSE;
+    for (int tries = 0; !remove_image(place, part, &failure); tries++) {
+        if (wire_error_code(failure) != WIRE_ERROR_BUSY || tries == WATCH_TRIES) {
+            g_propagate_error(error, g_steal_pointer(&failure));
+            return FALSE;
+        }
+        g_clear_error(&failure);
+        g_usleep(WATCH_PAUSE);
+    }
+    return TRUE;
 }
 
 /* First it gets another name: half of an image is nobody's disk. It gets its own back when it
