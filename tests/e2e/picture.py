@@ -140,7 +140,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--all", action="store_true")
     parser.add_argument("--keep", action="store_true")
-    parser.add_argument("--size", default="150x38")
+    parser.add_argument("--size", default="160x44")
     parser.add_argument("path")
     parser.add_argument("keys", nargs="*")
     options = parser.parse_args()

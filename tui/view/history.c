@@ -70,13 +70,15 @@ static void on_history(const json_t *result, const GError *error, gpointer user)
         history->step = step * (gint64)each;
         history->newest = g_get_real_time() / G_USEC_PER_SEC / history->step;
     }
-    guint added = (guint)MIN(points / each, CHART_POINTS - history->count);
+    /* Where the agent's points are further apart than ours, each stands for several. */
+    size_t repeat = history->span == 0 ? (size_t)MAX(step / STEP, 1) : 1;
+    guint added = (guint)MIN(points / each * repeat, CHART_POINTS - history->count);
     for (int series = 0; series < CHART_SERIES; series++) {
         const json_t *values = json_object_get(all, names[series]);
         float *ring = history->points[series];
         memmove(ring + added, ring, history->count * sizeof *ring);
         for (guint i = 0; i < added; i++) {
-            size_t from = points - (size_t)(added - i) * each;
+            size_t from = points - (added - i + repeat - 1) / repeat * each;
             ring[i] = mean(values, from, from + each);
         }
     }
