@@ -157,12 +157,13 @@ static gboolean run_guest(Incoming *incoming, gboolean run, GError **error)
         return FALSE;
     if (offer->mode == MIGRATION_LIVE)
         driver->mover->complete(incoming->settings, offer);
-    if (!run || (here.active && !here.paused))
+    if (here.active ? !here.paused : !run)
         return TRUE;
     if (!ha_gate_await(offer->native, error))
         return FALSE;
     if (here.active)
-        return driver->mover->resume(incoming->settings, offer->native, error);
+        return run ? driver->mover->resume(incoming->settings, offer->native, error)
+                   : move_route_activate_disks(&incoming->route, driver, offer->native, error);
     g_autoptr(json_t) none = json_object(), result = NULL;
     return driver->act(incoming->settings, offer->native, GUEST_ACT_START, none, incoming->job,
                        &result, error);

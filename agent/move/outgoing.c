@@ -427,8 +427,11 @@ static gboolean stay_here(const Outgoing *outgoing, char **outcome, GError **err
         job_warn(outgoing->job, "keep it on this node until %s has dropped its copy: %s",
                  outgoing->route.node, failure->message);
     if (outgoing->mode == MIGRATION_LIVE && here.active && here.paused &&
-        !outgoing->journal.paused &&
-        !outgoing->driver->mover->resume(outgoing->settings, outgoing->request->native, error))
+        !(outgoing->journal.paused
+              ? move_route_activate_disks(&outgoing->route, outgoing->driver,
+                                          outgoing->request->native, error)
+              : outgoing->driver->mover->resume(outgoing->settings, outgoing->request->native,
+                                                error)))
         return FALSE;
     if (outgoing->mode == MIGRATION_RESTART && !here.active &&
         !act(outgoing, GUEST_ACT_START, json_object(), error))

@@ -122,6 +122,10 @@ def refusals(lab, rpc):
     refused("a web page is no CD", "failed", "a web page", rpc, "guest.create", **vm("no", iso=f"{FILES}/page.qcow2"))
     refused("a CPU model that does not exist is refused", "failed", "no CPU type 'nonsense'", rpc, "guest.create",
             **vm("no", disk=MIB, cpu="nonsense"))
+    refused("so is a user that is no login name", "params", "user must be", rpc, "guest.create",
+            **vm("no", user="Joe Doe"))
+    refused("and a MAC address of zeros", "params", "mac must be", rpc, "guest.create", type="vm", name="no",
+            mac="00:00:00:00:00:00")
     same("nothing is left of these", before, everything())
 
 

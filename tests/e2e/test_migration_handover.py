@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""test_migration_handover.py - a live migration breaks when both nodes have the whole VM."""
+"""test_migration_handover.py - a live migration hands a VM over: paused, or with a fault at that moment."""
 import subprocess
 
 import lib
@@ -68,8 +68,23 @@ def cut_off(site, vm, what, *commands):
     same("with its disk", before, site.lab.sh("find /var/lib/libvirt/images -name 'vm-*'", node=target))
 
 
+def paused(site):
+    """QEMU aborts when it has to change a disk that it has not taken over."""
+    site.rpc["node1"].call("storage.add", storage="nas", kind="dir", path="/srv/shared", shared=True)
+    becomes("both nodes have a storage", ["available"] * 2, lambda: [
+        one.get("state") for rpc in site.rpc.values() for one in rpc.call("storage.list")["storages"]
+        if one["id"] == "nas"])
+    vm = Guest.vm(site.lab, site.rpc, "still", "nas", 64 * MIB)
+    vm.start()
+    vm.migrate("a paused VM migrates")
+    vm.task("its disk grows there", "guest.disk_resize", disk="sda", size=128 * MIB)
+    vm.migrate("it migrates back")
+    same("and is paused still", {"node1": "paused"}, site.runs("still"))
+
+
 def test(lab):
     site = Site(lab)
+    paused(site)
     first, second = running(site, "first"), running(site, "second")
     libvirt_dies(site, first)
     cut_off(site, second, "cut off, then shut down", "destroy")
