@@ -15,7 +15,7 @@ def unused_disk(lab):
             guest(console, "data", "Hardware")
             select(console, r"Disk \w+ +local:\S*disk-1")
             console.go("-", "^ y detach")
-            console.go("y", "Warning: local:images/vm-300-disk-1.qcow2 is kept")
+            console.go("y", r"Warning:\s+local:images/vm-300-disk-1.qcow2\s+is\s+kept")
         with proves("the guest's page lists the detached disk"):
             console.shows("Unused disk +local:images/vm-300-disk-1.qcow2")
     lab.sh("gantry guest delete data --confirm data --all-disks --unused")

@@ -8,6 +8,7 @@ static const ListSetup events = {
                                  .columns = "time severity node object text who",
                                  .sort = "-time",
                                  .empty = "Nothing has happened yet."},
-    .columns = columns};
+    .columns = columns,
+    .name = "object"};
 
 LIST_VIEW(view_events, events, .name = "events", .title = "Events", .top = true);

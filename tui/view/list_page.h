@@ -88,8 +88,9 @@ typedef struct ListSetup {
     const ListColumn *columns;
     const ListAction *actions;
     const char *identity; /* the members that tell rows apart, with spaces */
-    const char *name;     /* the member that people call a row by; NULL: the first column's */
-    const char *sort;     /* members with spaces, "-time" for descending; NULL: as they come */
+    const char *name;  /* the member that people call a row by; NULL: the first column's, or an
+                          object's id */
+    const char *sort;  /* members with spaces, "-time" for descending; NULL: as they come */
     const char *guest; /* the member with a guest's id: the row then has that guest's actions */
     const char *node;  /* the member with the node that actions without `given` are about */
     bool about_node;   /* the subject is a node: that of the object it is opened with, or the

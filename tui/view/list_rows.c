@@ -142,9 +142,8 @@ char *list_cell_text(const ListColumn *column, const json_t *row)
 char *list_row_name(const ListPage *page, const json_t *row)
 {
     const ListSetup *setup = page->setup;
-    char *name = page_word(row, setup->name      ? setup->name
-                                : setup->columns ? setup->columns->member
-                                                 : "id");
+    const char *first = setup->table ? "id" : setup->columns->member;
+    char *name = page_word(row, setup->name ? setup->name : first);
     return name ? name : g_strdup("");
 }
 
