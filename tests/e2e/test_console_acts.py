@@ -150,7 +150,7 @@ def changing(lab, path):
     second = {f"node{i}": f"{leg[0]}.{leg[1]}.{leg[2] + 1}.{i}" for i in (1, 2)}
     with Terminal("-F", path, "node1", size=(120, 30)) as console:
         console.shows("quorate 2/2", patience=CLUSTER)
-        console.go("C", rf"node2 +1 +connected .*{second['node2']}")
+        console.go("C", "node2 +1 +connected", second["node2"])
         with proves("a link is removed"):
             act(console, "L", "Remove a link", "The number of the link")
             console.type("1", "F10")
@@ -162,14 +162,14 @@ def changing(lab, path):
             console.lacks("node1= node2=")
             console.type(" ".join(f"{node}={address}" for node, address in second.items()), "F10")
             agreed(console, "the link is up", "A new link:")
-            console.shows(rf"node2 +1 +connected .*{second['node2']}", patience=CLUSTER)
+            console.shows("node2 +1 +connected", second["node2"], patience=CLUSTER)
         with proves("a node gets another address on a link"):
             lab.run("ip", "address", "add", f"{leg[0]}.{leg[1]}.{leg[2] + 1}.77/24", "dev", "eth1", node="node2")
             act(console, "a", "Change an address: which node")
             choose(console, "node2", "Change an address: node2")
             console.type("1", "Enter", f"{leg[0]}.{leg[1]}.{leg[2] + 1}.77", "F10")
             agreed(console, r"node2 has \S+77 on link 1", "node2, link 1: .*77 instead of")
-            console.shows(r"node2 +1 +connected .*\.77", patience=CLUSTER)
+            console.shows("node2 +1 +connected", rf"\.{leg[2] + 1}\.77\b", patience=CLUSTER)
         with proves("the cluster gets another name"):
             act(console, "r", "Rename the cluster", r"Name +\[")
             console.type("other", "F10")

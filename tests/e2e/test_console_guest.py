@@ -83,7 +83,7 @@ def snapshots(lab, rpc, console):
          [task for task in rpc.call("task.list")["tasks"] if "rollback" in task["method"]])
     with proves("Ctrl-N makes a new guest of the snapshot instead"):
         console.go("C-n", "Clone: vm/100 db", r"\[ before ")
-        console.go(["old", "F10"], "db cloned as old")
+        console.go(["old", "F10"], "vm/100 cloned as old")
     with proves("with the name it rolls back"):
         console.go("Enter", "Type db to roll back")
         console.go(["db", "Enter"], "db rolled back to before")

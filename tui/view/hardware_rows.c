@@ -261,9 +261,10 @@ static void add_item(const Hardware *hardware, const Part *part, const char *nam
     const char *noun, *kind = kind_of(part, item, &noun);
     bool drive = strcmp(kind, "cd") == 0 || strcmp(kind, "seed") == 0;
     /* A container's disk is named after its mount point. */
-    const char *fields = drive                                       ? "volume"
-                         : hardware->vm || strcmp(kind, "disk") != 0 ? NULL
-                                                                     : "volume size readonly";
+    const char *fields = drive ? "volume"
+                         : hardware->vm || part->parameters != wire_spec_disk
+                             ? NULL
+                             : "volume mapping size readonly";
     g_autoptr(json_t) changed = json_array();
     g_autofree char *told =
         tell(hardware, &(Thing){part->parameters, fields, now, next}, changed);
