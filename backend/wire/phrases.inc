@@ -42,7 +42,7 @@
 {"guest.place_new", "Choose a node for a new guest"},
 {"guest.agent_info", "Ask the guest agent of {@}"},
 {"guest.create", "Create {name|a guest}", "{name|Guest} created"},
-{"guest.clone", "Clone {@}[ as {name}]", "{@} cloned[ as {name}]"},
+{"guest.clone", "Clone {guest|a guest}[ as {name}]", "{guest|The guest} cloned[ as {name}]"},
 {"guest.template", "Turn the template {@} into a guest", "{@} can be started again", "off"},
 {"guest.template", "Turn {@} into a template", "{@} turned into a template"},
 {"guest.rename", "Rename {@}[ to {name}]", "{@} renamed[ to {name}]"},

@@ -112,7 +112,7 @@ def snapshots_and_clones(lab, console):
         console.go("y", "db .*template")
         form(console, ["a", "C"], "Clone")
         console.type("db2")
-        submit(console, "db cloned as db2")
+        submit(console, r"vm/\d+ cloned as db2")
 
 
 def backups(lab, console):
