@@ -234,7 +234,7 @@ void table_draw_as(Table *table, Screen *screen, Box box, unsigned look)
     table->rows = (Box){box.row + heading, box.column, MAX(box.rows - heading, 0), box.columns};
     guint lines = (guint)table->rows.rows;
     /* Without a cursor to follow, it shows what the order puts first. */
-    if (look & TABLE_NO_CURSOR && look & TABLE_BRIEF)
+    if (look & TABLE_NO_CURSOR)
         table_move(table, TABLE_FIRST);
     scroll_to_cursor(table);
     measure(table, screen, lines);
