@@ -46,7 +46,7 @@ def longest_write(during):
             times.append(time.monotonic() - start)
             begun.set()
 
-    with subprocess.Popen(lib.command_line('run', 'node1', 'virsh', '-q'), text=True, stdin=subprocess.PIPE,
+    with subprocess.Popen(lib.command_line('run', 'node1', 'virsh'), text=True, stdin=subprocess.PIPE,
                           stdout=subprocess.PIPE) as virsh:
         writer = threading.Thread(target=write, args=[virsh])
         writer.start()
