@@ -183,6 +183,8 @@ def test(lab):
     kernel_lab.start_iscsid(lab)
     kernel_lab.serve_smb(lab)
     lab.start_libvirt()
+    # The clone of a running VM needs a scratch file there, which the root file system here can't make.
+    lab.sh('mkfs.ext4 -q "$1" && mkdir -p /var/lib/gantry && mount "$1" /var/lib/gantry', lab.disk("512M"))
     site = SanSite(lab, lab.start_agent())
     for part in (plain_lun, new_password, reboot, killed_resize):
         part(site)
