@@ -134,6 +134,12 @@ def guests():
     return {guest["name"]: guest for guest in gantry("api guest.list").get("guests", [])}
 
 
+def switch_smm_off(name):
+    """Under Debian 12's KVM on an emulated processor, a VM can hang in its firmware's system management mode."""
+    machine(f"virsh destroy {name}; virsh dumpxml {name} | sed 's|</features>|<smm state=\"off\"/>&|' | "
+            f"virsh define /dev/stdin && gantry guest start {name}")
+
+
 def first_day():
     lib.same("the machine has no Gantry", "", ask("command -v gantry gantryd"))
     for line in lines("Install"):
@@ -144,6 +150,8 @@ def first_day():
             log_in(line, guests()[shlex.split(line)[-1]])
         else:
             type_line(line)
+        if SUITE == "bookworm" and "guest create vm" in line:
+            switch_smm_off(shlex.split(line)[4])
     lib.same("there are a VM and a container", ["ct", "vm"], sorted(guest["type"] for guest in guests().values()))
     lib.same("no unit of the container has failed", "running",
              ask("lxc-attach -n box -- systemctl is-system-running --wait"))
