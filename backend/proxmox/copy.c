@@ -22,6 +22,7 @@ static json_t *copy_guest(const ProxmoxCall *call, GError **error)
                                wire_get_string(call->params, name, copy));
     if (!whole)
         json_object_set_new(params, "linked", json_true());
+    proxmox_pass(params, "snapshot", call, "snapname");
     proxmox_pass(params, "format", call, "format");
     proxmox_pass(params, "storage", call, "storage");
     g_autofree char *made = g_strdup_printf("%s/%d", guest_kind_name(call->kind),
@@ -52,6 +53,7 @@ static json_t *template(const ProxmoxCall *call, GError **error)
     PROXMOX_VMID("newid", TRUE), {(name), PROXMOX_STRING, .min = 1, .max = 63},                \
         {"full", PROXMOX_BOOLEAN}, {"pool", PROXMOX_STRING}, {"description", PROXMOX_STRING},  \
         {"storage", PROXMOX_STRING, .min = 1, .max = 64},                                      \
+        {"snapname", PROXMOX_STRING, .min = 1, .max = 40},                                     \
         PROXMOX_ONE("target", PROXMOX_STRING, .min = 1, .max = 63)
 static const ProxmoxParameter vm_parameters[] = {
     CLONE("name"), {"format", PROXMOX_STRING, .choices = "qcow2|raw"}, PROXMOX_END};
