@@ -1,6 +1,7 @@
 #include "agent/cluster/addresses.h"
 
 #include "backend/net/link.h"
+#include "backend/net/private_bridge.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -66,18 +67,12 @@ static const char *scope_problem(const char *address)
     return NULL;
 }
 
-static gboolean has_nat_bridge_name(const NetLink *link)
-{
-    return g_regex_match_simple(
-        "^(virbr|lxcbr|lxdbr|incusbr|docker|podman|cni|br-[0-9a-f]{12}$)", link->name, 0, 0);
-}
-
 /* A veth is the uplink of a node that is a container itself, and a tap may be a VPN: on other
  * bridges than the well-known ones, only the names that libvirt and LXC give tell. */
 static gboolean is_guest_port(const NetLink *port, const NetLink *bridge)
 {
     return (port->type == NET_LINK_TAP || port->type == NET_LINK_VETH) &&
-           (has_nat_bridge_name(bridge) || g_str_has_prefix(port->name, "vnet") ||
+           (net_is_private_bridge(bridge->name) || g_str_has_prefix(port->name, "vnet") ||
             g_str_has_prefix(port->name, "veth") || g_str_has_suffix(port->name, "-nic"));
 }
 
@@ -88,9 +83,9 @@ static gboolean is_host_only_bridge(const GPtrArray *links, const NetLink *bridg
     for (guint i = 0; i < links->len; i++) {
         const NetLink *port = links->pdata[i];
         /* The kernel does not say to which of Open vSwitch's bridges a port belongs. */
-        gboolean is_port =
-            g_strcmp0(port->master, bridge->name) == 0 ||
-            (g_strcmp0(port->master, "ovs-system") == 0 && !has_nat_bridge_name(bridge));
+        gboolean is_port = g_strcmp0(port->master, bridge->name) == 0 ||
+                           (g_strcmp0(port->master, "ovs-system") == 0 &&
+                            !net_is_private_bridge(bridge->name));
         if (is_port && !is_guest_port(port, bridge))
             return FALSE;
     }

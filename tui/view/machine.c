@@ -1,5 +1,7 @@
 #include "tui/view/machine.h"
 
+#include "backend/net/private_bridge.h"
+
 #include <arpa/inet.h>
 #include <ifaddrs.h>
 #include <net/if.h>
@@ -74,7 +76,8 @@ static char *address_to_world(int family)
 static int compare_addresses(gconstpointer a, gconstpointer b)
 {
     const MachineAddress *x = *(MachineAddress *const *)a, *y = *(MachineAddress *const *)b;
-    return (strchr(x->text, ':') != NULL) - (strchr(y->text, ':') != NULL);
+    int hidden = net_is_private_bridge(x->link) - net_is_private_bridge(y->link);
+    return hidden ? hidden : (strchr(x->text, ':') != NULL) - (strchr(y->text, ':') != NULL);
 }
 
 static void put_first(GPtrArray *addresses, const char *text)

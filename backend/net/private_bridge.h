@@ -1,0 +1,11 @@
+/* net/private_bridge - bridges that libvirt, LXC, Docker and their kin make for themselves.
+ * Their addresses are the same on every machine, and nobody reaches them from outside. */
+#pragma once
+
+#include <glib.h>
+
+static inline gboolean net_is_private_bridge(const char *name)
+{
+    return g_regex_match_simple(
+        "^(virbr|lxcbr|lxdbr|incusbr|docker|podman|cni|br-[0-9a-f]{12}$)", name, 0, 0);
+}
