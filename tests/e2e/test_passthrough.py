@@ -138,7 +138,7 @@ def host_disk(lab, rpc):
     holds("its CPUs pinned", f"Cpus_allowed_list:\t{cpu}\n", lab.sh(f"cat /proc/{cpus[1]['thread-id']}/status"))
     unchanged("and nothing pending", rpc, "other")
     stop(rpc, "web")
-    done("a rollback gives the disk back", rpc, "guest.rollback", guest="web", name="s")
+    done("a rollback gives the disk back", rpc, "guest.rollback", guest="web", snapshot="s")
     refused("so the first cannot start", "busy", "the running vm other has", rpc, "guest.start", guest="web")
     stop(rpc, "other")
     holds("a disk that is not mapped does not migrate", "a device of this node is passed through",
