@@ -156,7 +156,8 @@ static void test_table(void)
         g_autofree char *noun = help_noun(c->noun);
         g_assert_nonnull(strstr(noun, c->noun));
         if (c->run == act_list || c->run == act_list_once)
-            g_assert_true(c->key && c->columns);
+            /* Each node's answer about its API is itself a row. */
+            g_assert_true(c->columns && (c->key || g_str_equal(c->noun, "api")));
     }
     g_assert_null(command_find("guest", "pray"));
     g_assert_false(command_is_noun("node1"));

@@ -103,7 +103,7 @@ static void append_verbs(GString *text, const char *noun, const char *heading,
                          const char *pattern, GHashTable *shown)
 {
     for (const Command *c = command_table(); c->noun; c++) {
-        if (strcmp(c->noun, noun) != 0 || g_hash_table_contains(shown, c) ||
+        if (strcmp(c->noun, noun) != 0 || !c->verb || g_hash_table_contains(shown, c) ||
             !g_regex_match_simple(pattern, c->verb, 0, 0))
             continue;
         if (heading)
@@ -124,6 +124,8 @@ static void append_noun(GString *text, const Command *first)
     g_string_append_printf(text, "usage: gantry %s VERB [ARGUMENTS]\n\n", noun);
     for (const char *const *verb = spelling_common_verbs; *verb; verb++) {
         const Command *command = spelling_find(noun, *verb);
+        if (command && !command->verb) /* the noun alone, which takes any word */
+            continue;
         g_autofree char *term = g_strconcat("  ", *verb, NULL),
                         *name = command ? command_name(command) : NULL;
         g_autofree char *same = g_strconcat("the same as ", name, NULL);
@@ -138,6 +140,9 @@ static void append_noun(GString *text, const Command *first)
          (first->type || g_str_equal(noun, "guest")) && i < G_N_ELEMENTS(verb_groups); i++)
         append_verbs(text, noun, verb_groups[i][0], verb_groups[i][1], shown);
     append_verbs(text, noun, "More", "", shown);
+    const Command *alone = command_find(noun, NULL);
+    if (alone)
+        append_verb(text, "METHOD", alone, shown);
     if (g_str_equal(noun, "image"))
         g_string_append(
             text, "\nAn image is what a guest is made from: a VM's disk (--image), an ISO "
