@@ -399,6 +399,8 @@ static void test_methods_have_commands(void)
         "guest.place", "guest.place_new", /* node drain, guest recover and guest create */
         "storage.settings",               /* storage set */
         "storage.lock", "storage.unlock", /* tasks call them */
+        "guest.clone_to",                 /* guest clone */
+        "guest.rollback_plan",            /* the console, before it asks */
         "guest.unused",                   /* guest disks */
         "network.plan",                   /* network set, add and remove */
         "guest.configure", "guest.set",   /* guest set */

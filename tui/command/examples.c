@@ -74,7 +74,7 @@ static const char *const examples[] = {
 
     "guest device-add web gpu",
     "guest device-add files /srv/media --target /media --readonly",
-    "guest device-set web usb0 --optional",
+    "guest device-set web hostpci0 --source gpu2",
     "guest device-remove web hostpci0",
     "guest devices web",
     "guest pending web",
@@ -188,6 +188,9 @@ GStrv help_examples(const Command *command)
         if (!g_str_has_prefix(examples[i], start))
             continue;
         const char *rest = examples[i] + strlen(start);
+        g_autofree char *word = g_strndup(rest, strcspn(rest, " "));
+        if (!command->verb && command_find(command->noun, word) != command)
+            continue; /* of one of the noun's verbs */
         gboolean typed =
             command->type && (g_str_has_prefix(rest, "vm ") || g_str_has_prefix(rest, "ct "));
         if (typed && !g_str_has_prefix(rest, command->type))
