@@ -48,7 +48,7 @@ const WireMethod wire_methods_needs[] = {
     {"guest.removal", ADMIN, false, false, removal_parameters,
      "what guest.delete would remove, and what would stay",
      "files (path, bytes) and kept (path, why); an error when it would be refused"},
-    {"guest.rollback_plan", OPERATOR, false, false, rollback_plan_parameters,
+    {"guest.rollback_plan", VIEWER, false, false, rollback_plan_parameters,
      "what guest.rollback would delete or detach",
      "discards (the newer snapshots that ZFS must delete) and warnings; an error when it would "
      "be refused"},
