@@ -7,7 +7,8 @@ from making import MIB, inside, media, monitor
 
 USER_DATA = "#cloud-config\nwrite_files:\n  - path: /etc/motd\n    content: <mine> & yours\n"
 READ_RAW = "for disk in /dev/sd?; do head -c 3 $disk | grep raw; done; :"
-PERL = 'lib=/host/lib/x86_64-linux-gnu; $lib/ld-linux-x86-64.so.2 --library-path $lib /host/bin/perl -e "$1"'
+PERL = ('lib=/host/lib/x86_64-linux-gnu; '
+        'LC_ALL=C $lib/ld-linux-x86-64.so.2 --library-path $lib /host/bin/perl -e "$1"')
 KEYCTL = 'print syscall(250, 0, -3, 1) > 0 ? "works" : $!'  # the identifier of the session's keyring, on amd64
 
 
