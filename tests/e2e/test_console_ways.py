@@ -65,13 +65,16 @@ def through(lab, path):
             console.type("y")
             until(lambda: lab.lxc_state("far", node="node2") == "STOPPED", console.screen)
         with proves("a command that can't go there says so"):
+            console.go(["a", "N"], "the node is reached only through another one")
+            console.no_dialog()
+        with proves("but the node can leave its cluster that way"):
             console.go("3", "^╭─ Nodes ", "node2 +● up")
             console.type("End")
             until(lambda: "node2" in console.selected(), console.screen)
             console.go("a", "╭─ node2", "leave the cluster")
             console.go(["/", "leave"], "▌leave the cluster")
             console.go("Enter", "Type node2 to leave")
-            console.go(["node2", "Enter"], "the node is reached only through another one")
+            console.go(["node2", "Enter"], "quorate 1/1", "1/1 node")
 
 
 def test(lab):

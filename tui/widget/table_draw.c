@@ -242,12 +242,12 @@ void table_draw_as(Table *table, Screen *screen, Box box, unsigned look)
                         heading ? GUTTER + INDENT * (table->group >= 0) : GUTTER - 1, places);
     if (!heading || table->lines->len == 0)
         table->hidden = 0;
+    if (heading)
+        draw_headings(table, screen, box, places, count);
     if (table->lines->len == 0) {
         draw_nothing(table, screen);
         return;
     }
-    if (heading)
-        draw_headings(table, screen, box, places, count);
     for (guint i = 0; i < lines && table->top + i < table->lines->len; i++) {
         TableLine line = table_line(table, table->top + i);
         Box row = {table->rows.row + (int)i, box.column, 1, box.columns};
