@@ -93,13 +93,16 @@ def hardware(lab, console):
 
 
 def snapshots_and_clones(lab, console):
-    with proves("a snapshot is taken"):
+    with proves("a snapshot is taken; in a directory, of a container that is stopped"):
         guest(console, "web", "Snapshots")
         console.shows("No snapshots yet")
+        console.go(["a", "t"], "unwritten data is lost")
+        console.go("y", "web stopped", "○ stopped")
         form(console, "+", "Take a snapshot")
         console.type("before")
         submit(console, "Snapshot before of web taken", "^│▌ +before")
     with proves("rolling back says what is lost, and wants the name"):
+        console.go(["a", "s"], "web started", "● running")
         lab.run("gantry", "guest", "exec", "web", "--", "/bin/touch", "/later")
         console.go("Enter", "written since the snapshot is lost", "Type web to roll back")
         console.go(["web", "Enter"], "web rolled back to before")
