@@ -6,6 +6,7 @@
 #include "agent/move/legacy.h"
 #include "agent/move/place.h"
 #include "agent/move/tree.h"
+#include "backend/guest/activate.h"
 #include "backend/storage/copy.h"
 #include "backend/storage/tree_extras.h"
 #include "backend/wire/error.h"
@@ -147,8 +148,9 @@ static json_t *receive_command(Incoming *incoming, GError **error)
 
 /* ---- the guest itself ---- */
 
-/* A live one was started by libvirt and waits; another is started if it shall run. */
-static gboolean run_guest(Incoming *incoming, gboolean run, GError **error)
+/* A live one was started by libvirt and waits; another is started if it shall run. job:
+ * for warnings. */
+static gboolean run_guest(Incoming *incoming, gboolean run, const Job *job, GError **error)
 {
     const MigrationOffer *offer = incoming->offer;
     const GuestDriver *driver = incoming->driver;
@@ -161,9 +163,12 @@ static gboolean run_guest(Incoming *incoming, gboolean run, GError **error)
         return TRUE;
     if (!ha_gate_await(offer->native, error))
         return FALSE;
+    if (!run) {
+        guest_activate_disks(incoming->settings, offer->native, job);
+        return TRUE;
+    }
     if (here.active)
-        return run ? driver->mover->resume(incoming->settings, offer->native, error)
-                   : move_route_activate_disks(&incoming->route, driver, offer->native, error);
+        return driver->mover->resume(incoming->settings, offer->native, error);
     g_autoptr(json_t) none = json_object(), result = NULL;
     return driver->act(incoming->settings, offer->native, GUEST_ACT_START, none, incoming->job,
                        &result, error);
@@ -227,6 +232,8 @@ static gboolean relay_cancelled(gpointer user)
     return !job_continue(((const Relay *)user)->task, NULL);
 }
 
+static const JobEvents relay_events = {.log = relay_log, .cancelled = relay_cancelled};
+
 static gboolean receive_tree(Incoming *incoming, const MigrationDisk *disk,
                              const MigrationCommand *command, int stream, const Job *job,
                              GError **error)
@@ -249,7 +256,6 @@ static gboolean receive_tree(Incoming *incoming, const MigrationDisk *disk,
 /* "volume", "file" and "tree". */
 static json_t *do_copy(Incoming *incoming, const MigrationCommand *command, GError **error)
 {
-    static const JobEvents events = {.log = relay_log, .cancelled = relay_cancelled};
     gboolean tree = g_str_equal(command->do_, "tree");
     const char *target = WIRE_OR(*command, target, "rootfs");
     const MigrationDisk *disk = migration_offer_find(incoming->offer, target);
@@ -264,7 +270,7 @@ static json_t *do_copy(Incoming *incoming, const MigrationCommand *command, GErr
     if (stream < 0)
         return NULL;
     g_autoptr(json_t) warnings = json_array();
-    const Job job = {&events, &(Relay){incoming->job, warnings}};
+    const Job job = {&relay_events, &(Relay){incoming->job, warnings}};
     gboolean good = tree ? receive_tree(incoming, disk, command, stream, &job, error)
                     : g_str_equal(command->do_, "file")
                         ? incoming_receive_file(incoming, disk, stream, error)
@@ -295,7 +301,9 @@ static json_t *do_commit(Incoming *incoming, const MigrationCommand *command, GE
     /* What came live is nowhere else any more: whoever recovers from here on knows it. */
     if (live && !enter_step(incoming, "committed", error))
         return NULL;
-    if (!run_guest(incoming, run, error)) {
+    g_autoptr(json_t) warnings = json_array();
+    const Job job = {&relay_events, &(Relay){incoming->job, warnings}};
+    if (!run_guest(incoming, run, &job, error)) {
         /* One that can't be started here is given back before the source hears of it. */
         if (!live && !remove_guest(incoming, NULL))
             job_log(incoming->job, "it could not be removed either");
@@ -306,7 +314,7 @@ static json_t *do_commit(Incoming *incoming, const MigrationCommand *command, GE
     /* A refusal now would make the source start it too. Without the step, recovery asks. */
     if (!live)
         (void)enter_step(incoming, "committed", NULL);
-    return json_object();
+    return migration_reply_json(&(MigrationReply){.warnings = wire_strings(warnings)});
 }
 
 static const struct {
@@ -518,7 +526,7 @@ static gboolean take_back(Incoming *incoming, char **outcome, GError **error)
 
 static gboolean keep_here(Incoming *incoming, gboolean run, char **outcome, GError **error)
 {
-    if (!run_guest(incoming, run, error))
+    if (!run_guest(incoming, run, incoming->job, error))
         return FALSE;
     *outcome = g_strdup_printf("%s is on this node now%s", incoming->offer->name,
                                run ? ", and runs" : "");

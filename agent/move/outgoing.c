@@ -4,6 +4,7 @@
 #include "agent/move/outgoing_private.h"
 #include "agent/move/place.h"
 #include "agent/move/withdrawn.h"
+#include "backend/guest/activate.h"
 #include "backend/storage/handle.h"
 #include "backend/wire/error.h"
 #include "backend/wire/params/migration.h"
@@ -318,6 +319,9 @@ static gboolean commit(const Outgoing *outgoing, PeerStream *control, gboolean *
     g_autoptr(json_t) done =
         move_command(control, &outgoing->route, migration_command_json(&command),
                      COMMIT_SECONDS, refused, error);
+    const char *warning;
+    for (gsize i = 0; (warning = wire_strings_at(migration_reply(done).warnings, i)); i++)
+        job_warn(outgoing->job, "%s", warning);
     return done != NULL;
 }
 
@@ -426,13 +430,13 @@ static gboolean stay_here(const Outgoing *outgoing, char **outcome, GError **err
     if (here.defined && !move_withdrawn_add(outgoing->route.state, outgoing->id, &failure))
         job_warn(outgoing->job, "keep it on this node until %s has dropped its copy: %s",
                  outgoing->route.node, failure->message);
-    if (outgoing->mode == MIGRATION_LIVE && here.active && here.paused &&
-        !(outgoing->journal.paused
-              ? move_route_activate_disks(&outgoing->route, outgoing->driver,
-                                          outgoing->request->native, error)
-              : outgoing->driver->mover->resume(outgoing->settings, outgoing->request->native,
-                                                error)))
-        return FALSE;
+    if (outgoing->mode == MIGRATION_LIVE && here.active && here.paused) {
+        const char *native = outgoing->request->native;
+        if (outgoing->journal.paused)
+            guest_activate_disks(outgoing->settings, native, outgoing->job);
+        else if (!outgoing->driver->mover->resume(outgoing->settings, native, error))
+            return FALSE;
+    }
     if (outgoing->mode == MIGRATION_RESTART && !here.active &&
         !act(outgoing, GUEST_ACT_START, json_object(), error))
         return FALSE;

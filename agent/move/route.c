@@ -47,16 +47,6 @@ void move_route_clear(MoveRoute *route)
     *route = (MoveRoute){0};
 }
 
-gboolean move_route_activate_disks(const MoveRoute *route, const GuestDriver *driver,
-                                   const char *native, GError **error)
-{
-    g_autoptr(json_t) none = json_object(), result = NULL;
-    job_log(route->job, "it runs for a moment, so that QEMU takes over its disks");
-    return driver->mover->resume(&route->settings, native, error) &&
-           driver->act(&route->settings, native, GUEST_ACT_PAUSE, none, route->job, &result,
-                       error);
-}
-
 /* ---- calls ---- */
 
 PeerTarget move_route_target(const MoveRoute *route)

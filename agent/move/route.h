@@ -39,12 +39,6 @@ json_t *move_route_call(const MoveRoute *route, const char *method, json_t *para
 gboolean move_route_outcome(const MoveRoute *route, GuestKind kind, const char *native,
                             const char *id, MigrationOutcome *outcome, GError **error);
 
-/* For a VM that stays paused on this node after a live migration. QEMU takes its disks back
- * only when it runs; until then a resize, a snapshot or another migration would crash it. So
- * the VM runs for a moment. */
-gboolean move_route_activate_disks(const MoveRoute *route, const GuestDriver *driver,
-                                   const char *native, GError **error);
-
 /* Lets the other node have a lease; waits for it. */
 gboolean move_route_let_move(const MoveRoute *route, const char *guest, GError **error);
 /* Whether the other node was lost, so that the guest is this one's, wherever the move stood. */

@@ -78,8 +78,11 @@ def paused(site):
     vm.start()
     vm.migrate("a paused VM migrates")
     vm.task("its disk grows there", "guest.disk_resize", disk="sda", size=128 * MIB)
-    vm.migrate("it migrates back")
+    back = vm.migrate("it migrates back")
+    check("without a warning", not back["result"].get("warnings"), back)
     same("and is paused still", {"node1": "paused"}, site.runs("still"))
+    holds("before its first instruction", "EIP=0000fff0",
+          site.lab.sh("virsh qemu-monitor-command still --hmp info registers", node=vm.node))
 
 
 def test(lab):

@@ -2,6 +2,7 @@
 
 #include "backend/guest/kvm/disk.h"
 #include "backend/guest/kvm/monitor.h"
+#include "backend/guest/kvm/nbd.h"
 #include "backend/guest/kvm/spec.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
@@ -10,12 +11,8 @@
 #include <fcntl.h>
 #include <glib/gstdio.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <sys/statvfs.h>
-#include <sys/un.h>
 #include <unistd.h>
-
-#define KVM_NODE_PREFIX "gantry-" /* of all that is ours in QEMU */
 
 enum { QEMU_WITH_IOTHREADS = 10, CBW_SECONDS = 30, RESERVE_PART = 20 };
 
@@ -368,36 +365,6 @@ static gboolean freeze(KvmFrozen *frozen, GError **error)
 
 /* ---- the server ---- */
 
-static int listen_at(const char *path, GError **error)
-{
-    struct sockaddr_un address = {.sun_family = AF_UNIX};
-    int listener = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (listener >= 0 &&
-        g_strlcpy(address.sun_path, path, sizeof address.sun_path) < sizeof address.sun_path &&
-        bind(listener, (const struct sockaddr *)&address, sizeof address) == 0 &&
-        listen(listener, 8) == 0)
-        return listener;
-    wire_error_set(error, WIRE_ERROR_FAILED, "no socket can be made at %s: %s", path,
-                   g_strerror(errno));
-    if (listener >= 0)
-        (void)close(listener);
-    return -1;
-}
-
-static gboolean start_server(const KvmFrozen *frozen, GError **error)
-{
-    int listener = listen_at(frozen->socket, error);
-    if (listener < 0)
-        return FALSE;
-    g_autoptr(json_t) taken = kvm_monitor(
-        frozen->domain, "getfd", json_pack("{s:s}", "fdname", "gantry-nbd"), listener, error);
-    (void)close(listener);
-    return taken && kvm_monitor_do(frozen->domain, "nbd-server-start",
-                                   json_pack("{s:{s:s,s:{s:s}},s:i}", "addr", "type", "fd",
-                                             "data", "str", "gantry-nbd", "max-connections", 0),
-                                   error);
-}
-
 static gboolean export_disk(const KvmFrozen *frozen, const KvmFrozenDisk *disk, GError **error)
 {
     g_autofree char *filter = kvm_frozen_node("cbw", disk->target);
@@ -433,7 +400,7 @@ gboolean kvm_frozen_begin(KvmFrozen *frozen, GError **error)
     for (guint i = 0; i < frozen->disks->len; i++)
         if (!add_scratch(frozen, frozen->disks->pdata[i], error))
             return FALSE;
-    if (!freeze(frozen, error) || !start_server(frozen, error))
+    if (!freeze(frozen, error) || !kvm_nbd_start(frozen->domain, frozen->socket, error))
         return FALSE;
     for (guint i = 0; i < frozen->disks->len; i++)
         if (!export_disk(frozen, frozen->disks->pdata[i], error))
@@ -474,21 +441,6 @@ static void remove_node(KvmDomain *domain, const char *kind, const char *target,
     }
     if (error)
         job_log(job, "%s", error->message);
-}
-
-static void stop_server(KvmDomain *domain)
-{
-    size_t index;
-    const json_t *export;
-    gboolean ours = FALSE;
-    g_autoptr(json_t) exports = kvm_monitor(domain, "query-block-exports", NULL, -1, NULL);
-    json_array_foreach(exports, index, export)
-    {
-        ours |= g_str_has_prefix(wire_get_string(export, "id", ""), KVM_NODE_PREFIX);
-    }
-    /* libvirt has a server of its own for a moment when disks are migrated. */
-    if (ours || json_array_size(exports) == 0)
-        (void)kvm_monitor_do(domain, "nbd-server-stop", NULL, NULL);
 }
 
 static void remove_descriptors(KvmDomain *domain)
@@ -574,7 +526,7 @@ static void end_from(KvmDomain *domain, const json_t *frozen, gboolean good, con
     const json_t *disk;
     const char *place = wire_get_string(frozen, "place", "");
     if (virDomainIsActive(domain) == 1) {
-        stop_server(domain);
+        kvm_nbd_stop(domain);
         json_array_foreach(json_object_get(frozen, "disks"), index, disk)
         {
             end_disk(domain, disk, wire_get_string(frozen, "before", ""),

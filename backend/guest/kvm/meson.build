@@ -1,6 +1,7 @@
 # KVM through libvirt.
 guest_sources += files(
   'act.c',
+  'activate.c',
   'addresses.c',
   'backup.c',
   'clone.c',
@@ -33,6 +34,7 @@ guest_sources += files(
   'move_live.c',
   'move_offer.c',
   'mover.c',
+  'nbd.c',
   'needs.c',
   'observe.c',
   'observe_figures.c',
