@@ -32,10 +32,10 @@ static char *fetch_sum(const char *url, const char *checksums, GError **error)
     int file = io_memory_file("checksums", "");
     g_autofree char *output = g_strdup_printf("/proc/%d/fd/%d", (int)getpid(), file);
     g_autofree char *most = g_strdup_printf("%d", LIST_MAX), *path = image_name_of_url(url);
-    const char *words[] = {"curl",       "--silent",   "--show-error", "--fail",
-                           "--location", "--max-time", "50",           "--max-filesize",
-                           most,         "--proto",    "=http,https",  "--output",
-                           output,       "--",         checksums,      NULL};
+    const char *words[] = {
+        "curl", "--silent",       "--show-error", "--fail",  "--location",  "--max-time",
+        "50",   "--max-filesize", most,           "--proto", "=http,https", "--output",
+        output, "--globoff",      "--",           checksums, NULL};
     gboolean fetched = program_run(words, LIST_SECONDS, NULL, error);
     g_autoptr(GString) list = fetched ? io_read_rest(file, LIST_MAX) : NULL;
     if (file >= 0)
