@@ -24,6 +24,8 @@
 #include <unistd.h>
 
 #define VOLUME_FIELDS "lv_name,lv_size,lv_attr,lv_tags"
+#define GROUP_FIELDS  "vg_size,vg_free,vg_extent_size,vg_uuid,vg_tags,vg_missing_pv_count"
+#define HINTS         "/run/lvm/hints"
 
 enum { ZERO_PIECE = 1 << 28 /* bytes; nobody can be killed in the middle of one */ };
 
@@ -100,22 +102,54 @@ static gboolean check_group_name(const StoragePlace *place, GError **error)
                            "'%s' is no name for a volume group", lvm_group(place));
 }
 
-/* Its row, a new reference. */
-static json_t *read_group(const StoragePlace *place, GError **error)
+static json_t *report_group(const StoragePlace *place, GError **error)
 {
-    if (!check_group_name(place, error))
-        return NULL;
-    g_autoptr(json_t) rows = lvm_report(
-        place, "vgs", "vg_size,vg_free,vg_extent_size,vg_uuid,vg_tags,vg_missing_pv_count",
-        lvm_group(place), error);
+    g_autoptr(json_t) rows = lvm_report(place, "vgs", GROUP_FIELDS, lvm_group(place), error);
     json_t *row = json_array_get(rows, 0);
     gboolean whole = row && lvm_number(row, "vg_missing_pv_count") == 0;
-    lvm_active_register(place, whole ? lvm_text(row, "vg_uuid") : NULL);
     if (rows && !whole)
         wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
                        "storage %s: a disk of the volume group %s is missing: see pvs",
                        place->name, lvm_group(place));
     return whole ? json_incref(row) : NULL;
+}
+
+/* Its row, a new reference. LVM reads only the disks that its hints list, and so misses one
+ * that another node has made part of a group, until the hints are made anew. */
+static json_t *find_group(const StoragePlace *place, GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    json_t *row = report_group(place, &failure);
+    if (row)
+        return row;
+    if (is_shared(place) && wire_error_code(failure) == WIRE_ERROR_UNAVAILABLE &&
+        unlink(HINTS) == 0)
+        return report_group(place, error);
+    g_propagate_error(error, g_steal_pointer(&failure));
+    return NULL;
+}
+
+/* The same, and it records whether the storage works on this node. */
+static json_t *read_group(const StoragePlace *place, GError **error)
+{
+    if (!check_group_name(place, error))
+        return NULL;
+    json_t *row = find_group(place, error);
+    lvm_active_register(place, row ? lvm_text(row, "vg_uuid") : NULL);
+    return row;
+}
+
+/* Plain ones, also with RAID or a cache; see lv_attr in lvs(8). */
+static gboolean is_volume(const json_t *row)
+{
+    const char *name = lvm_text(row, "lv_name"), type = *lvm_text(row, "lv_attr");
+    return type && strchr("-rRmMoC", type) && !g_str_has_suffix(name, STORAGE_TOOL_PART) &&
+           (has_tag(row, "lv_tags") || g_regex_match_simple("^(vm|base)-[0-9]+-", name, 0, 0));
+}
+
+static json_t *read_volumes(const StoragePlace *place, GError **error)
+{
+    return lvm_report(place, "lvs", VOLUME_FIELDS, lvm_group(place), error);
 }
 
 static gboolean lvm_activate(const StoragePlace *place, GError **error)
@@ -188,36 +222,48 @@ static gboolean check_local(const StoragePlace *place, GError **error)
     return rows != NULL;
 }
 
+/* Without autoactivation the node would come up without its own volumes, or not at all. */
+static gboolean check_shareable(const StoragePlace *place, GError **error)
+{
+    enum { OPEN = 5 }; /* in lv_attr */
+    g_autoptr(json_t) rows = read_volumes(place, error);
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        const char *attributes = lvm_text(row, "lv_attr");
+        if (strlen(attributes) > OPEN && attributes[OPEN] == 'o' && !is_volume(row) &&
+            !has_tag(row, "lv_tags"))
+            return wire_fail_field(error, WIRE_ERROR_STATE, "shared",
+                                   "the volume group %s can't be shared: this node uses its "
+                                   "volume %s, which would no longer be activated at boot",
+                                   lvm_group(place), lvm_text(row, "lv_name"));
+    }
+    return rows != NULL;
+}
+
+/* The group is not registered before it has passed: it may be the node's own. */
 static gboolean lvm_set_up(const StoragePlace *place, GError **error)
 {
     const char *base = wire_get_string(place->parameters, "base", NULL);
     if (!check_group_name(place, error))
         return FALSE;
-    g_autoptr(json_t) group = read_group(place, base ? NULL : error);
+    g_autoptr(json_t) group = find_group(place, base ? NULL : error);
+    if (group && base && !has_tag(group, "vg_tags"))
+        return wire_fail_field(error, WIRE_ERROR_STATE, "group",
+                               "there is a volume group %s already: choose another name for "
+                               "the new one, or leave out --base to use that one",
+                               lvm_group(place));
     if (!group && !(base && create_group(place, base, error)))
         return FALSE;
     if (!json_object_get(place->parameters, "shared"))
         return check_local(place, error);
     /* Else each node activates all volumes when it boots. */
     return !group || !is_shared(place) || has_tag(group, "vg_tags") ||
-           CHANGE(place, error, "vgchange", "--setautoactivation", "n", "--addtag", LVM_TAG,
-                  lvm_group(place));
+           (check_shareable(place, error) &&
+            CHANGE(place, error, "vgchange", "--setautoactivation", "n", "--addtag", LVM_TAG,
+                   lvm_group(place)));
 }
 
 /* ---- its volumes ---- */
-
-/* Plain ones, also with RAID or a cache; see lv_attr in lvs(8). */
-static gboolean is_volume(const json_t *row)
-{
-    const char *name = lvm_text(row, "lv_name"), type = *lvm_text(row, "lv_attr");
-    return type && strchr("-rRmMoC", type) && !g_str_has_suffix(name, STORAGE_TOOL_PART) &&
-           (has_tag(row, "lv_tags") || g_regex_match_simple("^(vm|base)-[0-9]+-", name, 0, 0));
-}
-
-static json_t *read_volumes(const StoragePlace *place, GError **error)
-{
-    return lvm_report(place, "lvs", VOLUME_FIELDS, lvm_group(place), error);
-}
 
 static gboolean lvm_list(const StoragePlace *place, StorageListing *listing, GError **error)
 {
