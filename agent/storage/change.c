@@ -108,6 +108,57 @@ gboolean storage_change_check_base(const Store *store, const json_t *document, G
 }
 
 typedef struct {
+    const char *name;
+    const json_t *document;
+    char *found;
+} GroupSearch;
+
+static gboolean is_thick(const json_t *document)
+{
+    return g_str_equal(wire_get_string(document, "kind", ""), "lvm");
+}
+
+static const char *group_of(const json_t *document)
+{
+    return wire_get_string(json_object_get(document, "parameters"), "group", "");
+}
+
+static gboolean share_node(const json_t *one, const json_t *other)
+{
+    const json_t *nodes = json_object_get(one, "nodes");
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        if (storage_catalog_has_node(other, json_string_value(json_array_get(nodes, i))))
+            return TRUE;
+    return json_array_size(nodes) == 0;
+}
+
+static gboolean find_on_group(const StoreDocument *document, gpointer user)
+{
+    GroupSearch *search = user;
+    g_autoptr(json_t) other = document_parse(document->content);
+    g_autofree char *name = g_path_get_basename(document->path);
+    if (!g_str_equal(name, search->name) && (is_thick(other) || is_thick(search->document)) &&
+        g_str_equal(group_of(other), group_of(search->document)) &&
+        share_node(other, search->document))
+        search->found = g_steal_pointer(&name);
+    return !search->found;
+}
+
+/* Their volumes have one set of names and paths, so each would take the other's for its own. */
+gboolean storage_change_check_group(const Store *store, const char *name,
+                                    const json_t *document, GError **error)
+{
+    GroupSearch search = {name, document, NULL};
+    if (*group_of(document))
+        store_each(store, STORAGE_CATALOG_PATH, find_on_group, &search);
+    g_autofree char *other = search.found;
+    return !other || wire_fail_field(error, WIRE_ERROR_BUSY, "group",
+                                     "storage %s has the volume group %s already, and an lvm "
+                                     "storage needs one to itself: choose another group",
+                                     other, group_of(document));
+}
+
+typedef struct {
     char *prefix, *found;
 } BaseSearch;
 

@@ -148,6 +148,7 @@ static StoreTransaction *build_add(const Store *store, gpointer user, GError **e
     const json_t *old =
         json_object_size(stored) ? stored : json_object_get(own, asked(request));
     if (!document || !storage_change_check_base(store, document, error) ||
+        !storage_change_check_group(store, asked(request), document, error) ||
         (old && !storage_add_params(request->params).replace &&
          !storage_change_check(store, asked(request), old, document, error)))
         return NULL;

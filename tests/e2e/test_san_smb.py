@@ -46,6 +46,8 @@ def lvm(lab, rpc):
     becomes("a volume group is made on a LUN, and is shared", ("available", True),
             lambda: tuple(storage(rpc, "big").get(key) for key in ("state", "shared")))
     holds("that LUN's storage stays", "remove that first", rpc.refusal("storage.remove", storage="san", confirm="san"))
+    refused("its group takes no second storage", "busy", "storage big has the volume group", rpc, "storage.add",
+            storage="thin", kind="lvmthin", group="big", pool="pool")
     volume = "big:vm-900-disk-0"
     done("a volume is made", rpc, "volume.create", storage="big", name="vm-900-disk-0", size=8 * MIB)
     done("it grows", rpc, "volume.resize", volume=volume, size=16 * MIB)
