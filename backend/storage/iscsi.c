@@ -22,6 +22,8 @@ WIRE_STRUCT(Iscsi, iscsi_of, ISCSI_PARAMETERS)
 
 /* Has a file for each session that Gantry has opened, and so may close. */
 #define OWN_SESSIONS STORAGE_DEVICES "/+iscsi"
+/* In each record that Gantry has made. iscsiadm never writes the two next to each other. */
+#define OWN_LINES "node.startup = manual\nnode.session.initial_login_retry_max = 1\n"
 
 enum { PORT = 3260, LOOK = STORAGE_TOOL_LOOK };
 
@@ -141,14 +143,20 @@ static gboolean complete_record(const StoragePlace *place, const Portal *portal,
                                 const char *login, GError **error)
 {
     g_autofree char *path = find_record(place, portal), *text = NULL;
-    g_autofree char *more = g_strconcat(
-        "node.startup = manual\nnode.session.initial_login_retry_max = 1\n", login, NULL);
+    g_autofree char *more = g_strconcat(OWN_LINES, login, NULL);
     if (!path || !g_file_get_contents(path, &text, NULL, NULL))
         return wire_fail(error, WIRE_ERROR_FAILED,
                          "storage %s: open-iscsi's record for %s is neither below "
                          "/var/lib/iscsi/nodes nor /etc/iscsi/nodes",
                          place->name, portal->text);
     return write_record(path, text, more, error);
+}
+
+/* Records outlast a reboot, and the marks of sessions do not. */
+static gboolean has_own_record(const StoragePlace *place, const Portal *portal)
+{
+    g_autofree char *path = find_record(place, portal), *text = NULL;
+    return path && g_file_get_contents(path, &text, NULL, NULL) && strstr(text, OWN_LINES);
 }
 
 static char *mark_of(const StoragePlace *place, const Portal *portal)
@@ -162,8 +170,9 @@ static gboolean log_in(const StoragePlace *place, const Portal *portal, GError *
     if (!login)
         return FALSE;
     /* A record that is there may have an administrator's settings, such as mutual CHAP. */
-    gboolean own = *login || !on_record(place, portal, NULL, NULL);
-    if (*login)
+    gboolean anew = *login || has_own_record(place, portal);
+    gboolean own = anew || !on_record(place, portal, NULL, NULL);
+    if (anew)
         (void)on_record(place, portal, "--op=delete", NULL);
     (void)g_mkdir_with_parents(OWN_SESSIONS, 0700);
     if ((!own || (on_record(place, portal, "--op=new", error) &&

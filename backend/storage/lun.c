@@ -265,8 +265,14 @@ gboolean lun_is_claimed(const char *path)
     return device && is_claimed(last_of(device));
 }
 
+/* A VM that started before there was a map has one of its paths. */
 gboolean lun_is_used(const Lun *lun)
 {
+    for (guint i = 0; lun->map && i < lun->paths->len; i++) {
+        g_autofree char *path = g_build_filename("/dev", lun->paths->pdata[i], NULL);
+        if (is_open(path))
+            return TRUE;
+    }
     g_autofree char *device = g_build_filename("/dev", device_of(lun), NULL);
     return is_claimed(device_of(lun)) || is_open(device);
 }
