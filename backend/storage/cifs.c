@@ -171,6 +171,15 @@ static gboolean cifs_measure(const StoragePlace *place, StorageRoom *room, GErro
     return follow_settings(place, error) && storage_dir_measure(place, room, error);
 }
 
+/* A share that is in use stays, but loses the mount with locks. Without the note it gets that
+ * back when the storage is added again. */
+static gboolean cifs_deactivate(const StoragePlace *place, GError **error)
+{
+    g_autofree char *note = note_of(place);
+    (void)unlink(note);
+    return remote_unmount(place, error);
+}
+
 static gboolean cifs_list(const StoragePlace *place, StorageListing *listing, GError **error)
 {
     return cifs_activate(place, error) && storage_dir_list(place, listing, error);
@@ -189,7 +198,7 @@ const StorageDriver storage_driver_cifs = {
     .abilities = storage_dir_abilities,
     .ability_count = STORAGE_FORMATS - 1, /* trees come last */
     .activate = cifs_activate,
-    .deactivate = remote_unmount,
+    .deactivate = cifs_deactivate,
     .measure = cifs_measure,
     .marker = storage_files_marker,
     .list = cifs_list,
