@@ -3,9 +3,8 @@
 
 #include "backend/guest/kvm/kvm.h"
 
-#define KVM_NODE_PREFIX                                                                        \
-    "gantry-" /* of all that is ours in QEMU: nodes, exports, descriptors                      \
-               */
+/* Of all that is ours in QEMU: nodes, exports, descriptors. */
+#define KVM_NODE_PREFIX "gantry-"
 
 /* Starts it on a new Unix socket, which QEMU gets as a descriptor: its directory can be closed
  * to all but root. The caller removes the socket. */
