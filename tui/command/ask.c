@@ -152,6 +152,8 @@ static char *ask_once(const char *question, gboolean echo)
 
 gboolean ask_is_possible(void)
 {
+    if (ask_is_dialog())
+        return TRUE;
     int terminal = open_terminal();
     if (terminal >= 0)
         close(terminal);
