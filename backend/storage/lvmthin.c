@@ -39,11 +39,17 @@ static json_t *read_rows(const StoragePlace *place, const char *what, GError **e
     return lvm_report(place, "lvs", FIELDS, what, error);
 }
 
-/* When the changes that a killed task had begun have ended. */
+/* The pool's volumes, when the changes that a killed task had begun have ended. A namesake in
+ * another pool of the group is somebody else's. */
 static json_t *read_group(const StoragePlace *place, GError **error)
 {
     lvm_await_changes();
-    return read_rows(place, lvm_group(place), error);
+    json_t *rows = read_rows(place, lvm_group(place), error);
+    for (size_t i = json_array_size(rows); i-- > 0;)
+        if (!g_str_equal(wire_get_string(json_array_get(rows, i), "pool_lv", ""),
+                         parameter(place, "pool")))
+            (void)json_array_remove(rows, i);
+    return rows;
 }
 
 static gboolean has_row(const json_t *rows, const char *name)

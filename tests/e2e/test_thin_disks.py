@@ -38,5 +38,11 @@ def test(lab):
            "dd if=/dev/urandom of=/dev/fast/other bs=1M count=32 conv=fsync status=none && lvremove -qy fast/other")
     copy(lab, rpc, "into-used-chunks")
 
+    lab.sh("lvcreate -q --size 24M --thinpool second fast")
+    add(rpc, "second", kind="lvmthin", group="fast", pool="second")
+    same("a copy to a name that another pool of the group has fails", "failed",
+         rpc.task("volume.copy", volume="lvm:thin", storage="second", name="thin")["state"])
+    lib.succeeds("and leaves that volume alone", lab.try_run("cmp", SOURCE, "/dev/fast/thin"))
+
 
 kernel_lab.run(test)
