@@ -80,6 +80,10 @@ def known_hosts(beside):
                 says="REVOKED, by .*global:1")
     beside.both("a list of other revoked keys", True, "node1", f"RevokedHostKeys {beside.write('/others', other)}\n")
     beside.both("a list of revoked keys that is missing", False, "node1", "RevokedHostKeys /nonexistent\n", says="REVOKED")
+    beside.both("or that has a line which is no key", False, "node1", f"RevokedHostKeys {beside.write('/junk', 'junk')}\n",
+                says="REVOKED")
+    beside.both("a known key where only certificates are allowed", False, "node1",
+                "HostKeyAlgorithms ssh-ed25519-cert-v01@openssh.com\n", known=f"node1 {key}\n", says="HostKeyAlgorithms")
     beside.both("KnownHostsCommand", True, "node1", 'KnownHostsCommand /bin/echo %H "%t" %K\n', known="")
     beside.both("one that fails", False, "node1", "KnownHostsCommand /bin/false\n", says="KnownHostsCommand")
 
@@ -117,6 +121,10 @@ def certificates(beside):
     both("a revoked authority", False, good, lenient, known=f"@revoked * {authority}\n", says="REVOKED")
     both("a revoked key with a good certificate", False, good, known=f"@cert-authority * {authority}\n@revoked * {keys['ed25519']}\n",
          says="REVOKED")
+    both("a revoked certificate revokes its key", False, good,
+         known=f"* {keys['ed25519']}\n@revoked * {beside.read('/ed25519-cert.pub')}", says="REVOKED")
+    both("in a list of revoked keys too", False, good, "RevokedHostKeys HOME/ed25519-cert.pub\n", says="REVOKED")
+    both("HostKeyAlgorithms with certificates only", True, good, "HostKeyAlgorithms ssh-ed25519-cert-v01@openssh.com\n")
     lab("ws", "ssh-keygen", "-qkf", home + "/krl", "-s", home + "/ca.pub", beside.write("/serials", "serial: 2100\n"))
     both("a serial number in a KRL", False, good, "RevokedHostKeys HOME/krl\n", says="REVOKED")
     both("CASignatureAlgorithms", False, good, "CASignatureAlgorithms rsa-sha2-512\n", says="CASignatureAlgorithms")

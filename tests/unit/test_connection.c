@@ -4,6 +4,7 @@
 #include "backend/wire/message.h"
 #include "tui/connection/connection.h"
 #include "tui/connection/host_certificate.h"
+#include "tui/connection/known_hosts.h"
 #include "tui/connection/ssh_config.h"
 
 #include <glib/gstdio.h>
@@ -459,6 +460,50 @@ static void test_forged_certificate(void)
     }
 }
 
+static gboolean is_revoked_by(const char *list, const char *key)
+{
+    g_autofree char *path = NULL;
+    (void)close(g_file_open_tmp("gantry-revoked-XXXXXX", &path, NULL));
+    g_assert_true(g_file_set_contents(path, list, -1, NULL));
+    gboolean revoked = known_hosts_is_revoked_by(path, key);
+    g_assert_cmpint(g_unlink(path), ==, 0);
+    return revoked;
+}
+
+static void test_revoked_certificate(gconstpointer type)
+{
+    const char *const sign[] = {
+        "sh", "-c",
+        "cd $(mktemp -d) && ssh-keygen -qt ed25519 -N '' -f ca && "
+        "ssh-keygen -qt $0 -N '' -f host && ssh-keygen -qs ca -h -I test host.pub && "
+        "cut -d' ' -f1,2 ca.pub host.pub host-cert.pub; rm -r $PWD",
+        type, NULL};
+    g_autofree char *output = NULL;
+    g_assert_true(g_spawn_sync(NULL, (char **)(gintptr)sign, NULL, G_SPAWN_SEARCH_PATH, NULL,
+                               NULL, &output, NULL, NULL, NULL));
+    g_auto(GStrv) lines = g_strsplit(output, "\n", -1);
+    g_assert_cmpuint(g_strv_length(lines), ==, 4);
+    const char *other = lines[0], *key = lines[1], *signed_key = lines[2];
+    g_autofree char *harmless = g_strdup_printf("\n # %s\r\n %s a note\r\n", key, other);
+    g_assert_true(is_revoked_by(key, key));
+    g_assert_true(is_revoked_by(key, signed_key));
+    g_assert_true(is_revoked_by(signed_key, key));
+    g_assert_true(is_revoked_by("no key\n", key));
+    g_assert_false(is_revoked_by(signed_key, other));
+    g_assert_false(is_revoked_by(harmless, key));
+
+    g_autoptr(GPtrArray) known = known_hosts_new();
+    g_autofree char *marked = g_strconcat("@revoked * ", signed_key, NULL);
+    known_hosts_find_in(known, marked, "test", "node1");
+    g_assert_nonnull(known_hosts_search(known, KNOWN_MARK_REVOKED, NULL, strchr(key, ' ') + 1));
+
+    g_autoptr(HostCertificate) certificate = host_certificate_parse(signed_key);
+    g_assert_nonnull(certificate);
+    g_autofree char *fault =
+        host_certificate_find_fault(certificate, "node1", "ssh-ed25519", 1);
+    g_assert_cmpstr(fault, ==, "node1 is not one of its principals");
+}
+
 int main(int argc, char **argv)
 {
     g_test_init(&argc, &argv, NULL);
@@ -467,6 +512,8 @@ int main(int argc, char **argv)
     g_test_add_func("/connection/target/bad", test_bad_targets);
     g_test_add_func("/connection/ssh-config", test_ssh_config);
     g_test_add_func("/connection/forged-certificate", test_forged_certificate);
+    g_test_add_data_func("/connection/revoked/ed25519", "ed25519", test_revoked_certificate);
+    g_test_add_data_func("/connection/revoked/ecdsa", "ecdsa", test_revoked_certificate);
     g_test_add_func("/connection/prompt", test_prompt_box);
     g_test_add("/connection/rpc/calls", Fixture, GINT_TO_POINTER(1), set_up, test_rpc_calls,
                tear_down);

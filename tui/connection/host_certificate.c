@@ -72,17 +72,38 @@ static void put_string(GByteArray *out, const void *data, gsize length)
 
 /* ---- reading one ---- */
 
+/* The type of the key that a certificate of that type is for; NULL: it is no such type. */
+static char *certified_type(const char *type)
+{
+    return g_regex_match_simple("^(ssh-(ed25519|rsa)|ecdsa-sha2-nistp\\d+)\\Q" SUFFIX "\\E$",
+                                type, G_REGEX_DOLLAR_ENDONLY | G_REGEX_RAW, 0)
+               ? g_strndup(type, strlen(type) - strlen(SUFFIX))
+               : NULL;
+}
+
 /* The certified key has the fields that follow the nonce: one for Ed25519, two for the rest. */
-static void take_key(HostCertificate *certificate, Reader *reader)
+static char *take_key(const char *type, Reader *reader)
 {
     g_autoptr(GByteArray) key = g_byte_array_new();
-    put_string(key, certificate->type, strlen(certificate->type));
-    for (int i = g_str_equal(certificate->type, "ssh-ed25519") ? 1 : 2; i > 0; i--) {
+    put_string(key, type, strlen(type));
+    (void)take_string(reader); /* nonce */
+    for (int i = g_str_equal(type, "ssh-ed25519") ? 1 : 2; i > 0; i--) {
         Reader field = take_string(reader);
         if (field.at)
             put_string(key, field.at, field.left);
     }
-    certificate->key = g_base64_encode(key->data, key->len);
+    return g_base64_encode(key->data, key->len);
+}
+
+char *host_certificate_plain_key(const char *type, const char *encoded)
+{
+    gsize length = 0;
+    g_autofree guint8 *blob = g_base64_decode(encoded, &length);
+    Reader reader = {blob, length};
+    g_autofree char *own = take_text(&reader), *certified = certified_type(own);
+    if (!reader.at || !g_str_equal(own, type))
+        return NULL;
+    return certified ? take_key(certified, &reader) : g_base64_encode(blob, length);
 }
 
 static gboolean take_principals(HostCertificate *certificate, Reader list)
@@ -100,14 +121,12 @@ static HostCertificate *decode(Reader reader)
 {
     g_autofree char *encoded = g_base64_encode(reader.at, reader.left);
     g_autofree char *type = take_text(&reader);
-    if (!g_regex_match_simple("^(ssh-(ed25519|rsa)|ecdsa-sha2-nistp\\d+)" SUFFIX "$", type,
-                              G_REGEX_DOLLAR_ENDONLY, 0))
-        return NULL;
     g_autoptr(HostCertificate) certificate = g_new0(HostCertificate, 1);
+    certificate->type = certified_type(type);
+    if (!certificate->type)
+        return NULL;
     certificate->text = g_strjoin(" ", type, encoded, NULL);
-    certificate->type = g_strndup(type, strlen(type) - strlen(SUFFIX));
-    (void)take_string(&reader); /* nonce */
-    take_key(certificate, &reader);
+    certificate->key = take_key(certificate->type, &reader);
     (void)take_number(&reader, 8); /* serial */
     certificate->for_host = take_number(&reader, 4) == CERTIFICATE_OF_HOST;
     (void)take_string(&reader); /* key id */
@@ -154,9 +173,9 @@ char *host_certificate_find_fault(const HostCertificate *certificate, const char
                                   const char *algorithms, gint64 now)
 {
     g_auto(GStrv) allowed = g_strsplit(algorithms, ",", -1);
-    /* None stands for all. They are names, not patterns. */
-    gboolean listed = !certificate->principals[0] ||
-                      g_strv_contains((const char *const *)certificate->principals, host);
+    /* What every version of OpenSSH accepts: older ones take no principal for all hosts, and
+     * newer ones take principals for patterns. */
+    gboolean listed = g_strv_contains((const char *const *)certificate->principals, host);
     if (!certificate->for_host)
         return g_strdup("it is not a host certificate");
     if ((guint64)now < certificate->valid_after)

@@ -26,6 +26,10 @@ HostCertificate *host_certificate_parse(const char *text);
 void host_certificate_free(HostCertificate *certificate);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(HostCertificate, host_certificate_free)
 
+/* Of the words "TYPE BASE64" of a file: the key, or the key that a certificate is for, whoever
+ * has signed it; in base64, to be g_freed. NULL: they are neither. */
+char *host_certificate_plain_key(const char *type, const char *encoded);
+
 /* Asks the SSH server at the other end of the socket, for at most so many seconds. algorithms:
  * those of certificates, with commas. NULL: it shows none. The socket is of no use afterwards.
  */

@@ -2,6 +2,7 @@
 
 #include "backend/wire/error.h"
 #include "backend/wire/io.h"
+#include "tui/connection/host_certificate.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -27,18 +28,26 @@ GPtrArray *known_hosts_new(void)
     return g_ptr_array_new_with_free_func(known_key_free);
 }
 
+static GStrv split_words(const char *line)
+{
+    return g_regex_split_simple("\\s+", line + strspn(line, " \t\r"), G_REGEX_RAW, 0);
+}
+
 /* "[marker] names type key [comment]", after "# Host NAME found: line NUMBER [what]". */
 static void take_line(GPtrArray *keys, const char *line, const char *file, const char *number)
 {
-    g_auto(GStrv) words =
-        g_regex_split_simple("\\s+", line + strspn(line, " \t"), G_REGEX_RAW, 0);
+    g_auto(GStrv) words = split_words(line);
     guint first = words[0] && words[0][0] == '@' ? 1 : 0;
     if (g_strv_length(words) < first + 3)
         return;
     KnownKey *known = g_new0(KnownKey, 1);
     known->marker = first ? g_strdup(words[0]) : NULL;
     known->type = g_strdup(words[first + 1]);
-    known->key = g_strdup(words[first + 2]);
+    /* To revoke a certificate here is to revoke its key. */
+    if (g_strcmp0(known->marker, KNOWN_MARK_REVOKED) == 0)
+        known->key = host_certificate_plain_key(known->type, words[first + 2]);
+    if (!known->key)
+        known->key = g_strdup(words[first + 2]);
     known->place = g_strdup_printf("%s:%s", file, number);
     g_ptr_array_add(keys, known);
 }
@@ -134,6 +143,27 @@ const KnownKey *known_hosts_search(const GPtrArray *keys, const char *marker, co
     return NULL;
 }
 
+/* NULL: the line is no key and no certificate. */
+static char *plain_key_of(const char *line)
+{
+    g_auto(GStrv) words = split_words(line);
+    return words[0] && words[1] ? host_certificate_plain_key(words[0], words[1]) : NULL;
+}
+
+static gboolean is_revoked_by_list(const char *text, const char *line)
+{
+    g_autofree char *key = plain_key_of(line);
+    g_auto(GStrv) entries = g_strsplit(text, "\n", -1);
+    for (char **entry = entries; *entry; entry++) {
+        if (!*g_strstrip(*entry) || **entry == '#')
+            continue;
+        g_autofree char *revoked = plain_key_of(*entry);
+        if (!revoked || g_strcmp0(revoked, key) == 0)
+            return TRUE;
+    }
+    return FALSE;
+}
+
 gboolean known_hosts_is_revoked_by(const char *file, const char *line)
 {
     const char *const query[] = {"ssh-keygen", "-Q", "-f", file, KEYGEN_INPUT, NULL};
@@ -141,7 +171,7 @@ gboolean known_hosts_is_revoked_by(const char *file, const char *line)
     if (!g_file_get_contents(file, &text, NULL, NULL))
         return TRUE;
     if (!g_str_has_prefix(text, "SSHKRL\n"))
-        return strstr(text, strchr(line, ' ') + 1) != NULL;
+        return is_revoked_by_list(text, line);
     g_autofree char *good = keygen_run(query, line);
     return good == NULL;
 }

@@ -33,7 +33,8 @@ const KnownKey *known_hosts_search(const GPtrArray *keys, const char *marker, co
                                    const char *key);
 
 /* RevokedHostKeys: whether the file, a KRL or a list of keys, has this one. line: a key or a
- * certificate, "TYPE BASE64". A file that can't be read revokes all keys, as with ssh. */
+ * certificate, "TYPE BASE64". As with ssh, a certificate in a list revokes its key, and a file
+ * that can't be read, or has a line that is no key, revokes all keys. */
 gboolean known_hosts_is_revoked_by(const char *file, const char *line);
 
 /* Runs ssh-keygen with KEYGEN_INPUT among its arguments standing for a file with that text.

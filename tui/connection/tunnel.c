@@ -189,7 +189,7 @@ static void prepare_session(Tunnel *tunnel)
         {"pubkeyacceptedalgorithms",
          {SSH_OPTIONS_PUBLICKEY_ACCEPTED_TYPES, SSH_OPTIONS_PUBLICKEY_ACCEPTED_TYPES}},
     };
-    int no = 0, yes = 1;
+    int no = 0, yes = 1, rsa_bits = ssh_config_number(tunnel->config, "requiredrsasize", 0);
     long timeout = tunnel->patience;
     ssh_session session = tunnel->session = ssh_new();
     const struct {
@@ -200,6 +200,7 @@ static void prepare_session(Tunnel *tunnel)
                    {SSH_OPTIONS_PROCESS_CONFIG, &no},
                    {SSH_OPTIONS_NODELAY, &yes},
                    {SSH_OPTIONS_TIMEOUT, &timeout},
+                   {SSH_OPTIONS_RSA_MIN_SIZE, &rsa_bits},
                    /* tunnel_hostkey.c decides. */
                    {SSH_OPTIONS_KNOWNHOSTS, "/dev/null"},
                    {SSH_OPTIONS_GLOBAL_KNOWNHOSTS, "/dev/null"}};

@@ -244,6 +244,18 @@ static int rank_type(const Tunnel *tunnel, const char *type)
     return known_hosts_search(tunnel->known, NULL, type, NULL) ? 1 : 2;
 }
 
+/* libssh asks for the plain key of a certificate, which is good only with it. */
+static char *plain_algorithm(const char *algorithm)
+{
+    const char *suffix = strstr(algorithm, "-cert-");
+    return suffix ? g_strndup(algorithm, (gsize)(suffix - algorithm)) : g_strdup(algorithm);
+}
+
+static const char *key_type_of(const char *plain)
+{
+    return g_str_has_prefix(plain, "rsa-") ? "ssh-rsa" : plain;
+}
+
 void tunnel_prefer_host_keys(Tunnel *tunnel)
 {
     const char *algorithms = ssh_config_get(tunnel->config, "hostkeyalgorithms");
@@ -251,12 +263,9 @@ void tunnel_prefer_host_keys(Tunnel *tunnel)
     g_autoptr(GString) list = g_string_new(NULL);
     for (int rank = 0; rank <= 2; rank++)
         for (char **one = all; *one; one++) {
-            /* libssh asks for the plain key of a certificate, which is good only with it. */
-            const char *suffix = strstr(*one, "-cert-");
-            g_autofree char *plain =
-                suffix ? g_strndup(*one, (gsize)(suffix - *one)) : g_strdup(*one);
-            const char *type = g_str_has_prefix(plain, "rsa-") ? "ssh-rsa" : plain;
-            if (rank_type(tunnel, type) == rank && (!suffix || rank == 0))
+            g_autofree char *plain = plain_algorithm(*one);
+            if (rank_type(tunnel, key_type_of(plain)) == rank &&
+                (g_str_equal(plain, *one) || rank == 0))
                 g_string_append_printf(list, "%s%s", list->len ? "," : "", plain);
         }
     if (list->len)
@@ -281,6 +290,23 @@ static gboolean is_revoked(const Tunnel *tunnel, const Shown *shown,
             return TRUE;
     }
     return FALSE;
+}
+
+/* Whether HostKeyAlgorithms allows the key, by itself or with its certificate. libssh offers
+ * its own list where it knows nothing of ours, as where that has only certificates. */
+static gboolean is_allowed(const Tunnel *tunnel, const Shown *shown)
+{
+    const char *algorithms = ssh_config_get(tunnel->config, "hostkeyalgorithms");
+    gboolean certified =
+        tunnel->certificate && g_str_equal(tunnel->certificate->key, shown->key);
+    g_auto(GStrv) all = g_strsplit(algorithms ? algorithms : "", ",", -1);
+    for (char **one = all; *one; one++) {
+        g_autofree char *plain = plain_algorithm(*one);
+        if (g_str_equal(key_type_of(plain), shown->type) &&
+            (certified || g_str_equal(plain, *one)))
+            return TRUE;
+    }
+    return !algorithms;
 }
 
 /* As in ssh, a certificate that is no good leaves the plain key to be judged. *fault: why one
@@ -327,7 +353,8 @@ gboolean tunnel_check_host_key(Tunnel *tunnel, GError **error)
     if (!take_shown(tunnel, &shown, error) || !ask_command(tunnel, &shown, error))
         return FALSE;
     KnownVerdict verdict = judge(tunnel, &shown, &place, &fault);
-    if (verdict != KNOWN_GOOD || fault)
+    gboolean allowed = is_allowed(tunnel, &shown);
+    if (verdict != KNOWN_GOOD || fault || !allowed)
         consider_certificate(tunnel, FALSE);
     if (tunnel->certificate_state == CERTIFICATE_WANTED)
         return wire_fail(error, WIRE_ERROR_AUTH,
@@ -335,6 +362,11 @@ gboolean tunnel_check_host_key(Tunnel *tunnel, GError **error)
     if (fault)
         tunnel_warn(tunnel, "%s: its host certificate is not accepted: %s",
                     tunnel->target->name, fault);
+    if (!allowed && verdict != KNOWN_REVOKED)
+        return wire_fail(error, WIRE_ERROR_AUTH,
+                         "%s: HostKeyAlgorithms does not allow its %s key, and it shows no "
+                         "certificate of a known authority for that key",
+                         tunnel->target->name, shown.type);
     switch (verdict) {
     case KNOWN_GOOD:
         return TRUE;
