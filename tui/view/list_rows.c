@@ -74,6 +74,7 @@ static void ask(ListPage *page, const ListSource *source, const ModelNode *node)
     if (node && node->connection == MODEL_CONNECTION_CONNECTING && !answer->value)
         return;
     if (!node || node->connection != MODEL_CONNECTION_UP) {
+        page->outdated |= !answer->trouble;
         g_free(answer->trouble);
         answer->trouble = g_strdup_printf("%s is not reached", node ? node->name : "The node");
         answer->due = true;
@@ -203,6 +204,17 @@ static bool is_source(const ListSource *source)
     return source && (source->method || source->shape);
 }
 
+static void take_answers(ListPage *page, const ListSource *source, bool old, GHashTable *seen)
+{
+    for (guint i = 0; i < page->answers->len; i++) {
+        const Answer *answer = page->answers->pdata[i];
+        if (answer->source == source && answer->value && (answer->trouble != NULL) == old)
+            take_rows(page, source, answer, seen);
+    }
+}
+
+/* A row that several nodes have belongs to the first, and its actions go there. So the nodes
+ * that still answer come first. */
 static void make_rows(ListPage *page)
 {
     page->rows = json_array();
@@ -211,11 +223,8 @@ static void make_rows(ListPage *page)
             g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
         if (!source->method)
             take_rows(page, source, NULL, seen);
-        for (guint i = 0; i < page->answers->len; i++) {
-            const Answer *answer = page->answers->pdata[i];
-            if (answer->source == source && answer->value)
-                take_rows(page, source, answer, seen);
-        }
+        take_answers(page, source, false, seen);
+        take_answers(page, source, true, seen);
     }
 }
 
