@@ -164,9 +164,14 @@ static void run(ListPage *page, const ListAction *entry, const json_t *selected)
         g_autoptr(GPtrArray) targets = console_targets(page->console);
         const char *name = page->setup->node ? wire_get_string(row, page->setup->node, "") : "";
         ModelNode *node = *name ? model_node_by_name(console_model(page->console), name) : NULL;
+        const Action *action = action_find(entry->action);
         if (node)
             g_ptr_array_add(targets, node);
-        console_do(page->console, action_find(entry->action), targets);
+        if (page->table && row && action_opens_object(action)) { /* whatever is marked */
+            g_ptr_array_set_size(targets, 0);
+            g_ptr_array_add(targets, table_current(page->table));
+        }
+        console_do(page->console, action, targets);
     } else if (entry->now_method) {
         look_up(page, entry, row);
     } else {
@@ -202,8 +207,12 @@ bool list_page_do(Console *console, const Action *action, const GPtrArray *targe
     const View *view = console_view(console);
     g_autoptr(GPtrArray) selected = console_targets(console);
     const ModelObject *first = targets->len ? targets->pdata[0] : NULL;
-    if (view->class->act && targets->len <= 1 &&
-        first == (selected->len ? selected->pdata[0] : NULL) &&
+    Table *table = view->class->table ? view->class->table(view->self) : NULL;
+    /* A page acts on the row at its cursor, which need not be the one that is marked. */
+    const ModelObject *here = table           ? table_current(table)
+                              : selected->len ? selected->pdata[0]
+                                              : NULL;
+    if (view->class->act && targets->len <= 1 && first == here &&
         view->class->act(view->self, action))
         return true;
     const SectionRow *row = section_rows();
@@ -218,7 +227,7 @@ bool list_page_do(Console *console, const Action *action, const GPtrArray *targe
     if (!find_entry(view->class, action))
         console_open(console, row->view, NULL);
     view = console_view(console);
-    Table *table = view->class->table(view->self);
+    table = view->class->table(view->self);
     if (table && first && table_select(table, first) && view->class->act(view->self, action))
         return true;
     char name[32];
