@@ -333,10 +333,23 @@ static void take_object(Asking *asking, const ModelObject *object)
         asking->facts = facts_of((const ModelGuest *)object);
 }
 
+/* Two backups or disks of a guest have the same title, and differ only in what is given. */
+static bool is_given_to(const Asking *draft, json_t *given)
+{
+    const char *name;
+    json_t *value;
+    json_object_foreach(given, name, value)
+    {
+        if (!json_equal(value, json_object_get(draft->given, name)))
+            return false;
+    }
+    return true;
+}
+
 static bool continues_draft(const Asking *asking, const Asking *draft)
 {
     return draft && draft->action == asking->action && draft->cluster == asking->cluster &&
-           g_strcmp0(draft->about, asking->about) == 0 &&
+           is_given_to(draft, asking->given) && g_strcmp0(draft->about, asking->about) == 0 &&
            g_strcmp0(draft->only, asking->only) == 0 && strcmp(draft->node, asking->node) == 0;
 }
 
