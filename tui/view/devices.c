@@ -1,6 +1,8 @@
 /* A node's PCI and USB devices and disks; and mappings, their names in the whole cluster. */
 #include "tui/view/list_page.h"
 
+#include "backend/wire/message.h"
+
 static const ListSource device_sources[] = {
     {.method = "node.devices", .member = "devices", .ask = LIST_ASK_SUBJECT}, {0}};
 
@@ -27,8 +29,16 @@ static const ListColumn mapping_columns[] = {{"mapping", "Mapping"}, {"node", "N
                                              {"kind", "Kind"},       {"source", "Device"},
                                              {"comment", "Comment"}, {0}};
 
+static char *tell_place(const ListPage *page, const json_t *row)
+{
+    return g_strdup_printf("It is %s on %s.", wire_get_string(row, "source", "a device"),
+                           wire_get_string(row, "node", "its node"));
+}
+
 static const ListAction mapping_actions[] = {
-    {"+", "add", "mapping.add"}, {"-", "remove", "mapping.remove", "mapping node"}, {0}};
+    {"+", "add", "mapping.add"},
+    {"-", "remove", "mapping.remove", "mapping node", .loss = tell_place},
+    {0}};
 
 static const ListSetup mappings = {
     .sources = mapping_sources,

@@ -149,32 +149,48 @@ LIST_VIEW(view_guest_snapshots, snapshots, .name = "snapshots", .title = "Snapsh
 
 /* ---- backups ---- */
 
-/* A backup's own "guest" has its namespace in front. */
+/* A backup's own "guest" has its namespace in front. The list goes by the number, which a guest
+ * that is gone may have had before: "other" is a name that is not this guest's. */
 static void shape_backups(const ListPage *page, const json_t *answer, json_t *rows)
 {
+    const Model *model = console_model(list_page_console(page));
+    const ModelGuest *guest = model_find_guest(model, list_page_subject(page)->id);
     size_t index;
     const json_t *backup;
     json_array_foreach(json_object_get(answer, "backups"), index, backup)
     {
         json_t *row = json_deep_copy(backup);
+        const char *name = wire_get_string(backup, "name", "");
         json_object_set_new(row, "guest", wire_string(list_page_subject(page)->id));
+        if (guest && *name && g_strcmp0(name, guest->name) != 0)
+            json_object_set_new(row, "other", wire_string(name));
         json_array_append_new(rows, row);
     }
 }
 
+static char *tell_other(const ListPage *page, const json_t *row)
+{
+    const char *other = wire_get_string(row, "other", NULL);
+    return other ? g_strdup_printf("Warning: this backup is of a guest named %s.", other)
+                 : NULL;
+}
+
 static char *tell_backup(const ListPage *page, const json_t *row)
 {
+    g_autofree char *other = tell_other(page, row);
     g_autofree char *when = page_when(row, "time");
     return g_strdup_printf(
-        "It was taken at %s and is on %s.%s", when ? when : "an unknown time",
+        "It was taken at %s and is on %s.%s%s%s", when ? when : "an unknown time",
         wire_get_string(row, "storage", "?"),
-        json_array_size(list_page_rows(page)) == 1 ? " The guest has no other backup." : "");
+        json_array_size(list_page_rows(page)) == 1 ? " The guest has no other backup." : "",
+        other ? "\n" : "", other ? other : "");
 }
 
 static const ListSource backup_sources[] = {
     {"backup.list", .ask = LIST_ASK_SUBJECT, .subject = "of", .shape = shape_backups}, {0}};
 
 static const ListColumn backup_columns[] = {{"time", "Taken", LIST_WHEN},
+                                            {"other", "Of"},
                                             {"size", "Size", LIST_BYTES},
                                             {"state", "State", LIST_STATE},
                                             {"storage", "Storage"},
@@ -188,7 +204,8 @@ static const ListColumn backup_columns[] = {{"time", "Taken", LIST_WHEN},
 
 static const ListAction backup_actions[] = {
     {"Enter", "restore or change", "guest.restore.new", BACKUP},
-    {"Enter", "restore or change", "guest.restore.over", BACKUP " over=guest"},
+    {"Enter", "restore or change", "guest.restore.over", BACKUP " over=guest",
+     .loss = tell_other},
     {"Enter", "restore or change", "guest.backup.set", BACKUP, .now = ""},
     {"+", "back up now", "guest.backup"},
     {"-", "delete", "guest.backup.delete", BACKUP, .loss = tell_backup},
