@@ -122,7 +122,7 @@ static const Action table[] = {
 
     {"storage.add", "add a storage", NULL, "A", ON_STORAGE | IN_ANY, DO_FORM, -1, DANGER_NONE,
      "storage.add", NULL, NULL, NULL, "add a place for disks, images and backups", AT_NODE,
-     .rare = "mountpoint options config user limit nodes unchecked replace"},
+     .rare = "mountpoint options config limit nodes unchecked replace"},
 
     {"pool.add", "add a pool", NULL, NULL, IN_ANY, DO_FORM, -1, DANGER_NONE, "pool.add", NULL,
      NULL, NULL, "create a named group of guests", RUN_ON_NODE | RUN_AT_NODE, NULL},

@@ -54,6 +54,11 @@ static bool add_word(GPtrArray *argv, const char *word, const json_t *values, GE
         return wire_fail(error, WIRE_ERROR_UNREACHABLE,
                          "the node is reached only through another one: open the console on "
                          "that node, or with -H and its name");
+    /* No shell comes between the form and the command. */
+    if (g_str_equal(name, "file") && text && g_str_has_prefix(text, "~/")) {
+        g_ptr_array_add(argv, g_build_filename(g_get_home_dir(), text + 2, NULL));
+        return true;
+    }
     if (text && *text && brace > word)
         g_ptr_array_add(argv, g_strdup_printf("%.*s%s", (int)(brace - word), word, text));
     g_auto(GStrv) parts = !text || brace > word  ? NULL

@@ -6,6 +6,7 @@
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "tui/app/network_form.h"
+#include "tui/model/parameter.h"
 #include "tui/widget/method_form.h"
 
 #include <string.h>
@@ -60,6 +61,14 @@ static void look_up(Overlay *form, const char *method, json_t *params, gpointer 
 
 /* ---- another node ---- */
 
+/* Whether it matters which node is called: these two are no tasks, but use the node's own
+ * devices or storages. */
+static bool is_of_its_node(const Action *action)
+{
+    return wire_method_find(action->method)->task ||
+           parameter_is_among(action->method, "mapping.add backup.prune");
+}
+
 /* The next node that could run a task which is about no object yet, such as making a guest; or
  * NULL. */
 static const ModelNode *find_next_node(const Asking *asking)
@@ -68,8 +77,8 @@ static const ModelNode *find_next_node(const Asking *asking)
     const GPtrArray *nodes = model_objects(model, OBJECT_NODE);
     const Action *action = asking->action;
     guint at = 0;
-    if (!wire_method_find(action->method)->task ||
-        action->needs != (RUN_ON_NODE | RUN_AT_NODE) || asking->name ||
+    if (!is_of_its_node(action) ||
+        (action->needs & ~(unsigned)RUN_TAKES) != (RUN_ON_NODE | RUN_AT_NODE) || asking->name ||
         json_object_size(asking->given) > 0)
         return NULL;
     while (at < nodes->len && nodes->pdata[at] != asking_node(asking))
@@ -123,7 +132,8 @@ static char *title_of(const Asking *asking)
     g_autofree char *label = action_title(action);
     if (asking->about)
         return g_strdup_printf("%s: %s", label, asking->about);
-    if (wire_method_find(action->method)->stored || !(action->needs & RUN_ON_NODE))
+    if ((wire_method_find(action->method)->stored && !is_of_its_node(action)) ||
+        !(action->needs & RUN_ON_NODE))
         return g_steal_pointer(&label);
     return g_strdup_printf("%s%s %s", label, action->command == DO_RUN ? ":" : " on",
                            asking->node);
