@@ -41,8 +41,9 @@ static void shape_stored(const ListPage *page, const json_t *answer, json_t *row
     const json_t *volume;
     json_array_foreach(json_object_get(answer, "volumes"), index, volume)
     {
-        const struct Kind *kind = kind_of(wire_get_string(volume, "name", ""), NULL);
-        if (!kind || !volume_is_image(volume))
+        const struct Kind *kind =
+            volume_is_image(volume) ? kind_of(wire_get_string(volume, "name", ""), NULL) : NULL;
+        if (!kind)
             continue;
         json_t *row = volume_row(page, volume);
         json_object_update_new(
