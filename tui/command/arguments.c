@@ -49,7 +49,14 @@ static gboolean put(Parser *parser, const WireParameter *parameter, const char *
     json_t *value = wire_parameter_from_text(parameter, file ? file : text, error);
     if (!value)
         return FALSE;
-    json_object_set_new(parser->out->params, parameter->name, value);
+    /* --tag a --tag b is --tag a,b. */
+    json_t *earlier = json_object_get(parser->out->params, parameter->name);
+    if (json_is_array(earlier)) {
+        (void)json_array_extend(earlier, value);
+        json_decref(value);
+    } else {
+        json_object_set_new(parser->out->params, parameter->name, value);
+    }
     return TRUE;
 }
 
