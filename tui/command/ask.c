@@ -50,7 +50,7 @@ static char *ask(int terminal, const char *question, gboolean echo)
         (void)!write(terminal, "\n", 1);
         stop_now();
     }
-    if (!echo || got <= 0)
+    if (!echo || got <= 0 || line[got - 1] != '\n')
         (void)!write(terminal, "\n", 1);
     char *answer = NULL;
     if (got > 0 && !memchr(line, INTERRUPT, (size_t)got)) {
