@@ -290,6 +290,44 @@ static void test_rollback(Fixture *fixture, gconstpointer data)
                                    "discard_newer", FALSE));
 }
 
+static void test_paste(Fixture *fixture, gconstpointer data)
+{
+    tell_guest(fixture, "stopped");
+    console_call(&fixture->console, action_find("guest.snapshot"),
+                 &(ActionCall){.given = json_pack("{s:s}", "guest", "vm/100")});
+    settle(&fixture->console);
+    static const char *const texts[] = {"mon\r", "one\r\rtwo\tthree"};
+    for (size_t i = 0; i < G_N_ELEMENTS(texts); i++) {
+        press(fixture, K_PASTE_BEGIN, 1);
+        type(fixture, texts[i]);
+        press(fixture, K_PASTE_END, 1);
+        press(fixture, i == 0 ? K_TAB : K_F1 + 9, 1);
+    }
+    const json_t *sent = json_object_get(fixture->calls, "guest.snapshot");
+    g_assert_cmpstr(wire_get_string(sent, "name", NULL), ==, "mon");
+    g_assert_cmpstr(wire_get_string(sent, "description", NULL), ==, "one two three");
+}
+
+/* In a terminal that is too small to show the question. */
+static void test_unseen(Fixture *fixture, gconstpointer data)
+{
+    Console *console = &fixture->console;
+    g_autoptr(json_t) given = json_pack("{s:s,s:s}", "guest", "vm/100", "snapshot", "thing");
+    g_clear_pointer(&console->screen, screen_close);
+    test_terminal_resize(fixture->terminal, SCREEN_ROWS_MIN - 1, COLUMNS);
+    console->screen = test_terminal_screen(fixture->terminal, NULL, NULL);
+    tell_guest(fixture, "stopped");
+    console_call(console, action_find("guest.rollback"),
+                 &(ActionCall){.given = json_incref(given), .only = ""});
+    settle(console);
+    g_assert_cmpuint(console->overlays->len, ==, 1);
+    type(fixture, "thing\r");
+    g_assert_cmpuint(console->overlays->len, ==, 1);
+    g_assert_null(json_object_get(fixture->calls, "guest.rollback"));
+    type(fixture, "\033");
+    g_assert_cmpuint(console->overlays->len, ==, 0);
+}
+
 /* The walk rests on the rows, so a new method must not forget to say it. */
 static void test_rows(void)
 {
@@ -318,6 +356,8 @@ int main(int argc, char **argv)
     g_test_init(&argc, &argv, NULL);
     g_test_add("/tui-loss/walk", Fixture, NULL, set_up, test_walk, tear_down);
     g_test_add("/tui-loss/rollback", Fixture, NULL, set_up, test_rollback, tear_down);
+    g_test_add("/tui-loss/paste", Fixture, NULL, set_up, test_paste, tear_down);
+    g_test_add("/tui-loss/unseen", Fixture, NULL, set_up, test_unseen, tear_down);
     g_test_add_func("/tui-loss/rows", test_rows);
     return g_test_run();
 }

@@ -212,6 +212,20 @@ static bool button_key(MethodForm *form, Key key)
     return true;
 }
 
+/* Each pasted line is an item of a list. In prose the words stay apart; elsewhere, as in a long
+ * address, a line has only been wrapped. */
+static void paste_break(const MethodForm *form, Field *field)
+{
+    static const char *const prose[] = {"comment", "description", "notes", NULL};
+    if (!field || !field->row || !*field_text(field))
+        return;
+    if (field->choices.several)
+        field_key(form, field, ',');
+    else if (g_strv_contains(prose, field->row->name) &&
+             !g_str_has_suffix(field_text(field), " "))
+        field_key(form, field, K_SPACE);
+}
+
 static bool form_key(Overlay *overlay, Key key)
 {
     MethodForm *form = (MethodForm *)overlay;
@@ -221,9 +235,8 @@ static bool form_key(Overlay *overlay, Key key)
     form->leaving = false;
     g_clear_pointer(&form->problem, g_free);
     g_clear_pointer(&form->notice, g_free);
-    if (key == K_ENTER && overlay->pasted) { /* each line is an item of a list */
-        if (field && field->choices.several && *field_text(field))
-            field_key(form, field, ',');
+    if (key == K_ENTER && overlay->pasted) {
+        paste_break(form, field);
         return true;
     }
     if (key == K_CTRL('n') && form->setup.next_node) {
