@@ -285,13 +285,31 @@ static gboolean on_second(gpointer user)
     return G_SOURCE_CONTINUE;
 }
 
+/* A key that terminfo does not list, as Ctrl-Right under TERM=screen, comes as Alt-[ and
+ * "1;5C". That tail is neither keys nor text. A pane gets it all: its program may know the key.
+ */
+static Key read_key(Console *console)
+{
+    bool pane = console_view(console)->class->whole && console->overlays->len == 0;
+    Key key = screen_read(console->screen);
+    while (!pane && (key == ('[' | KEY_ALT) || key == ('O' | KEY_ALT))) {
+        Key next = screen_read(console->screen);
+        if (next == KEY_NOTHING)
+            break;
+        while (next >= '0' && next <= '?')
+            next = screen_read(console->screen);
+        key = next > ' ' && next <= '~' ? screen_read(console->screen) : next;
+    }
+    return key;
+}
+
 static void on_input(gpointer user)
 {
     Console *console = user;
     Key key;
     console->last_key = g_get_monotonic_time();
     /* All that is there, then one frame. */
-    for (int i = 0; i < 256 && (key = screen_read(console->screen)) != KEY_NOTHING; i++)
+    for (int i = 0; i < 256 && (key = read_key(console)) != KEY_NOTHING; i++)
         console_key(console, key);
     console_ask_next(console);
     console_draw(console);

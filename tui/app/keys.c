@@ -399,10 +399,19 @@ static bool paste_key(Console *console, const View *view, Key key)
     return !view->class->whole;
 }
 
+/* A dialog that is not drawn can be left, but not answered. */
+static bool is_blind(const Console *console, Key key)
+{
+    return console->screen && screen_is_too_small(console->screen) && key != K_ESC &&
+           key != K_CTRL('c');
+}
+
 void console_key(Console *console, Key key)
 {
     const View *view = console_view(console);
     g_clear_pointer(&console->message, g_free);
+    if (console->pasting && key == K_TAB && (console->overlays->len || console->filtering))
+        key = K_SPACE;
     if (console_hold_key(console, key) || paste_key(console, view, key))
         return;
     if (key == K_CTRL('z') && (console->overlays->len || !view->class->whole)) {
@@ -412,7 +421,7 @@ void console_key(Console *console, Key key)
     if (console->overlays->len) {
         Overlay *overlay = console->overlays->pdata[console->overlays->len - 1];
         overlay->pasted = console->pasting;
-        if (!overlay->class->key(overlay, key))
+        if (!is_blind(console, key) && !overlay->class->key(overlay, key))
             console_remove(console, overlay);
         return;
     }
