@@ -182,7 +182,7 @@ int command_run(CommandOptions *options, char *const *words)
         return print_and_free(g_strdup("gantry " GANTRY_VERSION "\n"));
     if (g_str_equal(noun, "__complete"))
         return complete_run(words + 1);
-    const Command *command = spelling_find(noun, verb);
+    const Command *command = spelling_understand(words);
     if (command)
         return run(command, options, words + (command->verb ? 2 : 1));
     if (!spelling_is_noun(noun) || (verb && *verb != '-'))

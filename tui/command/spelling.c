@@ -50,9 +50,10 @@ static const struct {
 
 /* Nouns of other programs. They are only suggested, since each may be the name of a node. */
 static const char *const foreign_nouns[][2] = {
-    {"user", "role"}, {"users", "role"},   {"container", "ct"}, {"containers", "ct"},
-    {"lxc", "ct"},    {"pct", "ct"},       {"qm", "vm"},        {"host", "node"},
-    {"iso", "image"}, {"job", "schedule"}, {"disk", "volume"},  {"bridge", "network"},
+    {"user", "role"},      {"users", "role"},   {"container", "ct"}, {"containers", "ct"},
+    {"lxc", "ct"},         {"pct", "ct"},       {"qm", "vm"},        {"host", "node"},
+    {"iso", "image"},      {"job", "schedule"}, {"disk", "volume"},  {"bridge", "network"},
+    {"template", "image"},
 };
 
 static gboolean is_among(const char *list, const char *word)
@@ -105,6 +106,19 @@ const Command *spelling_find(const char *noun, const char *verb)
         if (spelling_are_synonyms(command->verb, verb))
             return command;
     return NULL;
+}
+
+const Command *spelling_understand(char *const *words)
+{
+    const Command *command = spelling_find(words[0], words[1]);
+    const Command *list = spelling_find(words[0], "ls");
+    if (!command || !list || g_strcmp0(words[1], "status") != 0 ||
+        (words[2] && (words[3] || !g_str_equal(words[2], "--json"))))
+        return command;
+    for (const WireParameter *row = command->parameters; row && row->name; row++)
+        if (row->required)
+            return list;
+    return command;
 }
 
 /* Letters that are missing, too many, wrong or swapped with the next one. */
@@ -200,10 +214,22 @@ static gboolean lacks_host_option(char *const *words)
 gboolean spelling_is_attempt(char *const *words)
 {
     static const char verbs[] =
-        "ls|list|show|add|create|set|rm|remove|delete|start|stop|shutdown|reboot";
+        "ls|list|show|add|create|set|rm|remove|delete|start|stop|shutdown|reboot|"
+        "restart|destroy|migrate|clone|snapshot|rollback";
     const char *noun = guess_noun(words[0]);
     return is_among(verbs, words[0]) || is_among(verbs, words[1]) || lacks_host_option(words) ||
            (noun && words[1] && command_find(noun, words[1]));
+}
+
+/* Of words that begin with no noun: "iso ls", "snapshot ls", "list storage", "start web". */
+static const Command *guess_command(const char *word, const char *next)
+{
+    const char *noun = guess_noun(word);
+    g_autofree char *joined = g_strjoin("-", word, next, NULL);
+    const Command *meant = noun && next ? spelling_find(noun, next) : NULL;
+    if (!meant)
+        meant = spelling_find("guest", joined);
+    return meant ? meant : spelling_find(next && spelling_is_noun(next) ? next : "guest", word);
 }
 
 char *spelling_explain(char *const *words)
@@ -215,9 +241,7 @@ char *spelling_explain(char *const *words)
     if (lacks_host_option(words))
         return g_strdup_printf("%s. Did you mean -H %s %s %s?", mistake, words[0], verb,
                                words[2]);
-    /* The verb may stand first, or alone. */
-    const Command *meant =
-        known ? NULL : spelling_find(verb && spelling_is_noun(verb) ? verb : "guest", words[0]);
+    const Command *meant = known ? NULL : guess_command(words[0], verb);
     const char *noun = known ? words[0] : guess_noun(words[0]);
     if (!meant && noun)
         meant = guess_verb(noun, verb);

@@ -10,6 +10,8 @@ gboolean spelling_is_noun(const char *word);
 gboolean spelling_are_synonyms(const char *verb, const char *other);
 /* The command for that verb or a synonym of it; it may be another noun's. verb may be NULL. */
 const Command *spelling_find(const char *noun, const char *verb);
+/* The same for a whole line, where "status" without the name that it needs lists them all. */
+const Command *spelling_understand(char *const *words);
 
 /* Whether words that begin with no noun are a mistyped command rather than the names of nodes.
  */
