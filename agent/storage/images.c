@@ -200,6 +200,13 @@ static json_t *find_image(const ImageGetParams *params, GError **error)
     return NULL;
 }
 
+static gboolean refuse_unchecked(GError **error)
+{
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, "checksum",
+                           "the checksum is missing: give the one that the image's publisher "
+                           "lists, or download it unchecked");
+}
+
 static gboolean check_image(const ImageGetParams *params, const json_t *image, GError **error)
 {
     const char *url = wire_get_string(image, "url", "");
@@ -209,8 +216,7 @@ static gboolean check_image(const ImageGetParams *params, const json_t *image, G
     if (!kind_at(url) && !image_name_kind(params->image, NULL))
         return refuse_name("url", url, error);
     return field(image, "checksum") || field(image, "checksums") || params->unchecked ||
-           wire_fail_field(error, WIRE_ERROR_PARAMS, "checksum",
-                           "say the image's --checksum, as its publisher tells it");
+           refuse_unchecked(error);
 }
 
 gboolean images_place(const json_t *catalog, const char *storage, const char *given,
@@ -326,6 +332,15 @@ static gboolean check_task(TaskStart *start, GError **error)
     return TRUE;
 }
 
+/* A field that was left empty is no failed task, which would ask for attention. */
+static gboolean check_get(TaskStart *start, GError **error)
+{
+    const ImageGetParams params = image_get_params(start->params);
+    if (params.url && !params.checksum && !params.unchecked)
+        return refuse_unchecked(error);
+    return check_task(start, error);
+}
+
 static gboolean run_get(const TaskRequest *request, const Job *job, json_t **result,
                         GError **error)
 {
@@ -355,7 +370,7 @@ static void lock_image(const TaskInfo *info, GPtrArray *objects)
 const TaskKind image_task_kinds[] = {
     {.method = "image.get",
      .lane = TASK_LANE_BULK,
-     .check = check_task,
+     .check = check_get,
      .locks = lock_image,
      .run = run_get},
     {.method = "image.probe", .lane = TASK_LANE_PATIENT, .check = check_task, .run = run_probe},

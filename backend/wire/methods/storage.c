@@ -104,13 +104,13 @@ static const WireParameter storage_lock_parameters[] = {
 
 static const WireParameter image_get_parameters[] = {
     {"image", WIRE_TYPE_STRING, true, 1, 128,
-     .help = "a name from 'gantry image ls'; with url, the name to save the image as"},
+     .help = "the name to save it as; without a URL, a name from 'gantry image ls'"},
     {"storage", WIRE_TYPE_STRING, false, 1, 64, .names = WIRE_NAMES_STORAGE,
      .help = "the storage for the image; default: the oldest that may hold it"},
-    {"url", WIRE_TYPE_STRING, false, 8, 2048, .help = "the URL of an image that is not listed"},
+    {"url", WIRE_TYPE_STRING, false, 8, 2048, .label = "URL",
+     .help = "the URL of an image that is not listed"},
     {"checksum", WIRE_TYPE_STRING, false, 1, 2048,
-     .help =
-         "with url: the image's SHA-256 or SHA-512 checksum, or the URL of a list that has it"},
+     .help = "the download's SHA-256 or SHA-512 checksum, or the URL of a list that has it"},
     {"unchecked", WIRE_TYPE_BOOLEAN, false,
      .help = "download without a checksum; an interrupted download starts over"},
     END_OF_PARAMETERS};
