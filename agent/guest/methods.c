@@ -125,7 +125,7 @@ static void read_in_worker(Request *request, const Guest *guest, WorkerFunction 
      * read. */
     g_autofree char *key = guest_agent_params(request->params).command
                                ? g_strdup_printf("the agent in %s", guest->id)
-                           : reading->catalog ? g_strdup_printf("the disks of %s", guest->id)
+                           : reading->catalog ? g_strdup_printf("the storage of %s", guest->id)
                            : guest->driver->hangs_alone
                                ? g_strdup_printf("LXC on %s", guest->id)
                                : g_strdup("libvirt");

@@ -367,7 +367,7 @@ static void draw_foot(const MovePlan *plan, Screen *screen, Box line)
 {
     g_autofree char *left = foot_begin(plan);
     g_autofree char *keys = g_strdup_printf(
-        "%s  d copy local disks: %s  e target%s%s  Esc", left, plan->with_disks ? "yes" : "no",
+        "%s  d copy VM disks: %s  e target%s%s  Esc", left, plan->with_disks ? "yes" : "no",
         plan->head ? "" : "  o ", plan->head ? "" : modes[plan->mode].words);
     draw_text(screen, line.row, line.column, line.columns, ROLE_ACCENT, keys);
 }

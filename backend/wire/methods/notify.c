@@ -16,7 +16,7 @@ static const WireParameter add_parameters[] = {
     NAME(true, "a name for the recipient"),
     {"to", WIRE_TYPE_STRING, true, 1, 2048, .secret = true, .label = "To",
      .help = "a mail address (delivered by each node's sendmail) or a webhook URL"},
-    {"severity", WIRE_TYPE_STRING, false, .choices = "error|warning", .label = "From",
+    {"severity", WIRE_TYPE_STRING, false, .choices = "error|warning", .label = "Severity",
      .help = "the lowest severity to report; default: error"},
     {"format", WIRE_TYPE_STRING, false, .choices = "json|discord|slack|ntfy|gotify",
      .label = "Format", .help = "what a webhook receives; default: by its URL, else json"},
