@@ -74,15 +74,14 @@ static void draw_pages(MethodForm *form, Screen *screen, Box box)
 /* ---- fields ---- */
 
 /* An empty field shows what the help says after "default: ". */
-static void draw_default(const MethodForm *form, const Field *field, Screen *screen, Box box)
+static void draw_default(const Field *field, Screen *screen, Box box)
 {
     const char *said = field->row->help ? strstr(field->row->help, "default: ") : NULL;
     if (*field_text(field) || *field->before)
         return;
     if (field->row->names == WIRE_NAMES_MEDIUM && !field->choices.words)
         draw_text(screen, box.row, box.column, box.columns, ROLE_DIM,
-                  form->setup.next_node ? "(none on this node: try Ctrl-N)"
-                                        : "(none yet: see Storage, Images)");
+                  "(none on this node: see Storage)");
     if (!said || field->row->names == WIRE_NAMES_MEDIUM)
         return;
     said += strlen("default: ");
@@ -98,8 +97,7 @@ static void draw_switch(const Field *field, bool current, Screen *screen, Box bo
         draw_text(screen, box.row, box.column + 5, box.columns - 5, ROLE_WARNING, field->waits);
 }
 
-static void draw_value(const MethodForm *form, const Field *field, bool current, Screen *screen,
-                       Box box)
+static void draw_value(const Field *field, bool current, Screen *screen, Box box)
 {
     const Choices *choices = &field->choices;
     const char *note = choices_note(choices, field_text(field));
@@ -114,7 +112,7 @@ static void draw_value(const MethodForm *form, const Field *field, bool current,
                    current ? ROLE_SELECTED : ROLE_TEXT, ALIGN_LEFT,
                    choices_label(choices, field_text(field)));
     else
-        draw_default(form, field, screen, inside);
+        draw_default(field, screen, inside);
     if (choices->words)
         draw_glyph(screen, box.row, inside.column + inside.columns,
                    current ? ROLE_ACCENT : ROLE_DIM, GLYPH_UNFOLDED);
@@ -157,7 +155,7 @@ static void draw_line(const MethodForm *form, Field *field, Screen *screen, Box 
     } else if (field_is_switch(field)) {
         draw_switch(field, current, screen, value_box(line, label));
     } else {
-        draw_value(form, field, current, screen, value_box(line, label));
+        draw_value(field, current, screen, value_box(line, label));
     }
 }
 
