@@ -192,7 +192,7 @@ void ha_manager_add(HaManager *manager, Request *request, const Guest *guest)
     else if (count < HA_NODES_LEAST)
         wire_error_set(&error, WIRE_ERROR_STATE,
                        "high availability needs a cluster of at least %d nodes, so that a "
-                       "majority is left when one is lost; this one has %u",
+                       "majority is left when one is lost; this one has %u: add nodes first",
                        HA_NODES_LEAST, MAX(count, 1));
     if (error) {
         request_fail(request, error);

@@ -70,7 +70,7 @@ def people(rpc, console):
         rpc.call("notify.add", name="ops", to="ops@example.org")
         page(console, "mail", "Notifications", "ops +ops@example.org +errors")
         form(console, "Enter", "Change a notification")
-        fill(console, "From", "warning")
+        fill(console, "Severity", "warning")
         submit(console, "ops +ops@example.org +warnings, errors")
     with proves("a schedule is listed by what it does, and switched off"):
         rpc.call("schedule.add", name="check", when="2099-01-01 02:30", method="backup.verify")

@@ -219,7 +219,7 @@ static char *understand(const char *line)
     g_assert_true(g_shell_parse_argv(line, NULL, &words, NULL));
     if (!command_is_meant(words))
         return g_strdup("nodes");
-    const Command *command = spelling_find(words[0], words[1]);
+    const Command *command = spelling_understand(words);
     if (!command)
         return spelling_explain(words);
     if (!arguments_parse(command, words + (command->verb ? 2 : 1),
@@ -298,6 +298,14 @@ static void test_lines(void)
         {"start web", "there is no command 'start'. Did you mean guest start?"},
         {"list storage", "there is no command 'list'. Did you mean storage ls?"},
         {"user add anna", "there is no command 'user'. Did you mean role set?"},
+        {"migrate web n2", "there is no command 'migrate'. Did you mean guest migrate?"},
+        {"snapshot web s1", "there is no command 'snapshot'. Did you mean guest snapshot?"},
+        {"snapshot ls web", "there is no command 'snapshot'. Did you mean guest snapshots?"},
+        {"template ls", "there is no command 'template'. Did you mean image ls?"},
+        {"ha status", "ha ls: {}"},
+        {"storage status", "storage ls: {}"},
+        {"node status", "node show: {}"},
+        {"guest status web", "guest show: {'guest':'web'} web"},
         {"node1 guest ls", "there is no command 'node1'. Did you mean -H node1 guest ls?"},
         {"guest set box mem=1G", "guest set has no option mem. Did you mean memory=1G?"},
         {"guest ls --jsno", "guest ls has no option --jsno. Did you mean --json?"},
