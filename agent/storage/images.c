@@ -200,9 +200,10 @@ static json_t *find_image(const ImageGetParams *params, GError **error)
     return NULL;
 }
 
+/* FAILED: scripts of 0.1.0 know the exit status of a failed task for this. */
 static gboolean refuse_unchecked(GError **error)
 {
-    return wire_fail_field(error, WIRE_ERROR_PARAMS, "checksum",
+    return wire_fail_field(error, WIRE_ERROR_FAILED, "checksum",
                            "the checksum is missing: give the one that the image's publisher "
                            "lists, or download it unchecked");
 }
