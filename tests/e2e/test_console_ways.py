@@ -66,6 +66,7 @@ def through(lab, path):
             until(lambda: lab.lxc_state("far", node="node2") == "STOPPED", console.screen)
         with proves("a command that can't go there says so"):
             console.go(["a", "N"], "the node is reached only through another one")
+            console.type("Escape")
             console.no_dialog()
         with proves("but the node can leave its cluster that way"):
             console.go("3", "^╭─ Nodes ", "node2 +● up")

@@ -174,7 +174,8 @@ static void fill_facts(ObjectSummary *summary, const ModelObject *object, guint 
     else
         describe_node_facts(page, (const ModelNode *)object);
     for (guint i = charts_drawn; i < MIN(count, USUAL_CHARTS + 1); i++)
-        page_fact(page, charts[i].label, *charts[i].full ? charts[i].full : charts[i].brief);
+        page_fact(page, charts[i].first == CHART_NET_IN ? "Traffic" : charts[i].label,
+                  *charts[i].full ? charts[i].full : charts[i].brief);
     page_show(page, summary->facts);
 }
 
