@@ -126,7 +126,7 @@ static const CommandColumn prune_columns[] = {
     {"id", "BACKUP"}, {"name", "NAME"}, {"kept", "STAYS", AS_YES}, {"why", "WHY"}, {NULL}};
 
 static const CommandColumn notify_columns[] = {
-    {"name", "NAME"}, {"to", "TO"}, {"severity", "FROM"}, {"format", "FORMAT"}, {NULL}};
+    {"name", "NAME"}, {"to", "TO"}, {"severity", "SEVERITY"}, {"format", "FORMAT"}, {NULL}};
 
 static const CommandColumn schedule_columns[] = {
     {"name", "SCHEDULE"},         {"when", "WHEN"},
