@@ -92,10 +92,15 @@ def ansible(lab, secret):
 
     path = os.path.join(lab("ws", "sh", "-c", "echo $HOME"), "lab.proxmox.yml")
     lab.command("ws", "sh", "-c", 'cat >"$1"', "sh", path, input=INVENTORY)
-    ended = lab.command("ws", *CLEAN, "/usr/bin/ansible-inventory", "-i", path, "--list")
-    groups = json.loads(ended.stdout)
-    same("its inventory has the guests and nodes", (["v1"], ["c1"], ["node1", "node2"]),
-         tuple(sorted(groups[f"proxmox_{name}"].get("hosts", [])) for name in ("all_qemu", "all_lxc", "nodes")))
+
+    def inventory():
+        """Ansible gives up at the first call that misses a deadline of the API."""
+        ended = lab.command("ws", *CLEAN, "/usr/bin/ansible-inventory", "-i", path, "--list")
+        groups = json.loads(ended.stdout)
+        if "proxmox_all_qemu" not in groups:
+            lib.note(ended.stderr)
+        return tuple(sorted(groups.get(f"proxmox_{name}", {}).get("hosts", [])) for name in ("all_qemu", "all_lxc", "nodes"))
+    lib.becomes("its inventory has the guests and nodes", (["v1"], ["c1"], ["node1", "node2"]), inventory)
 
 
 def limits(lab):
