@@ -214,6 +214,14 @@ def making(lab, console):
         console.go(["PageDown", "Tab", "Tab", "Tab", "8M"] + ["PageDown"] * 6, "gantry -H node2 guest create vm made")
         console.go("Enter", "made created")
         console.go("2", "^╭─ Guests ", "made +node2")
+    with proves("the form opens on the node that has an image, whichever the cluster would choose"):
+        folder = "/var/lib/libvirt/images/template/iso"
+        for node, other in ("node2", "node3"), ("node3", "node2"):
+            lab.sh('mkdir -p "$1" && echo cd >"$1/only.iso"', folder, node=node)
+            lab.run("rm", "-f", f"{folder}/only.iso", node=other)
+            console.go("+", f"Create a guest on {node}")
+            console.type("Escape")
+            console.no_dialog()
 
 
 def returning(lab, console, late):

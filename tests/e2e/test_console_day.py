@@ -28,8 +28,18 @@ def storage_and_images(lab, console):
         page(console, "iso", "Images", "tiny +VM disk +. catalogue")
         select(console, "tiny ")
         form(console, "Enter", "Download an image")
+        console.shows("on node1: tiny")
+        for node in ("node2", "node3", "node1"):
+            console.go("C-n", f"Download an image on {node}: tiny", "F10/Ctrl-S")
         fill(console, "Storage", "common")
         submit(console, r"tiny.qcow2 +VM disk +. stored .* common +node1 node2")
+    with proves("a download from a URL is called as its file"):
+        lab.run("cp", "/srv/web/tiny.qcow2", "/srv/web/other.qcow2")
+        choose(console, "+", "download from a URL")
+        console.shows("F10/Ctrl-S")
+        console.type(f"{WEB}/other.qcow2")
+        fill(console, "Unchecked", "Space")
+        submit(console, r"other.qcow2 +VM disk +. stored")
     with proves("a template is uploaded from the workstation"):
         choose(console, "+", "upload an image")
         console.shows("which node")
@@ -110,9 +120,9 @@ def snapshots_and_clones(lab, console):
               and "later" not in names, "the file is gone")
     with proves("the VM becomes a template, and is cloned"):
         guest(console, "db")
-        search(console, "make it a template", "make it a template")
+        search(console, "templ", "make it a template")
         console.go("Enter", "can be cloned, but not started")
-        console.go("y", "db .*template")
+        console.go("y", "db +node1 +template")
         form(console, ["a", "C"], "Clone")
         console.type("db2")
         submit(console, r"vm/\d+ cloned as db2")

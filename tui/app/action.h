@@ -123,6 +123,7 @@ typedef struct {
     const char
         *synonyms; /* words that people know from elsewhere, for the palette; may be NULL */
     bool places;   /* of DO_FORM: the cluster chooses the node, unless one is selected */
+    bool any_node; /* of DO_FORM: Ctrl-N goes to another node, though a row is given */
     bool retired; /* only settings files or a tab name it: the palette and the help leave it out
                    */
     /* Of its form. Names of parameters, with blanks between; each may be NULL. */

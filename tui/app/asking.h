@@ -30,9 +30,11 @@ typedef struct Asking {
     GError *problem;   /* why the form is back */
     json_t *params;    /* of the last submission, with the given ones */
     gint64 submitted;  /* monotonic */
-    GArray *held;  /* of Key, typed while a node is asked for the next dialog; NULL: none is */
-    guint waiting; /* answers that the form waits for */
-    char *lacks;   /* why there can be no form, or NULL */
+    GArray *held;   /* of Key, typed while a node is asked for the next dialog; NULL: none is */
+    char *placed;   /* the cluster's choice, while other nodes are asked for images; or NULL */
+    guint searches; /* nodes that are left to ask */
+    guint waiting;  /* answers that the form waits for */
+    char *lacks;    /* why there can be no form, or NULL */
     struct Asking *previous; /* of the node that Ctrl-N has left, until this form is open */
 } Asking;
 
@@ -76,7 +78,7 @@ void offers_add_known(Asking *asking);
 /* From the node. Calls `ready` when all have answered, which may be at once; `lacks` says then
  * whether the form can't open. */
 void offers_ask(Asking *asking, void (*ready)(Asking *asking));
-/* Adds what goes with the chosen values: the storage that a backup is on. */
+/* Adds what goes with the chosen values: the storage that a backup is on, a download's name. */
 void offers_complete(const Asking *asking, json_t *params);
 
 /* confirm.c: asks, if the action needs that, and sends. Takes it over. */

@@ -154,7 +154,7 @@ static void on_hidden(const char *const *answers, gpointer user)
 {
     Background *self = user;
     self->dialog = NULL;
-    console_say(self->console, ROLE_TEXT, "%s goes on", self->title);
+    console_say(self->console, ROLE_TEXT, "%s: this goes on in the background", self->title);
 }
 
 static void on_interrupted(gpointer user)

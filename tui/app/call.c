@@ -45,8 +45,8 @@ void asking_free(gpointer data)
     json_t *objects[] = {asking->given,   asking->preset,   asking->facts, asking->now,
                          asking->running, asking->offers,   asking->known, asking->typed,
                          asking->params,  asking->snapshots};
-    char *texts[] = {asking->node, asking->about, asking->name, asking->notice,
-                     asking->loss, asking->only,  asking->lacks};
+    char *texts[] = {asking->node, asking->about, asking->name,  asking->notice,
+                     asking->loss, asking->only,  asking->lacks, asking->placed};
     for (size_t i = 0; i < G_N_ELEMENTS(objects); i++)
         json_decref(objects[i]);
     for (size_t i = 0; i < G_N_ELEMENTS(texts); i++)
@@ -527,6 +527,10 @@ void console_call(Console *console, const Action *action, const ActionCall *call
     const ModelNode *node = guest                         ? model_node(model, guest->base.node)
                             : call->node == CALL_ANY_NODE ? action_member(model, NULL)
                                                           : model_node(model, call->node);
+    /* What is stored about a guest can be changed while its node is lost. */
+    if (guest && node && node->connection != MODEL_CONNECTION_UP &&
+        !(action->where & ON_GUEST) && wire_method_find(action->method)->stored)
+        node = action_member(model, NULL);
     g_autofree char *why =
         action_refusal_of_call(action, model, node, guest, console->options->readonly);
     if (refuse(console, action, why))

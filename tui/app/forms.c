@@ -78,8 +78,8 @@ static const ModelNode *find_next_node(const Asking *asking)
     const Action *action = asking->action;
     guint at = 0;
     if (!is_of_its_node(action) ||
-        (action->needs & ~(unsigned)RUN_TAKES) != (RUN_ON_NODE | RUN_AT_NODE) || asking->name ||
-        json_object_size(asking->given) > 0)
+        (action->needs & ~(unsigned)RUN_TAKES) != (RUN_ON_NODE | RUN_AT_NODE) ||
+        (!action->any_node && (asking->name || json_object_size(asking->given) > 0)))
         return NULL;
     while (at < nodes->len && nodes->pdata[at] != asking_node(asking))
         at++;
@@ -106,6 +106,11 @@ static void on_next_node(json_t *typed, gpointer user)
     Asking *asking = asking_new(previous->console, previous->action, node);
     asking->typed = json_incref(typed);
     (void)json_object_update(asking->preset, previous->preset);
+    (void)json_object_update(asking->given, previous->given);
+    asking->name = g_strdup(previous->name);
+    asking->about = g_strdup(previous->about);
+    g_free(asking->only);
+    asking->only = g_strdup(previous->only);
     asking->previous = previous;
     console_say(asking->console, ROLE_TEXT, "The form waits for %s. Esc gives up.", node->name);
     form_open(asking);
@@ -130,6 +135,8 @@ static char *title_of(const Asking *asking)
 {
     const Action *action = asking->action;
     g_autofree char *label = action_title(action);
+    if (asking->about && action->any_node)
+        return g_strdup_printf("%s on %s: %s", label, asking->node, asking->about);
     if (asking->about)
         return g_strdup_printf("%s: %s", label, asking->about);
     if ((wire_method_find(action->method)->stored && !is_of_its_node(action)) ||
@@ -185,9 +192,50 @@ void form_show(Asking *asking)
     console_push(asking->console, form);
 }
 
+/* Those on a storage are STORAGE:VOLUME; the others would be downloaded. */
+static bool has_stored_image(const Asking *asking)
+{
+    for (const WireParameter *row = asking_parameters(asking); row && row->name; row++) {
+        const json_t *offers = json_object_get(asking->offers, row->name);
+        for (size_t i = 0; row->names == WIRE_NAMES_MEDIUM && i < json_array_size(offers); i++)
+            if (strchr(wire_get_string(json_array_get(offers, i), "value", ""), ':'))
+                return true;
+    }
+    return false;
+}
+
+/* A node without an image is a poor choice while another has one. TRUE when the form has gone
+ * on to another node, or back to the cluster's choice. */
+static bool search_images(Asking *asking)
+{
+    if (!asking->placed || !asking->console->screen || asking->console->opening != asking)
+        return false;
+    bool elsewhere = strcmp(asking->node, asking->placed) != 0;
+    if (has_stored_image(asking)) {
+        if (elsewhere) {
+            g_free(asking->notice);
+            asking->notice = g_strdup_printf("%s has images to start from; %s has none.",
+                                             asking->node, asking->placed);
+        }
+        return false;
+    }
+    const ModelNode *next = asking->searches ? find_next_node(asking) : NULL;
+    if (!next && !elsewhere)
+        return false;
+    asking->searches -= next != NULL;
+    g_free(asking->node);
+    asking->node = next ? g_strdup(next->name) : g_steal_pointer(&asking->placed);
+    return true;
+}
+
 static void on_ready(Asking *asking)
 {
     Console *console = asking->console;
+    if (search_images(asking)) {
+        offers_add_known(asking);
+        offers_ask(asking, on_ready);
+        return;
+    }
     g_autoptr(GArray) held = asking_release_keys(asking);
     if (held && !asking->lacks) {
         g_clear_pointer(&asking->previous, asking_free);
@@ -232,6 +280,8 @@ static void on_placed(const json_t *result, const GError *error, gpointer user)
     if (node && !refusal) {
         g_free(asking->node);
         asking->node = g_strdup(node->name);
+        asking->placed = g_strdup(node->name);
+        asking->searches = model_objects(model, OBJECT_NODE)->len - 1;
     }
     form_open(asking);
 }

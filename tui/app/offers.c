@@ -1,6 +1,7 @@
 /* What the fields of a form offer: from the model, and from the node that the form is for. */
 #include "tui/app/asking.h"
 
+#include "backend/wire/image_name.h"
 #include "backend/wire/message.h"
 #include "backend/wire/storage_kinds.h"
 #include "tui/app/cluster_forms.h"
@@ -366,8 +367,21 @@ void offers_ask(Asking *asking, void (*ready)(Asking *asking))
         ready(asking);
 }
 
+/* A download that is given no name has its file's. */
+static void name_download(const Asking *asking, json_t *params)
+{
+    const char *url = wire_get_string(params, "url", NULL);
+    if (!url || json_object_get(params, "image") ||
+        !wire_parameters_find(asking_parameters(asking), "image"))
+        return;
+    g_autofree char *path = image_name_of_url(url);
+    g_autofree char *file = g_path_get_basename(path);
+    json_object_set_new(params, "image", wire_string(file));
+}
+
 void offers_complete(const Asking *asking, json_t *params)
 {
+    name_download(asking, params);
     const char *parameter;
     json_t *offers, *one;
     size_t index;

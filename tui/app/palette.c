@@ -10,13 +10,14 @@
 enum { SHOWN = 60, ID_OWN = 1 << 16, ID_OBJECT = 1 << 20, ID_TAB = 1 << 21 };
 
 /* In this order they are offered: who presses Enter too soon shall do no harm. */
-typedef enum { HIT_EXACT, HIT_PLACE, HIT_OBJECT, HIT_ACT, HIT_DANGER } HitGroup;
+typedef enum { HIT_EXACT, HIT_PLACE, HIT_OBJECT, HIT_ACT, HIT_DANGER, HIT_RELATED } HitGroup;
 
 typedef struct {
     HitGroup group;
     Match match;
     int id; /* of an action, of a command (from ID_OWN on), ID_OBJECT, or of a tab */
     ModelObject *object; /* what it is about, or NULL */
+    bool by_synonym;
 } Hit;
 
 typedef struct {
@@ -91,7 +92,8 @@ static void offer_actions(GArray *hits, Console *console, const char *typed)
         g_autofree char *text = g_strconcat(action->label, " ", action->synonyms, NULL);
         if (hit.match == MATCH_WHOLE && hit.group != HIT_DANGER)
             hit.group = HIT_EXACT;
-        if (hit.match < MATCH_BEGINS)
+        hit.by_synonym = hit.match < MATCH_BEGINS;
+        if (hit.by_synonym)
             hit.match = match_words(typed, text);
         if (hit.match >= MATCH_BEGINS)
             g_array_append_val(hits, hit);
@@ -107,7 +109,8 @@ static void offer_tabs(GArray *hits, const char *typed)
             continue;
         g_autofree char *text = g_strconcat(row->tab, " ", row->synonyms, NULL);
         Hit hit = {match_words(typed, row->tab) == MATCH_WHOLE ? HIT_EXACT : HIT_PLACE,
-                   match_words(typed, text), ID_TAB + (int)(row - section_rows()), NULL};
+                   match_words(typed, text), ID_TAB + (int)(row - section_rows()), NULL,
+                   match_words(typed, row->tab) < MATCH_BEGINS};
         if (hit.match >= MATCH_BEGINS)
             g_array_append_val(hits, hit);
     }
@@ -188,6 +191,21 @@ static void add_item(const Palette *palette, GPtrArray *items, const Hit *hit)
     g_array_append_val(palette->subjects, subject);
 }
 
+/* Where an action on the selected object has the typed word in its name, that is what is meant,
+ * rather than what is only related to the word. */
+static void put_related_last(GArray *hits, unsigned where)
+{
+    unsigned kinds = where & ((1u << OBJECT_KIND_COUNT) - 1);
+    bool named = false;
+    for (guint i = 0; i < hits->len; i++) {
+        const Hit *hit = &g_array_index(hits, Hit, i);
+        named |= hit->id < ID_OWN && !hit->by_synonym && actions()[hit->id].where & kinds;
+    }
+    for (guint i = 0; named && i < hits->len; i++)
+        if (g_array_index(hits, Hit, i).by_synonym)
+            g_array_index(hits, Hit, i).group = HIT_RELATED;
+}
+
 static GPtrArray *palette_items(const char *typed, gpointer user)
 {
     Palette *palette = user;
@@ -201,6 +219,7 @@ static GPtrArray *palette_items(const char *typed, gpointer user)
         offer_objects(hits, model, typed, NULL, HIT_OBJECT);
         offer_acts_on(hits, model, typed);
     }
+    put_related_last(hits, console_where(palette->console));
     g_array_sort(hits, compare_hits);
     g_array_set_size(palette->subjects, 0);
     for (guint i = 0; i < hits->len && i < SHOWN; i++)

@@ -7,6 +7,7 @@
 #include "backend/wire/io.h"
 #include "backend/wire/pump.h"
 #include "tui/command/act.h"
+#include "tui/command/ask.h"
 #include "tui/command/own.h"
 
 #include <arpa/inet.h>
@@ -155,7 +156,9 @@ gboolean act_screenshot(const Act *act, GError **error)
     int stream = act_open_stream(connection, answer, error);
     if (stream < 0)
         return FALSE;
-    int file = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+    /* A form in the console does not show that the file exists. */
+    int existing = ask_is_dialog() ? O_EXCL : O_TRUNC;
+    int file = open(path, O_WRONLY | O_CREAT | existing | O_CLOEXEC, 0644);
     if (file < 0) {
         wire_error_set(error, WIRE_ERROR_FAILED, "%s can't be made: %s", path,
                        g_strerror(errno));

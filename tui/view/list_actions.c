@@ -165,6 +165,11 @@ static void run(ListPage *page, const ListAction *entry, const json_t *selected)
         const char *name = page->setup->node ? wire_get_string(row, page->setup->node, "") : "";
         ModelNode *node = *name ? model_node_by_name(console_model(page->console), name) : NULL;
         const Action *action = action_find(entry->action);
+        if (*name && !node && action->needs & RUN_ON_NODE) {
+            g_autofree char *why = g_strdup_printf("this console is not connected to %s", name);
+            console_refuse(page->console, action, NULL, why);
+            return;
+        }
         if (node)
             g_ptr_array_add(targets, node);
         if (page->table && row && action_opens_object(action)) { /* whatever is marked */

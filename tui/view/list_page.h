@@ -151,6 +151,8 @@ Console *list_page_console(const ListPage *page);
 const Subject *list_page_subject(const ListPage *page);
 /* The last answer to the source of that index, of the first node that has one; or NULL. */
 const json_t *list_page_answer(const ListPage *page, guint source);
+/* The same of that node. */
+const json_t *list_page_answer_of(const ListPage *page, guint source, guint node);
 /* The index of the node that has told of a row or given an answer; CALL_ANY_NODE where any
  * would. */
 guint list_page_node(const ListPage *page, const json_t *row);

@@ -395,6 +395,16 @@ const json_t *list_page_answer(const ListPage *page, guint source)
     return NULL;
 }
 
+const json_t *list_page_answer_of(const ListPage *page, guint source, guint node)
+{
+    for (guint i = 0; i < page->answers->len; i++) {
+        const Answer *answer = page->answers->pdata[i];
+        if (answer->source == &page->setup->sources[source] && answer->node == node)
+            return answer->value;
+    }
+    return NULL;
+}
+
 void list_rows_open(ListPage *page)
 {
     page->answers = g_ptr_array_new_with_free_func(answer_free);

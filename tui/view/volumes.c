@@ -23,13 +23,20 @@ json_t *volume_row(const ListPage *page, const json_t *volume)
 
 void volumes_put_silent(const ListPage *page, const json_t *answer, Page *out)
 {
-    const char *storage;
-    json_t *why;
-    json_object_foreach(json_object_get(answer, "silent"), storage, why)
-    {
-        g_autofree char *text = g_strdup_printf(
-            "%s is not listed: %s", storage, json_is_string(why) ? json_string_value(why) : "");
-        page_line(out, ROLE_WARNING, text);
+    const GPtrArray *nodes = model_objects(console_model(list_page_console(page)), OBJECT_NODE);
+    for (guint i = 0; i < nodes->len; i++) {
+        const ModelNode *node = nodes->pdata[i];
+        const char *storage;
+        json_t *why;
+        json_object_foreach(
+            json_object_get(list_page_answer_of(page, 0, node->base.node), "silent"), storage,
+            why)
+        {
+            g_autofree char *text =
+                g_strdup_printf("%s is not listed on %s: %s", storage, node->name,
+                                json_is_string(why) ? json_string_value(why) : "");
+            page_line(out, ROLE_WARNING, text);
+        }
     }
 }
 

@@ -88,7 +88,7 @@ bool field_counts(const MethodForm *form, const Field *field)
     if (!field_applies(form, field) ||
         (form->setup.assigns && g_strcmp0(field->row->name, form->setup.chooser) == 0))
         return false;
-    if (field->row->required)
+    if (field->row->required || field->stated)
         return true;
     if (form->setup.assigns)
         return !same || (!form->now && field->row->initial);
@@ -336,6 +336,7 @@ static void add_field(MethodForm *form, const WireParameter *row, guint page,
     Field field = {.row = row,
                    .page = page,
                    .fixed = given != NULL,
+                   .stated = preset && is_switch(row),
                    .absent = !given && is_absent(row, setup),
                    .rare = is_rare(row, setup),
                    .label = label_of(row),

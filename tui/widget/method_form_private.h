@@ -13,11 +13,13 @@ typedef struct {
     Input input;
     Choices choices;
     guint page;
-    bool fixed;   /* the value is given, and the form does not ask for it */
-    bool absent;  /* this form does not have it */
-    bool rare;    /* it is under "More" */
-    bool edited;  /* a key has gone to the field */
-    char *label;  /* "" keeps it out of all forms */
+    bool fixed;  /* the value is given, and the form does not ask for it */
+    bool stated; /* a preset switch: it is sent even as no, which need not be the node's default
+                  */
+    bool absent; /* this form does not have it */
+    bool rare;   /* it is under "More" */
+    bool edited; /* a key has gone to the field */
+    char *label; /* "" keeps it out of all forms */
     char *before; /* the text while nobody touches it */
     char *waits;  /* says what holds until the next start; NULL: no change waits */
     char *remark; /* what is wrong with the text, or NULL */
