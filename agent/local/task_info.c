@@ -77,7 +77,7 @@ char *task_info_warning(const TaskInfo *info)
 {
     WireStrings warnings = wire_strings(json_object_get(info->result, "warnings"));
     g_auto(GStrv) each = wire_strings_dup(warnings);
-    return warnings.count ? g_strjoinv(". ", each) : NULL;
+    return warnings.count ? g_strjoinv(". Also: ", each) : NULL;
 }
 
 char *task_info_busy(const TaskInfo *info, const char *subject)
