@@ -48,8 +48,10 @@ static GArray *list_items(const GuestSpec *spec)
     return items;
 }
 
+/* NOLINTBEGIN(bugprone-macro-parentheses): item is declared here */
 #define EACH_ITEM(item, items)                                                                 \
     for (Item *item = (gpointer)(items)->data; item && item->kind; item++)
+/* NOLINTEND(bugprone-macro-parentheses) */
 
 static gboolean is(const char *kind, const char *which)
 {

@@ -222,13 +222,13 @@ gboolean storage_make(const StorageDriver *driver, const StoragePlace *place,
 {
     const StorageHandle *from = origin ? origin->volume : NULL;
     VolumeSpec thin = *spec;
-    guint64 size = from ? from->size : 0, left = G_MAXUINT64, data = 0;
-    if (spec->format != STORAGE_TREE &&
-        (!read_free(driver, place, &left, error) ||
-         (from && !size && driver->thin && !storage_image_size(&from->address, &size, error))))
+    guint64 size = origin ? from->size : 0, left = G_MAXUINT64, data = 0;
+    if (spec->format != STORAGE_TREE && (!read_free(driver, place, &left, error) ||
+                                         (origin && !size && driver->thin &&
+                                          !storage_image_size(&from->address, &size, error))))
         return FALSE;
     size = MAX(size, spec->size);
-    if (size > left && from && driver->thin && !origin->linked &&
+    if (size > left && origin && driver->thin && !origin->linked &&
         !read_data(from, &data, error))
         return FALSE;
     if (!thin.reserve)

@@ -472,12 +472,11 @@ static gboolean is_revoked_by(const char *list, const char *key)
 
 static void test_revoked_certificate(gconstpointer type)
 {
-    const char *const sign[] = {
-        "sh", "-c",
+    const char *script =
         "cd $(mktemp -d) && ssh-keygen -qt ed25519 -N '' -f ca && "
         "ssh-keygen -qt $0 -N '' -f host && ssh-keygen -qs ca -h -I test host.pub && "
-        "cut -d' ' -f1,2 ca.pub host.pub host-cert.pub; rm -r $PWD",
-        type, NULL};
+        "cut -d' ' -f1,2 ca.pub host.pub host-cert.pub; rm -r $PWD";
+    const char *const sign[] = {"sh", "-c", script, type, NULL};
     g_autofree char *output = NULL;
     g_assert_true(g_spawn_sync(NULL, (char **)(gintptr)sign, NULL, G_SPAWN_SEARCH_PATH, NULL,
                                NULL, &output, NULL, NULL, NULL));

@@ -211,7 +211,7 @@ static void check_layout(Box box, const HomeNeeds *needs)
             g_assert_false(box_contains(a, row, column) && box_contains(b, row, column));
         }
     }
-    g_assert_cmpint(area, ==, box.rows * box.columns);
+    g_assert_cmpint(area, ==, (gint64)box.rows * box.columns);
     g_assert_cmpint(panels[HOME_NODES].rows, >=, 4);
     g_assert_cmpint(panels[HOME_TROUBLES].rows > 0, ==, needs->trouble_lines > 0);
 }

@@ -108,7 +108,7 @@ gboolean kvm_vlans_set(KvmDomain *domain, const char *mac, gint64 tag, GError **
     g_autoptr(KvmXml) live = kvm_domain_xml(domain, 0, error);
     g_autoptr(GuestSpec) spec = live ? kvm_spec_read(live) : NULL;
     GuestNicSpec *nic = guest_spec_nic_by_mac(spec, mac);
-    if (!nic || !nic->tap || (!tag && !nic->vlan))
+    if (!spec || !nic || !nic->tap || (!tag && !nic->vlan))
         return live != NULL;
     nic->vlan = tag;
     if (!guest_vlan_check_nic(nic, error) || !guest_vlan_set_port(nic->tap, tag, error))
