@@ -22,7 +22,7 @@ CONSOLE_FILES = """\
 644 usr/share/man/man5/gantry-config.5
 644 usr/share/man/man7/gantry-protocol.7
 644 usr/share/zsh/vendor-completions/_gantry
-755 usr/bin/gantry""".splitlines() + [f"644 usr/share/doc/gantry/docs/{page.name}" for page in TREE.glob("docs/*.md")]
+755 usr/bin/gantry""".splitlines() + [f"644 usr/share/doc/gantry/docs/{page.name}" for page in TREE.glob("docs/*")]
 AGENT_FILES = """\
 644 etc/gantry/gantryd.yaml
 644 etc/pam.d/gantry
