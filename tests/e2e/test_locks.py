@@ -21,7 +21,7 @@ def container(lab, rpc):
     task, process = held(lab, rpc, "c1", 'opened("/m/large")')
     for method, params in (("guest.disk_detach", {"disk": "/data"}), ("guest.configure", {"cores": 2}),
                            ("guest.rename", {"name": "c2"})):
-        refused(f"{method} does not pass a backup", "busy", "backup.run", rpc, method, guest="c1", **params)
+        refused(f"{method} does not pass a backup", "busy", "Back up c1", rpc, method, guest="c1", **params)
     done("a start does", rpc, "guest.start", guest="c1")
     lab.run("lxc-attach", "-n", "c1", "--", "mv", "/z/file", "/a/file")
     done("and a stop", rpc, "guest.stop", guest="c1")
@@ -57,14 +57,14 @@ def queue(lab, rpc):
     clone = rpc.call("guest.clone", guest="v1", name="v2", storage="other")["task"]
     done("a stop goes before its guest's bulk work that is only queued", rpc, "guest.stop", guest="c3")
     same("which still waits", "queued", rpc.call("task.show", task=snapshot)["state"])
-    refused("a storage that a task names can't be removed", "busy", "guest.clone", rpc, "storage.remove", storage="other",
+    refused("a storage that a task names can't be removed", "busy", "Clone vm/101 as v2", rpc, "storage.remove", storage="other",
             confirm="other")
     refused("nor can a second guest get the name that a task will give", "busy", "the name v2 is busy", rpc,
             "guest.create", type="vm", name="v2")
     refused("not by a rename either", "busy", "the name v2 is busy", rpc, "guest.rename", guest="v3", name="v2")
     rpc.call("storage.add", storage="source", kind="dir", path="/srv/local/source")
     copy = rpc.call("volume.copy", volume="source:import/a.raw", storage="local", name="vm-900-disk-0")["task"]
-    refused("a task holds the storage that it reads from too", "busy", "volume.copy", rpc, "storage.remove",
+    refused("a task holds the storage that it reads from too", "busy", "Copy source:import/a.raw to local", rpc, "storage.remove",
             storage="source", confirm="source")
     refused("a busy volume is named", "busy", "source:import/a.raw is busy", rpc, "volume.resize",
             volume="source:import/a.raw", size=8 << 20)
