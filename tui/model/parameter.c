@@ -150,7 +150,7 @@ static gboolean add_lines(json_t *lines, const WireParameter *row, const char *w
     }
     const char *trouble = read_text(word, &text);
     size_t before = json_array_size(lines);
-    if (!trouble && row->verbatim && *text) {
+    if (!trouble && row->verbatim && text && *text) {
         json_array_append_new(lines, wire_string(text));
         return TRUE;
     }
