@@ -180,7 +180,7 @@ static const Action table[] = {
      .synonyms = "move"},
     RUN("guest.take", "take it over", NULL, ON_GUEST,
         RUN_ON_NODE | RUN_ON_GUEST | RUN_MISSING | QUORATE, "guest.take", NULL,
-        "another node takes the guest. Its node must be off: if that still runs the guest, its "
+        "another node takes the guest; its node must be off: if that still runs the guest, its "
         "disks are destroyed",
         .confirms = "node", .button = "Take over"),
     FORM("guest.turn", "set the start order", "r", AUTOSTART, "guest.autostart",
@@ -299,7 +299,7 @@ static const Action table[] = {
      RUN_ON_NODE | RUN_AT_NODE | RUN_CLUSTERED, NULL},
     RUN("guest.recover", "recover its guests", "g", ON_NODE | IN_CLUSTER,
         RUN_ON_NODE | RUN_MISSING | QUORATE, "guest.recover", NULL,
-        "start a lost node's guests on other nodes. It must be off: a guest that runs twice "
+        "start a lost node's guests on other nodes; it must be off: a guest that runs twice "
         "destroys its disks",
         .synonyms = "take lost dead failover"),
     RUN("cluster.create", "make a cluster", "c", ON_NODE | IN_CLUSTER, AT_NODE | RUN_ALONE,
