@@ -73,6 +73,8 @@ static void put_votes(Page *out, const json_t *status)
     if (words_of_device)
         page_fact_in(out, qdevice_votes(device) ? ROLE_TEXT : ROLE_ERROR, "Quorum device",
                      words_of_device);
+    else if (wire_get_integer(status, "expected", 0) % 2 == 0)
+        page_fact_in(out, ROLE_TEXT, "Quorum device", "none");
 }
 
 static void put_status(const ListPage *page, const json_t *status, Page *out)
