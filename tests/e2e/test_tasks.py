@@ -151,6 +151,7 @@ def killed(lab, rpc):
     rpc = lab.agent_restart("kill")
     same("what ended while no agent looked is taken", "done", ended(rpc, task)["state"])
 
+    eventually(lambda: (rpc.guest("c1") or {}).get("state") == "stopped")
     done("start", rpc, "guest.start", guest="c1")
     task = shutdown(rpc, "c1")
     lab.run("kill", "-9", pid_of(lab, task))
