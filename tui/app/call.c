@@ -533,7 +533,7 @@ void console_call(Console *console, const Action *action, const ActionCall *call
         node = action_member(model, NULL);
     g_autofree char *why =
         action_refusal_of_call(action, model, node, guest, console->options->readonly);
-    if (refuse(console, action, why))
+    if (refuse(console, action, why) || !node)
         return;
     Asking *asking = asking_new(console, action, node);
     (void)json_object_update(asking->given, given);
