@@ -67,7 +67,8 @@ remove_guests() {{
 
 # What a page takes for granted: commands that run before the first line that has these words.
 SCENES = {
-    "hardware": {"node devices": "mkdir -p /srv/local/media; vm web; ct files"},
+    "hardware": {"node devices": "mkdir -p /srv/local/media; vm web; ct files; echo '#cloud-config' >web.yaml"},
+    "images": {"image put": f"rm -f {IMAGES}/template/iso/win11.iso"},
     "backup": {
         "storage add usb": "mkdir -p /mnt/usb /mnt/pve/nas/dump; vm web; ct box; store nas",
         "storage add old": "gantry backup run box; gantry backup export $(newest vm/100) /mnt/pve/nas/dump; "
