@@ -84,6 +84,7 @@ static void begin(Store *store, StoreBeginning *beginning)
     Begin *begin = g_new(Begin, 1);
     *begin = (Begin){store, beginning};
     store_machine_stop(store);
+    store_reject_taken(store);
     store->reading = TRUE;
     database_write(store->database, run_begin, on_begun, begin, begin_free);
 }

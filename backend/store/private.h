@@ -95,6 +95,9 @@ void store_tell_watches(Store *store, const char *path, guint64 revision);
 void store_answer(Store *store, guint64 ticket, guint64 revision, GError *error);
 /* Answers all that are pending. */
 void store_answer_all(Store *store, const GError *error);
+/* After store_machine_stop(): fails the changes that the replica had taken, from the main loop.
+ * Those in the inbox wait for the next replica. */
+void store_reject_taken(Store *store);
 void store_tell_loaded(Store *store);
 
 /* machine.c */

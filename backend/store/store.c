@@ -133,6 +133,7 @@ static gboolean answer_rejected(gpointer data)
             pending->done(0, pending->error, pending->user);
         pending_free(pending);
     }
+    flushes_end_due(store);
     return G_SOURCE_REMOVE;
 }
 
@@ -149,6 +150,31 @@ static void reject(Store *store, StorePending *pending, GError *error)
     g_source_set_priority(store->rejected_source, G_PRIORITY_DEFAULT);
     g_source_set_callback(store->rejected_source, answer_rejected, store, NULL);
     g_source_attach(store->rejected_source, context);
+}
+
+static gint has_ticket(gconstpointer input, gconstpointer ticket)
+{
+    const ReplicaEvent *event = &((const StoreInput *)input)->event;
+    return event->kind != REPLICA_SUBMITTED || event->ticket != *(const guint64 *)ticket;
+}
+
+void store_reject_taken(Store *store)
+{
+    GHashTableIter iterator;
+    gpointer ticket, value;
+    g_hash_table_iter_init(&iterator, store->pending);
+    while (g_hash_table_iter_next(&iterator, &ticket, &value)) {
+        StorePending *pending = value;
+        GError *error = NULL;
+        if (g_queue_find_custom(&store->inbox, ticket, has_ticket))
+            continue;
+        g_hash_table_iter_remove(&iterator);
+        store->pending_size -= pending->size;
+        wire_error_set(&error, WIRE_ERROR_UNAVAILABLE,
+                       "this node has just joined or left a cluster, and it is not known "
+                       "whether the change was made: look, and try again");
+        reject(store, pending, error);
+    }
 }
 
 /* ---- commits ---- */

@@ -316,6 +316,22 @@ static void test_joiner_gets_all(Fixture *fixture, gconstpointer data)
     g_assert_null(store_documents_alone(fixture->nodes[2].store));
 }
 
+/* One that stayed open would hold up every later flush. */
+static void test_joiner_answers_open_change(Fixture *fixture, gconstpointer data)
+{
+    Store *store = fixture->nodes[2].store;
+    g_assert_true(put(fixture, 2, "first", "made"));
+    guint before = fixture->answers;
+    StoreTransaction *transaction = store_transaction_new();
+    store_transaction_put(transaction, "second", "open", 4);
+    store_commit(store, transaction, on_done, fixture);
+    fixture->cluster = store_cluster(fixture->nodes[1].store);
+    join_node(fixture, 2);
+    WAIT_FOR(fixture->answers == before + 1);
+    g_assert_cmpint(fixture->code, ==, WIRE_ERROR_UNAVAILABLE);
+    g_assert_cmpuint(store_pending(store), ==, 0);
+}
+
 /* Many that come at once do not each ask for documents of their own. */
 static void test_joiners_share(Fixture *fixture, gconstpointer data)
 {
@@ -588,6 +604,7 @@ int main(int argc, char **argv)
     g_test_add("/store-group/" name, Fixture, NULL, set_up, function, tear_down)
     ADD("one-order", test_one_order);
     ADD("joiner-gets-all", test_joiner_gets_all);
+    ADD("joiner-answers-open-change", test_joiner_answers_open_change);
     ADD("joiners-share", test_joiners_share);
     ADD("minority-reads-only", test_minority_reads_only);
     ADD("expected-less", test_expected_less);
