@@ -122,13 +122,13 @@ def polled(lab, p):
     """Clients poll a task, and read what it did as soon as it has stopped. Here the store is late."""
     rpc, other = lab.rpc(), str(lab.agent_pid("node2"))
     lab.run("kill", "-STOP", other, node="node2")
-    upid = p(f"{VM}(210).config.post(tags='late', cores=2)")
-    task = rpc.call("task.list", limit=1)["tasks"][0]["id"]
+    task = rpc.call("guest.autostart", guest="210", enable=True, order=5)["task"]
     lib.eventually(lambda: rpc.call("task.log", task=task)["end"])
-    status = p(f"p.nodes('node1').tasks('{upid}').status.get()")["status"]
+    state = rpc.call("task.show", task=task)["state"]
     lab.run("kill", "-CONT", other, node="node2")
-    same("a task runs until the store has what it wrote", "running", status)
-    same("and then it can be read", ("OK", "late"), (p.ended("node1", upid)["exitstatus"], p(f"{VM}(210).config.get()").get("tags")))
+    same("a task runs until the store has what it wrote", "running", state)
+    becomes("then it is done", "done", lambda: rpc.call("task.show", task=task)["state"])
+    holds("and that can be read", "order=5", p(f"{VM}(210).config.get()").get("startup"))
 
 
 def rights(lab):
