@@ -59,7 +59,7 @@ class Host:
 
 def proxmox(lab, node, storages=""):
     host = Host(lab, node, "qm", "pct", "pvesm")
-    host.sh("gantry-pvefs --unmount")
+    host.sh("! mountpoint -q /etc/pve || gantry-pvefs --unmount")
     host.put("/etc/pve/storage.cfg", "dir: local\n\tpath /srv/local/vz\n\tcontent images,rootdir\n\n" + storages)
     host.sh(f"mkdir -p /etc/pve/nodes/pve1/qemu-server /etc/pve/nodes/pve1/lxc {IMAGES}; cd /etc/pve; "
             "ln -s nodes/pve1/qemu-server nodes/pve1/lxc .")
