@@ -127,7 +127,7 @@ check() { # TITLE COMMAND...: a step that counts as a test
 }
 
 lint() {
-    check "shellcheck" shellcheck -S warning -e SC1091,SC2154 demo.sh test.sh .ci/run conf/*.sh conf/own-screen conf/before-start conf/vz-directory tests/lib/*.sh \
+    check "shellcheck" shellcheck -S warning -e SC1091,SC2154 demo.sh test.sh .ci/run conf/*.sh conf/own-screen conf/before-start conf/bridge-vlans conf/vz-directory tests/lib/*.sh \
         tui/install/machine.sh tests/lab/lab tests/lab/lib/* tests/e2e/run tests/kernel-lab/{boot,init} \
         tests/vmlab/{readme-image.sh,readme-lines,stock.sh,template.sh}
     check "flake8" /usr/bin/python3 -m flake8

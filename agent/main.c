@@ -194,6 +194,7 @@ static int dispatch(int argc, char **argv)
         {"disks", storage_hook_main},
         {"guest-hook", guest_hook_main},
         {"tag-nics", guest_vlans_hook_main},
+        {"trunk", guest_vlans_trunk_main},
         {"let-start", ha_gate_open_main},
     };
     for (size_t i = 0; argc > 1 && i < G_N_ELEMENTS(commands); i++)

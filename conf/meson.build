@@ -34,6 +34,10 @@ if build_agent
     install_dir: get_option('prefix') / 'lib/gantry', install_mode: 'rwxr-xr-x')
   meson.add_install_script('install-etc.sh', meson.current_build_dir() / 'before-start',
     sysconfdir / 'libvirt/hooks/qemu.d/gantry')
+  configure_file(input: 'bridge-vlans', output: 'bridge-vlans', format: 'meson',
+    configuration: {'bindir': get_option('prefix') / get_option('bindir')})
+  meson.add_install_script('install-etc.sh', meson.current_build_dir() / 'bridge-vlans',
+    sysconfdir / 'network/if-pre-up.d/gantry')
   configure_file(input: 'lxc.conf', output: 'gantry.conf', format: 'meson',
     configuration: {'hook': before_start},
     install_dir: get_option('datadir') / 'lxc/config/common.conf.d')

@@ -5,6 +5,7 @@
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
+#include <stdio.h>
 #include <string.h>
 
 enum { BRIDGE_SECONDS = 20 };
@@ -89,4 +90,22 @@ gboolean guest_vlan_set_port(const char *port, gint64 tag, const char *trunks, G
         add_command(batch, "add", port, wanted, wanted, " pvid untagged");
     return program_feed((const char *const[]){"bridge", "-batch", "-", NULL}, batch->str,
                         BRIDGE_SECONDS, NULL, error);
+}
+
+int guest_vlans_trunk_main(int argc, char **argv)
+{
+    g_autoptr(GError) error = NULL;
+    GuestVlans vlans;
+    if (argc != 3) {
+        (void)fputs("usage: gantryd trunk PORT VLANS\n", stderr);
+        return 2;
+    }
+    if (!guest_vlans_parse(g_strdelimit(argv[2], "\t", ' '), &vlans))
+        wire_error_set(&error, WIRE_ERROR_PARAMS, "write them as in 10 20-30, up to %d",
+                       GUEST_VLAN_MAX);
+    else if (guest_vlan_set_port(argv[1], 0, argv[2], &error))
+        return 0;
+    (void)fprintf(stderr, "gantry: %s does not carry the VLANs '%s': %s\n", argv[1], argv[2],
+                  error->message);
+    return 1;
 }

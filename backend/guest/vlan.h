@@ -15,3 +15,6 @@ gboolean guest_vlan_set_port(const char *port, gint64 tag, const char *trunks, G
 /* `gantryd tag-nics`, for libvirt's hook: tags the ports of the VM whose XML is on standard
  * input. See kvm/vlans.h. */
 int guest_vlans_hook_main(int argc, char **argv);
+/* `gantryd trunk PORT VLANS`, for ifupdown (conf/bridge-vlans): a bridge's uplink carries these
+ * VLANs beside the default one. */
+int guest_vlans_trunk_main(int argc, char **argv);

@@ -324,12 +324,10 @@ static void warn_of_oddities(NetPlan *plan)
         net_plan_warn(plan, "No 'auto' line names %s, so it does not come up at boot.", name);
     if (is_changed(plan, NULL, "mtu") && find_guest_port(plan))
         net_plan_warn(plan, "Running guests on %s see the new MTU when they next start.", name);
-    if (plan->manager == NET_MANAGER_IFUPDOWN && *ports &&
-        net_value_is_true(value_after(plan, "bridge-vlan-aware")))
-        net_plan_warn(plan,
-                      "ifupdown does not put VLANs on %s, so tagged traffic stays inside this "
-                      "node. Install ifupdown2 for that.",
-                      *ports);
+    for (const char *const *option = (const char *[]){"bridge-pvid", "bridge-access", NULL};
+         *option && plan->manager == NET_MANAGER_IFUPDOWN; option++)
+        if (value_after(plan, *option))
+            net_plan_warn(plan, "ifupdown ignores %s. Install ifupdown2 for that.", *option);
     for (guint i = 0; i < plan->after->files->len; i++)
         warn_of_directives(plan, plan->after->files->pdata[i]);
 }

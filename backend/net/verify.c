@@ -4,11 +4,14 @@
 
 #include "backend/net/address.h"
 #include "backend/net/kernel.h"
+#include "backend/proc/program.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
 
 #define MTU_DEFAULT "1500"
+
+enum { BRIDGE_SECONDS = 20 };
 
 typedef struct {
     const NetTransition *step;
@@ -215,10 +218,45 @@ static void compare(const json_t *state, gconstpointer data, NetMismatches *list
     }
 }
 
+static gboolean carries(const char *port, const char *vlan)
+{
+    const char *argv[] = {"bridge", "-json", "vlan", "show", "dev", port, "vid", vlan, NULL};
+    g_autofree char *output = NULL;
+    g_autoptr(json_t) ports =
+        program_run(argv, BRIDGE_SECONDS, &output, NULL) ? json_loads(output, 0, NULL) : NULL;
+    return json_array_size(json_object_get(json_array_get(ports, 0), "vlans")) > 0;
+}
+
+/* conf/bridge-vlans adds them in rising order, so the highest is missing if any is. It is no
+ * mismatch: some NICs take a few VLANs only, and their bridge must stay changeable. */
+static void warn_of_vlans(const NetTransition *step, const char *bridge)
+{
+    const char *list = net_config_value(step->to, bridge, NULL, "bridge-vids");
+    if (step->manager != NET_MANAGER_IFUPDOWN || !list ||
+        !net_value_is_true(net_config_value(step->to, bridge, NULL, "bridge-vlan-aware")))
+        return;
+    g_auto(GStrv) numbers = g_strsplit_set(list, "-,; \t", -1);
+    g_auto(GStrv) ports = net_config_ports(step->to, bridge);
+    const char *highest = "";
+    for (char **number = numbers; *number; number++)
+        if (g_ascii_strtoull(*number, NULL, 10) >= g_ascii_strtoull(highest, NULL, 10))
+            highest = *number;
+    for (char **port = ports; *port; port++)
+        if (!carries(*port, highest))
+            job_warn(step->job,
+                     "%s does not carry all VLANs of 'bridge-vids %s', so guests in the others "
+                     "reach only this node: list fewer, and see that "
+                     "/etc/network/if-pre-up.d/gantry is there",
+                     *port, list);
+}
+
 gboolean net_verify(const NetTransition *transition, const char *const *names, GError **error)
 {
-    if (net_kernel_converge(compare, &(Goal){transition, names}, transition->job, error))
-        return TRUE;
-    g_prefix_error(error, "the change did not take effect: ");
-    return FALSE;
+    if (!net_kernel_converge(compare, &(Goal){transition, names}, transition->job, error)) {
+        g_prefix_error(error, "the change did not take effect: ");
+        return FALSE;
+    }
+    for (; *names; names++)
+        warn_of_vlans(transition, *names);
+    return TRUE;
 }

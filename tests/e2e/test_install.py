@@ -50,6 +50,7 @@ AGENT_FILES = """\
 644 usr/share/man/man8/gantry-pvefs.8
 644 usr/share/man/man8/gantryd.8
 755 etc/libvirt/hooks/qemu.d/gantry
+755 etc/network/if-pre-up.d/gantry
 755 usr/bin/gantry-api
 755 usr/bin/gantry-keeper
 755 usr/bin/gantry-pvefs

@@ -8,7 +8,7 @@ import os
 import host_network
 import kernel_lab
 from host_network import cancelled, kept, on_trial, state
-from lib import check, eventually, same
+from lib import HERE, check, eventually, holds, same
 
 CABLES = """netns add switch
 link add eth0 type veth peer name port0 netns switch
@@ -23,6 +23,7 @@ address add 192.0.2.254/24 dev lan
 link add lan.20 up link lan type vlan id 20
 address add 198.51.100.254/24 dev lan.20
 """
+HOOK = "/etc/network/if-pre-up.d/gantry"
 INSTALLED = "allow-hotplug eth0\niface eth0 inet static\n\taddress 192.0.2.1/24\n\tgateway 192.0.2.254\n"
 
 
@@ -60,18 +61,36 @@ def vlan_removed(lab, rpc):
     check("its link too", "bond0.20" not in state(lab))
 
 
+def vlans_of(lab, port):
+    return [entry["vlan"] for entry in json.loads(lab.run("bridge", "-json", "vlan", "show", "dev", port))[0]["vlans"]]
+
+
 def vlan_aware_bridge(lab, rpc):
     kept("the bond goes into a VLAN-aware bridge", rpc, "network.add", network="vmbr0",
          options=["bridge-ports=bond0", "bridge-vlan-aware=yes"])
     lab.sh("ip link set vnet0 master vmbr0 && bridge vlan del dev vnet0 vid 1 && "
            "bridge vlan add dev vnet0 vid 20 pvid untagged && "
-           "ip -n guest address add 198.51.100.7/24 dev eth0 && ip -n guest link set eth0 up")
+           "ip -n guest address replace 198.51.100.7/24 dev eth0 && ip -n guest link set eth0 up")
     kept("the bridge is changed while a guest runs", rpc, "network.set", network="vmbr0",
          options=["address=192.0.2.2/24"])
-    vlans = json.loads(lab.run("bridge", "-json", "vlan", "show", "dev", "vnet0"))[0]["vlans"]
-    same("the guest is still in its VLAN alone", [20], [entry["vlan"] for entry in vlans])
+    same("the guest is still in its VLAN alone", [20], vlans_of(lab, "vnet0"))
     check("and reaches the switch there", answers(lab, "198.51.100.254", "ip", "netns", "exec", "guest"))
     check("as does the node, untagged", answers(lab, "192.0.2.254"))
+
+
+def vlans_without_ifupdown2(lab, rpc):
+    kept("the bridge gets fewer VLANs", rpc, "network.set", network="vmbr0", options=["bridge-vids=20 30-32"])
+    same("which its uplink has beside the untagged one", [1, 20, 30, 31, 32], vlans_of(lab, "bond0"))
+    kept("the node joins one", rpc, "network.add", network="vmbr0.20", options=["address=198.51.100.1/24"])
+    check("and reaches the switch there", answers(lab, "198.51.100.254"))
+    lab.sh("ifdown vmbr0.20 vmbr0 && sed -i 's/aware yes/aware on/; s/vids .*/vids 1-3,20/' /etc/network/interfaces && "
+           "ifup vmbr0 vmbr0.20")
+    same("a boot sets the VLANs too, in other spellings", [1, 2, 3, 20], vlans_of(lab, "bond0"))
+    check("with the node in both networks", answers(lab, "198.51.100.254") and answers(lab, "192.0.2.254"))
+    lab.run("rm", HOOK)
+    task = on_trial(rpc, "network.set", network="vmbr0", options=["bridge-vids=2-40"])
+    rpc.call("network.confirm", task=task)
+    holds("an uplink that lacks some is told", "bond0 does not carry all VLANs", str(rpc.call("task.wait", task=task)))
 
 
 def start(lab):
@@ -83,6 +102,8 @@ def start(lab):
 def test(lab):
     lab.run("ip", "-batch", "-", input=CABLES)
     lab.run("ip", "-n", "switch", "-batch", "-", input=SWITCH)
+    lab.sh('mkdir -p "${2%/*}" && sed "s|@bindir@|$(dirname "$(which gantryd)")|" "$1" >"$2" && chmod 755 "$2"',
+           os.path.join(HERE, "../../conf/bridge-vlans"), HOOK)
     rpc = lab.start_agent()
     start(lab)
     bond(lab, rpc)
@@ -95,6 +116,9 @@ def test(lab):
     bond(lab, rpc)
     vlan(lab, rpc)
     bond_mode(lab, rpc)
+    vlan_removed(lab, rpc)
+    vlan_aware_bridge(lab, rpc)
+    vlans_without_ifupdown2(lab, rpc)
 
 
 # Outside of that kernel, which has no network.
