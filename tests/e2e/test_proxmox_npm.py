@@ -19,7 +19,7 @@ const connect = require('proxmox-api').default, {PveClient} = require('@corsinve
     said.nodes = (await person.nodes.$get()).map(one => one.node).sort();
     said.made = await end(await node.qemu.$post({vmid: 300, name: 'js', memory: 64, scsi0: 'local:1', start: true}));
     // Right after another task, the task refuses; later the call does.
-    said.refused = /running/.test(await node.qemu.$(300).status.start.$post().then(end, error => error.message));
+    said.refused = /running/.test(await node.qemu.$(300).$delete().then(end, error => error.message));
 
     const client = new PveClient('node1', 8006), vm = client.nodes.get('node2').qemu.get(300);
     said.login = await client.login('operator', 'operator', 'pam');
