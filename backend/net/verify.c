@@ -218,36 +218,38 @@ static void compare(const json_t *state, gconstpointer data, NetMismatches *list
     }
 }
 
+/* vlan: NULL for any beside the untagged one. */
 static gboolean carries(const char *port, const char *vlan)
 {
-    const char *argv[] = {"bridge", "-json", "vlan", "show", "dev", port, "vid", vlan, NULL};
+    const char *argv[] = {"bridge", "-json", "vlan", "show", "dev", port, vlan ? "vid" : NULL,
+                          vlan,     NULL};
     g_autofree char *output = NULL;
     g_autoptr(json_t) ports =
         program_run(argv, BRIDGE_SECONDS, &output, NULL) ? json_loads(output, 0, NULL) : NULL;
-    return json_array_size(json_object_get(json_array_get(ports, 0), "vlans")) > 0;
+    return json_array_size(json_object_get(json_array_get(ports, 0), "vlans")) > (vlan ? 0 : 1);
 }
 
-/* conf/bridge-vlans adds them in rising order, so the highest is missing if any is. It is no
+/* conf/bridge-vlans gives a port all or none, so the last one stands for the list. It is no
  * mismatch: some NICs take a few VLANs only, and their bridge must stay changeable. */
 static void warn_of_vlans(const NetTransition *step, const char *bridge)
 {
-    const char *list = net_config_value(step->to, bridge, NULL, "bridge-vids");
-    if (step->manager != NET_MANAGER_IFUPDOWN || !list ||
+    if (step->manager != NET_MANAGER_IFUPDOWN ||
         !net_value_is_true(net_config_value(step->to, bridge, NULL, "bridge-vlan-aware")))
         return;
-    g_auto(GStrv) numbers = g_strsplit_set(list, "-,; \t", -1);
+    const char *list = net_config_value(step->to, bridge, NULL, "bridge-vids");
+    g_auto(GStrv) numbers = g_strsplit_set(list ? list : "", "-,; \t", -1);
     g_auto(GStrv) ports = net_config_ports(step->to, bridge);
-    const char *highest = "";
+    const char *last = NULL;
     for (char **number = numbers; *number; number++)
-        if (g_ascii_strtoull(*number, NULL, 10) >= g_ascii_strtoull(highest, NULL, 10))
-            highest = *number;
+        last = **number ? *number : last;
     for (char **port = ports; *port; port++)
-        if (!carries(*port, highest))
+        if (!carries(*port, last))
             job_warn(step->job,
-                     "%s does not carry all VLANs of 'bridge-vids %s', so guests in the others "
-                     "reach only this node: list fewer, and see that "
-                     "/etc/network/if-pre-up.d/gantry is there",
-                     *port, list);
+                     "%s lacks VLANs of %s, so guests in those reach only this node: %s", *port,
+                     bridge,
+                     last ? "list fewer in bridge-vids if the NIC can't take them all. Where "
+                            "/etc/network has 'bridge vlan' commands, add them with those"
+                          : "list them, as in bridge-vids=2-4094");
 }
 
 gboolean net_verify(const NetTransition *transition, const char *const *names, GError **error)

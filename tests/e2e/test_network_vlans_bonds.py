@@ -87,10 +87,11 @@ def vlans_without_ifupdown2(lab, rpc):
            "ifup vmbr0 vmbr0.20")
     same("a boot sets the VLANs too, in other spellings", [1, 2, 3, 20], vlans_of(lab, "bond0"))
     check("with the node in both networks", answers(lab, "198.51.100.254") and answers(lab, "192.0.2.254"))
-    lab.run("rm", HOOK)
-    task = on_trial(rpc, "network.set", network="vmbr0", options=["bridge-vids=2-40"])
+    task = on_trial(rpc, "network.set", network="vmbr0",
+                    options=["bridge-vids=2-40", "post-up=bridge vlan add dev bond0 vid 50"])
     rpc.call("network.confirm", task=task)
-    holds("an uplink that lacks some is told", "bond0 does not carry all VLANs", str(rpc.call("task.wait", task=task)))
+    holds("VLANs that the uplink lacks are told", "bond0 lacks VLANs of vmbr0", str(rpc.call("task.wait", task=task)))
+    same("since Gantry leaves them to commands in the file", [1, 2, 3, 20, 50], vlans_of(lab, "bond0"))
 
 
 def start(lab):
