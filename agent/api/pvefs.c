@@ -20,7 +20,13 @@ enum {
 };
 
 #define COROSYNC_CONF "/etc/corosync/corosync.conf"
-#define READ_ONLY     "only the files of existing guests can be changed"
+#define READ_ONLY     "of Proxmox VE's own files, only those of existing guests can be changed"
+/* Proxmox VE acts on these names at the top. As plain files they would seem to be in force. */
+#define RESERVED                                                                               \
+    "^(priv|firewall|ha|sdn|mapping|virtual-guest|openvz|ceph|\\.(clusterlog|debug|rrd)|"      \
+    "(datacenter|domains|jobs|notifications|replication|status|user)\\.cfg|"                   \
+    "(ceph|vzdump)\\.conf|corosync\\.conf\\.new|vzdump\\.cron|authkey\\.pub|"                  \
+    "pve-root-ca\\.pem|pve-www\\.key)$"
 
 static struct timespec mounted;
 
@@ -113,17 +119,21 @@ typedef struct {
 static Place place_of(const char *path)
 {
     Place place = {NOWHERE};
-    g_auto(GStrv) parts = g_strsplit(path ? path + 1 : "?", "/", -1);
+    if (!path)
+        return place;
+    g_auto(GStrv) parts = g_strsplit(path + 1, "/", -1);
     guint depth = g_strv_length(parts);
     for (size_t i = 0; depth == 1 && i < G_N_ELEMENTS(tops); i++)
         if (g_str_equal(tops[i].name, parts[0]))
             return (Place){tops[i].text ? TOP_FILE : LINK, &tops[i]};
     if (depth == 0)
         return (Place){ROOT};
-    if (depth > 4 || !g_str_equal(parts[0], "nodes") ||
-        (depth > 2 && !g_str_equal(parts[2], "lxc") && !g_str_equal(parts[2], "qemu-server")))
+    if (!g_str_equal(parts[0], "nodes"))
+        return g_regex_match_simple(RESERVED, parts[0], G_REGEX_RAW, 0) ? place
+                                                                        : (Place){SPARE};
+    if (depth > 2 && !g_str_equal(parts[2], "lxc") && !g_str_equal(parts[2], "qemu-server"))
         return place;
-    place.kind = (const PlaceKind[]){NODES, NODE, FOLDER, SPARE}[depth - 1];
+    place.kind = (const PlaceKind[]){NODES, NODE, FOLDER, SPARE}[MIN(depth, 4) - 1];
     (void)g_strlcpy(place.guest.node, depth > 1 ? parts[1] : "", sizeof place.guest.node);
     place.guest.kind =
         depth > 2 && g_str_equal(parts[2], "lxc") ? GUEST_KIND_CT : GUEST_KIND_VM;
@@ -156,6 +166,12 @@ static char *new_spare_path(const char *path)
     char *spare = spare_path(path);
     g_autofree char *folder = g_path_get_dirname(spare);
     (void)g_mkdir_with_parents(folder, 0700);
+    /* Who puts a file at the top may count on finding it on the other nodes. */
+    if (!strchr(path + 1, '/') && access(COROSYNC_CONF, F_OK) == 0 &&
+        access(spare, F_OK) != 0) {
+        g_autofree char *note = g_strdup_printf(PVEFS_PATH "%s is only on this node", path);
+        pvefs_caller_tell(caller(), note);
+    }
     return spare;
 }
 
@@ -588,6 +604,8 @@ static GStrv list(const Place *place, GError **error)
         return g_strsplit("lxc qemu-server", " ", -1);
     case FOLDER:
         return pvefs_guests(settings()->socket, place->guest.node, place->guest.kind, error);
+    case SPARE:
+        return g_new0(char *, 1);
     default:
         return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "it is no folder");
     }
@@ -614,9 +632,11 @@ static int on_readdir(const char *path, void *entries, fuse_fill_dir_t fill, off
     for (char **name = names; *name; name++)
         (void)fill(entries, *name, &(struct stat){.st_mode = type_of(path, *name)}, 0, 0);
     g_autofree char *spare = spare_path(path);
-    g_autoptr(GDir) folder = place.kind == FOLDER ? g_dir_open(spare, 0, NULL) : NULL;
+    gboolean has_spares = place.kind == ROOT ? *names != NULL : place.kind >= FOLDER;
+    g_autoptr(GDir) folder = has_spares ? g_dir_open(spare, 0, NULL) : NULL;
     for (const char *name; folder && (name = g_dir_read_name(folder));)
-        (void)fill(entries, name, NULL, 0, 0);
+        if (!g_strv_contains((const char *const *)names, name))
+            (void)fill(entries, name, NULL, 0, 0);
     return 0;
 }
 
@@ -696,12 +716,17 @@ static int on_rename(const char *from, const char *to, unsigned flags)
 /* `mkdir -p` of a folder that is there does not come here. */
 static int on_mkdir(const char *path, mode_t mode)
 {
-    return refuse("create", path, EROFS, READ_ONLY);
+    if (place_of(path).kind != SPARE)
+        return refuse("create", path, EROFS, READ_ONLY);
+    g_autofree char *spare = new_spare_path(path);
+    return or_errno(mkdir(spare, mode & 0777));
 }
 
 static int on_rmdir(const char *path)
 {
-    return refuse("remove", path, EROFS, READ_ONLY);
+    g_autofree char *spare = spare_path(path);
+    return place_of(path).kind == SPARE ? or_errno(rmdir(spare))
+                                        : refuse("remove", path, EROFS, READ_ONLY);
 }
 
 /* Modes, owners and times are fixed, but cp -p, mv and sed -i must not fail for that. */

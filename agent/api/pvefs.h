@@ -7,8 +7,9 @@
  *   a close by whoever opened it        not by a child, which has written only its part
  *   a rename onto it                    as sed -i and editors do
  *
- * No guest is made, moved or removed here. Other names in a folder of guests, such as sed's
- * temporary files and people's backups, are plain files in a directory of this node.
+ * No guest is made, moved or removed here. Names that mean nothing to Proxmox VE, at the top or
+ * in a folder of guests, are plain files and folders in a directory of this node: sed's
+ * temporary files, people's backups, a tool's settings.
  */
 #pragma once
 

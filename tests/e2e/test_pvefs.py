@@ -68,6 +68,15 @@ def editing(lab):
          "lxc.cap.drop:")
 
 
+def own_files(lab):
+    says(lab, "a tool keeps its settings in a folder of its own", """
+        mkdir -p /etc/pve/tool/jobs; echo '#daily' >/etc/pve/tool/jobs/cron; ln -s /etc/pve/tool/jobs/cron link
+        echo weekly >>link; sed -i 's/^#//' /etc/pve/tool/jobs/cron; cp /etc/pve/storage.cfg{,.bak}; cat link
+        ls /etc/pve | grep -E '^(nodes|tool|storage)' | sort; find /etc/pve/tool -type f
+        rm -r /etc/pve/tool /etc/pve/storage.cfg.bak; test ! -e link""",
+         "daily", "weekly", "nodes", "storage.cfg", "storage.cfg.bak", "tool", "/etc/pve/tool/jobs/cron")
+
+
 def refusals(lab):
     before = lab.run("cat", VM)
     for edit, fails, words in (
@@ -82,6 +91,8 @@ def refusals(lab):
             ("mv $VM ${VM/200/300}", True, "qm migrate"),
             ("cp $VM ${VM/200/300}", True, "no such guest"),
             ("echo >>/etc/pve/storage.cfg", True, "Read-only file system"),
+            ("echo 'keyboard: de' >/etc/pve/datacenter.cfg", True, "Read-only file system"),
+            ("sed -i s/dir/nfs/ /etc/pve/storage.cfg", True, "Read-only file system"),
             ("mkdir /etc/pve/priv", True, "Read-only file system")):
         ended = bash(lab, edit)
         check(f"refused with the reason: {edit}", words in ended.stderr and bool(ended.returncode) == fails, ended)
@@ -106,6 +117,7 @@ def test(lab):
     guests(lab)
     reading(lab)
     editing(lab)
+    own_files(lab)
     refusals(lab)
 
 
