@@ -255,7 +255,9 @@ static gboolean check_new_disk(const GuestSpec *spec, const GuestDiskSpec *disk,
     if (spec->kind == GUEST_KIND_CT && !disk->path)
         return refuse(item, "path", "say where inside it is to be mounted, as --path=/srv",
                       error);
-    if (disk->path && !is_same(disk->path, clean))
+    /* GLib keeps two slashes in front, as POSIX allows; LXC would mount that on the node's
+     * side. */
+    if (disk->path && (!is_same(disk->path, clean) || g_str_has_prefix(clean, "//")))
         return refuse(item, "path", "its mount point must be a whole path, as /srv", error);
     if (disk->passthrough &&
         (disk->cdrom || disk->seed || disk->image || is_same(disk->path, "/")))

@@ -392,6 +392,22 @@ static void read_volume(const ProxmoxSubject *subject, const char *text)
         disk->passthrough = true;
 }
 
+/* Scripts join paths, and Proxmox takes "//srv/", or "srv". A "." or ".." stays, and is refused
+ * later. */
+static void read_mount_point(const ProxmoxSubject *subject, const char *text)
+{
+    if (!text || !is_mount_point(subject))
+        return;
+    g_auto(GStrv) parts = g_strsplit(text, "/", -1);
+    GString *path = g_string_new(NULL);
+    for (char **part = parts; *part; part++)
+        if (**part)
+            g_string_append_printf(path, "/%s", *part);
+    if (path->len > 0)
+        subject->disk->path = guest_spec_keep(subject->spec, path->str);
+    g_string_free(path, TRUE);
+}
+
 static char *write_volume(const ProxmoxSubject *subject)
 {
     const GuestDiskSpec *disk = subject->disk;
