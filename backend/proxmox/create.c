@@ -36,11 +36,26 @@ static void add_usual_forms(const GuestSpec *spec, json_t *config)
                                          strchr(efi, ',') ? "" : ",pre-enrolled-keys=0"));
 }
 
+/* Scripts take the lines that have a size for a guest's volumes. */
+static void add_size(json_t *config, const char *key, const char *size)
+{
+    const char *text = wire_get_string(config, key, NULL);
+    g_autoptr(json_t) options = text ? proxmox_property_parse(text, "file", NULL) : NULL;
+    if (!options || json_object_get(options, "size"))
+        return;
+    json_object_set_new(options, "size", json_string(size));
+    g_autofree char *sized = proxmox_property_print(options, "file");
+    json_object_set_new(config, key, wire_string(sized));
+}
+
 /* With 40 hexadecimal digits that are others when anything else is read. */
 static json_t *config_of(const GuestSpec *spec, const json_t *unused)
 {
     json_t *config = proxmox_config_write(spec);
     add_usual_forms(spec, config);
+    /* As large as the two are in an archive. */
+    add_size(config, "efidisk0", "528K");
+    add_size(config, "tpmstate0", "4M");
     JSON_MEMBERS (key, volume, unused) {
         g_autofree char *id = proxmox_volume_id(json_string_value(volume), TRUE);
         json_object_set_new(config, key, wire_string(id));
