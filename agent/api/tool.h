@@ -76,6 +76,10 @@ char *tool_node(Tool *tool);
 /* Fails while pct mount holds the volumes of the option vmid. The exit status. */
 int tool_check_unmounted(const Tool *tool);
 
+/* After the start of the container of the option vmid: waits a little for its IPv4 addresses.
+ * Proxmox's commands take about a second each, and scripts use the network on the next line. */
+void tool_await_addresses(Tool *tool);
+
 /* Runs a program with these as its standard input and output (-1: this one's). Steals argv, an
  * array of strings. Its exit status. */
 int tool_spawn(json_t *argv, int input, int output);

@@ -4,7 +4,11 @@
 
 #include <string.h>
 
-enum { SNAPSHOT_COLUMN = 30 /* where a snapshot's time begins */ };
+enum {
+    SNAPSHOT_COLUMN = 30, /* where a snapshot's time begins */
+    STATIC_SECONDS = 10,  /* for a system to set the address that it was given */
+    DHCP_SECONDS = 2      /* there may be no server */
+};
 
 #define SNAPSHOT TOOL_GUEST "/snapshot"
 
@@ -139,12 +143,55 @@ static gboolean runs_since_rollback(Tool *tool)
     return g_str_has_suffix(wire_get_string(json_array_get(last, 0), "type", ""), "rollback");
 }
 
+/* How long after the start the addresses that are still missing are waited for. */
+static int seconds_for_addresses(const json_t *config, const json_t *interfaces)
+{
+    int seconds = 0;
+    JSON_MEMBERS (key, text, config) {
+        g_autoptr(json_t) nic =
+            g_str_has_prefix(key, "net") && json_is_string(text)
+                ? proxmox_property_parse(json_string_value(text), NULL, NULL)
+                : NULL;
+        const char *address = wire_get_string(nic, "ip", "manual");
+        const json_t *inside =
+            wire_array_find(interfaces, "name", wire_get_string(nic, "name", ""));
+        if (inside && !g_str_equal(address, "manual") && !json_object_get(inside, "inet") &&
+            !g_str_equal(wire_get_string(nic, "link_down", "0"), "1"))
+            seconds =
+                MAX(seconds, g_str_equal(address, "dhcp") ? DHCP_SECONDS : STATIC_SECONDS);
+    }
+    return seconds;
+}
+
+void tool_await_addresses(Tool *tool)
+{
+    gint64 started = g_get_monotonic_time();
+    g_autoptr(json_t) config = tool_peek(tool, TOOL_GUEST "/config");
+    for (;; g_usleep(G_USEC_PER_SEC / 10)) {
+        g_autoptr(json_t) interfaces = tool_peek(tool, TOOL_GUEST "/interfaces");
+        if (g_get_monotonic_time() - started >=
+            (gint64)seconds_for_addresses(config, interfaces) * G_USEC_PER_SEC)
+            return;
+    }
+}
+
+static int bring_up(Tool *tool, const char *path)
+{
+    int status = tool_do(tool, "POST", path, json_copy(tool->options));
+    if (!status && !is_vm(tool))
+        tool_await_addresses(tool);
+    return status;
+}
+
 /* Scripts for Proxmox start a guest after its rollback, where it runs again already. */
 static int start(Tool *tool)
 {
-    return runs_since_rollback(tool)
-               ? 0
-               : tool_do(tool, "POST", TOOL_GUEST "/status/start", json_copy(tool->options));
+    return runs_since_rollback(tool) ? 0 : bring_up(tool, TOOL_GUEST "/status/start");
+}
+
+static int reboot_guest(Tool *tool)
+{
+    return bring_up(tool, TOOL_GUEST "/status/reboot");
 }
 
 /* It also wakes a VM that was suspended to disk. */
@@ -211,7 +258,7 @@ const Subcommand tool_rows_guest[] = {
     {BOTH, "start", "vmid", .run = start},
     {POWER("stop")},
     {POWER("shutdown")},
-    {POWER("reboot")},
+    {BOTH, "reboot", "vmid", .run = reboot_guest},
     {POWER("suspend")},
     {BOTH, "resume", "vmid", .run = resume},
     {BOTH, "status", "vmid", .run = show_status, .options = "verbose"},

@@ -417,13 +417,28 @@ static int trim(Tool *tool)
     return status;
 }
 
+/* Proxmox plugs a NIC in at once, so a script has no reason to look for pending ones. */
+static int set_keys(Tool *tool)
+{
+    int status = tool_do(tool, "PUT", TOOL_GUEST "/config", json_copy(tool->options));
+    g_autoptr(json_t) entries = status ? NULL : tool_peek(tool, TOOL_GUEST "/pending");
+    JSON_EACH (entry, entries) {
+        const char *key = wire_get_string(entry, "key", "");
+        if (g_str_has_prefix(key, "net") && json_object_get(tool->options, key) &&
+            json_object_get(entry, "pending"))
+            (void)fprintf(stderr, "WARN: the container runs: %s holds from its next start on\n",
+                          key);
+    }
+    return status;
+}
+
 /* ---- the subcommands ---- */
 
 #define ATTRIBUTES "user|group|perms"
 
 const Subcommand tool_rows_pct[] = {
     {"pct", "list", "", "GET", "lxc", print_list},
-    {"pct", "set", "vmid", "PUT", TOOL_GUEST "/config"},
+    {"pct", "set", "vmid", .run = set_keys},
     {"pct", "resize|disk resize", "vmid disk size", "PUT", TOOL_GUEST "/resize"},
     {"pct", "move-volume|move_volume", "vmid volume [storage] [target-vmid] [target-volume]",
      "POST", TOOL_GUEST "/move_volume", .logs = TRUE, .moves = TRUE},

@@ -253,7 +253,10 @@ static int create_container(Tool *tool)
     replace_root_disk(tool);
     add_default(tool, "memory", "512");
     add_default(tool, "swap", "512");
-    return tool_do(tool, "POST", "lxc", json_copy(tool->options));
+    int status = tool_do(tool, "POST", "lxc", json_copy(tool->options));
+    if (!status && tool_switch(tool, "start", FALSE))
+        tool_await_addresses(tool);
+    return status;
 }
 
 const Subcommand tool_rows_restore[] = {

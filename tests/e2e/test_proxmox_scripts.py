@@ -82,6 +82,7 @@ def disks(lab):
     same("and that of an EFI disk goes with its VM", [
         "/srv/local/second/images/204/vm-204-disk-1.qcow2", "Removed volume 'second:204/vm-204-disk-1.qcow2'", "1"],
         said[2:])
+    holds("the EFI disk has a size, by which scripts know a volume", ",size=528K", lab.sh("qm config 200 | grep ^efi"))
     said = script(lab, "a VM is saved, and comes back from its file and from an OVF", """
         qm create 201 --name plain --memory 64 --scsi0 local:0.01 --net0 virtio,bridge=vmbr0 >/dev/null
         vzdump 201 --dumpdir . --quiet 1
@@ -182,6 +183,28 @@ def containers(lab):
          [line for line in said if line])
 
 
+def joined_paths(lab):
+    said = script(lab, "mount points are given as scripts join them", """
+        mkdir -p /srv/one /srv/two; echo one >/srv/one/file; echo two >/srv/two/file
+        pct set 210 -mp0 /srv/one,mp=//data/one -mp1 /srv/two,mp=data//two/ >/dev/null
+        pct start 210; pct exec 210 -- cat /data/one/file /data/two/file; pct stop 210
+        pct set 210 -delete mp0 >/dev/null; pct config 210 | grep ^mp""")
+    same("they are mounted, and keep their keys and words", ["one", "two", "mp1: /srv/two,mp=data//two/"], said)
+    holds("none leads upwards", "whole path", lab.try_run("pct", "set", "210", "-mp2", "/srv/one,mp=/a/../b").stderr)
+
+
+def late_address(lab):
+    said = script(lab, "a container's system sets its address a moment after its start", f"""
+        mkdir -p late/etc/network; tar -C late -xf /srv/web/{TEMPLATE}; cp -P late/sbin/init late/sbin/ifup
+        echo 'sleep 0.5; ip address add 192.0.2.7/24 dev eth0 label eth0:own' >>late/etc/rc
+        tar -C late -c . | gzip -1 >$(dirname $(pvesm path local:vztmpl/{TEMPLATE}))/late.tar.gz
+        pct create 212 local:vztmpl/late.tar.gz -net0 name=eth0,bridge=vmbr0,ip=192.0.2.7/24 >/dev/null
+        pct start 212; pct exec 212 -- ip address | grep -o eth0:own
+        pct set 212 -net1 name=eth1,bridge=vmbr0 2>&1 | grep WARN; pct stop 212""")
+    same("the line after pct start finds it, and a NIC that waits for the next start says so",
+         ["eth0:own", "WARN: the container runs: net1 holds from its next start on"], said)
+
+
 def devices(lab):
     said = script(lab, "a VM starts with a NIC without a bridge, and further serial ports", """
         qm create 230 --name ports --memory 64 --net0 virtio=52:54:00:00:02:30 --serial1 socket >/dev/null
@@ -225,7 +248,7 @@ def pools(lab):
 
 
 def test(lab):
-    for part in words, storages, disks, models, templates, containers, devices, pools:
+    for part in words, storages, disks, models, templates, containers, joined_paths, late_address, devices, pools:
         part(lab)
     lab.sh("pvesm add dir third --path /srv/local/third; pvesm remove third")
     holds("a storage is removed", "third", lab.rpc().refusal("storage.settings", storage="third"))
