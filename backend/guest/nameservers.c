@@ -39,3 +39,22 @@ char *guest_inherit_nameservers(const GuestSpec *spec, const Job *job)
         job_warn(job, "the node has no DNS server that the guest could use: set nameserver");
     return servers;
 }
+
+static gboolean has_other_gateway(const GuestSpec *old, const GuestSpec *spec)
+{
+    for (GuestIpFamily family = 0; family < GUEST_IP_FAMILIES; family++)
+        if (g_strcmp0(guest_nic_ip(guest_spec_nic(old, 0), family).gateway,
+                      guest_nic_ip(guest_spec_nic(spec, 0), family).gateway) != 0)
+            return TRUE;
+    return FALSE;
+}
+
+void guest_default_nameservers(GuestSpec *spec, const GuestSpec *old, const Job *job)
+{
+    if (spec->nameserver ||
+        (old && !(spec->remembered && (old->nameserver || has_other_gateway(old, spec)))))
+        return;
+    spec->nameserver = guest_spec_take(spec, guest_inherit_nameservers(spec, job));
+    GUEST_UNSET(spec, node_nameserver);
+    spec->node_nameserver = spec->remembered ? spec->nameserver : NULL;
+}

@@ -211,6 +211,14 @@ static char *write_hostname(const ProxmoxSubject *subject)
     return g_strdup(subject->spec->hostname ? subject->spec->hostname : subject->spec->name);
 }
 
+/* Without the key a container has the node's. */
+static char *write_nameserver(const ProxmoxSubject *subject)
+{
+    const GuestSpec *spec = subject->spec;
+    return g_strcmp0(spec->nameserver, spec->node_nameserver) == 0 ? NULL
+                                                                   : g_strdup(spec->nameserver);
+}
+
 /* virt-install and virt-manager leave libosinfo's name of the system. */
 static char *write_ostype(const ProxmoxSubject *subject)
 {

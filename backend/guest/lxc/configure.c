@@ -13,6 +13,7 @@
 #include "backend/guest/lxc/spec.h"
 #include "backend/guest/lxc/spec_devices.h"
 #include "backend/guest/lxc/spec_raw.h"
+#include "backend/guest/nameservers.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
@@ -214,6 +215,8 @@ gboolean lxc_change(const GuestSettings *settings, const char *native, const Gue
     if (directory < 0)
         return FALSE;
     g_autoptr(LxcHandle) handle = open_running(native);
+    if (guest_spec_disk(spec, "/"))
+        guest_default_nameservers(spec, old, job);
     gboolean done = change_in(directory, handle, old, spec, job, error);
     (void)close(directory);
     if (!done && handle)

@@ -84,8 +84,7 @@ gboolean lxc_create(const GuestSettings *settings, const char *native, GuestSpec
             "%s has no /sbin/init, so the container could not start: use the "
             "template of a whole system, see 'gantry image ls'",
             root->archive);
-    if (!spec->nameserver)
-        spec->nameserver = guest_spec_take(spec, guest_inherit_nameservers(spec, job));
+    guest_default_nameservers(spec, NULL, job);
     spec->distribution = guest_spec_take(spec, lxc_identity_distribution(rootfs));
     g_autoptr(GString) config = lxc_spec_write_new(spec, mapping.first, mapping.count);
     if (strcmp(init, "busybox") == 0)

@@ -293,6 +293,8 @@ const WireParameter wire_spec_guest[] = {
     {"osinfo", WIRE_TYPE_STRING, false, VM, .help = "libosinfo's identifier of the system"},
     {"distribution", WIRE_TYPE_STRING, false, CT, .since = "0.2.0",
      .help = "ID and ID_LIKE of its template's os-release: ubuntu debian"},
+    {"node_nameserver", WIRE_TYPE_STRING, false, CT, .since = "0.2.0",
+     .help = "the nameserver that it got from the node, since Proxmox's keys named none"},
     {"unknown", WIRE_TYPE_STRINGS, false, CT,
      .help = "the configuration's lines that no field stands for, as 'key = value'"},
     END_OF_PARAMETERS};
