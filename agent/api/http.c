@@ -1,6 +1,7 @@
 #include "agent/api/http.h"
 
 #include "backend/proxmox/api.h"
+#include "backend/proxmox/config.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -21,6 +22,15 @@ static char *decode(const char *text, gboolean form)
     return NULL;
 }
 
+/* No other parameter may have a NUL. Those of `env` become line breaks. */
+#define ENV "env"
+
+static json_t *refuse_line_break(GError **error)
+{
+    return wire_fail_field_null(error, WIRE_ERROR_PARAMS, ENV,
+                                "env has a line break: a NUL stands between two variables");
+}
+
 static json_t *read_form(const char *text, GError **error)
 {
     g_auto(GStrv) pairs = g_strsplit(text, "&", API_PARAMS_MAX + 1);
@@ -32,7 +42,13 @@ static json_t *read_form(const char *text, GError **error)
         if (equals)
             *equals = '\0';
         g_autofree char *name = decode(*pair, TRUE);
-        g_autofree char *value = decode(equals ? equals + 1 : "", TRUE);
+        g_autoptr(GString) encoded = g_string_new(equals ? equals + 1 : "");
+        if (g_strcmp0(name, ENV) == 0) {
+            if (g_regex_match_simple("%0[aA]|\n", encoded->str, G_REGEX_RAW, 0))
+                return refuse_line_break(error);
+            (void)g_string_replace(encoded, "%00", "%0A", 0);
+        }
+        g_autofree char *value = decode(encoded->str, TRUE);
         if (!name || !value || pair - pairs >= API_PARAMS_MAX)
             return wire_fail_null(error, WIRE_ERROR_PARAMS,
                                   "the parameters are no form in UTF-8");
@@ -43,8 +59,19 @@ static json_t *read_form(const char *text, GError **error)
 
 static json_t *read_json(const char *body, gsize length, GError **error)
 {
-    json_t *params =
-        length > 0 ? json_loadb(body, length, JSON_REJECT_DUPLICATES, NULL) : json_object();
+    g_autoptr(json_t) sent =
+        length > 0 ? json_loadb(body, length, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, NULL)
+                   : json_object();
+    const json_t *env = json_object_get(sent, ENV);
+    if (json_is_string(env)) {
+        if (memchr(json_string_value(env), '\n', json_string_length(env)))
+            return refuse_line_break(error);
+        g_autofree char *lines = proxmox_env_lines(env);
+        json_object_set_new(sent, ENV, json_string(lines));
+    }
+    /* This reading refuses any NUL that is left. */
+    g_autofree char *text = sent ? json_dumps(sent, JSON_COMPACT) : NULL;
+    json_t *params = text ? json_loads(text, 0, NULL) : NULL;
     if (json_is_object(params) && json_object_size(params) <= API_PARAMS_MAX)
         return params;
     json_decref(params);

@@ -27,6 +27,8 @@
 /* What clients read in the place of a password's hash, and those who are no admins in the place
  * of user data, `args` and `lxc`. Sent back, it changes nothing. */
 #define GUEST_PASSWORD_HIDDEN "**********"
+/* The key of those lines of the field `lxc` that are variables for the container's init. */
+#define GUEST_ENV_KEY "lxc.environment.runtime"
 
 #define GUEST_SPEC_MEMBERS(FIELDS)                                                             \
     FIELDS(WIRE_STRUCT_VALUE)                                                                  \

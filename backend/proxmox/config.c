@@ -392,7 +392,6 @@ static json_t *write_texts(const GuestSpec *spec)
 
 json_t *proxmox_config_write(const GuestSpec *spec)
 {
-    g_autoptr(json_t) raw = proxmox_lxc_list(spec);
     g_autofree char *next = proxmox_config_next_name(spec);
     json_t *config = write_texts(spec);
     if (next && spec->kind == GUEST_KIND_VM) /* a container has it as its host name */
@@ -407,10 +406,7 @@ json_t *proxmox_config_write(const GuestSpec *spec)
             json_object_set_new(config, name,
                                 json_real(g_ascii_strtod(json_string_value(text), NULL)));
     }
-    if (json_array_size(raw) > 0)
-        json_object_set(config, "lxc", raw);
-    else
-        (void)json_object_del(config, "lxc");
+    proxmox_lxc_write(spec, config);
     return config;
 }
 
@@ -688,24 +684,11 @@ static gboolean read_keys(const Reader *reader, const json_t *keys, GError **err
     return TRUE;
 }
 
-/* A copy in which `lxc` is in the words of its field. */
-static json_t *prepare_keys(const GuestSpec *spec, const json_t *given, GError **error)
-{
-    g_autoptr(json_t) keys = json_copy((json_t *)(gintptr)given);
-    if (spec->kind != GUEST_KIND_CT || !json_object_get(given, "lxc"))
-        return g_steal_pointer(&keys);
-    g_autofree char *lines = proxmox_lxc_field(spec, wire_get_string(given, "lxc", ""), error);
-    if (!lines)
-        return NULL;
-    json_object_set_new(keys, "lxc", wire_string(lines));
-    return g_steal_pointer(&keys);
-}
-
 gboolean proxmox_config_read(GuestSpec *spec, const json_t *given, GPtrArray *skipped,
                              GError **error)
 {
-    g_autoptr(json_t) keys = prepare_keys(spec, given, error);
-    if (!keys)
+    g_autoptr(json_t) keys = json_copy((json_t *)(gintptr)given);
+    if (!skipped && !proxmox_lxc_read(spec, keys, error))
         return FALSE;
     g_autoptr(json_t) before = spec->name ? write_texts(spec) : json_object();
     g_autoptr(json_t) config = json_copy(before);

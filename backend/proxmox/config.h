@@ -28,6 +28,10 @@ gboolean proxmox_config_read(GuestSpec *spec, const json_t *keys, GPtrArray *ski
  */
 json_t *proxmox_config_write(const GuestSpec *spec);
 
+/* The key `env`, which has a NUL between two variables, as requests have it: a new text with
+ * one on each line. Empty of what is no string. */
+char *proxmox_env_lines(const json_t *env);
+
 /* Proxmox renames a guest that runs, and gives two guests one name; libvirt and LXC do neither.
  * So its keys may have a name that the guest has yet to get. It is void once the guest has got
  * another by any means, as a clone has. The first gives a new text, or NULL; the second takes

@@ -45,6 +45,14 @@ GuestSpec *proxmox_config_parse(GuestKind kind, const char *text, GPtrArray *ski
     return spec;
 }
 
+static void append_variables(GString *text, const json_t *env)
+{
+    g_autofree char *lines = proxmox_env_lines(env);
+    g_auto(GStrv) variables = g_strsplit(lines, "\n", -1);
+    for (char **variable = variables; *variable; variable++)
+        g_string_append_printf(text, GUEST_ENV_KEY ": %s\n", *variable);
+}
+
 char *proxmox_config_lines(const json_t *keys)
 {
     GString *text = g_string_new(NULL);
@@ -55,7 +63,9 @@ char *proxmox_config_lines(const json_t *keys)
                                   : g_strdup(json_string_value(value));
         g_autofree char *escaped =
             plain && strchr(plain, '\n') ? g_uri_escape_string(plain, PLAIN, TRUE) : NULL;
-        if (plain && strcmp(name, "digest") != 0)
+        if (strcmp(name, "env") == 0)
+            append_variables(text, value);
+        else if (plain && strcmp(name, "digest") != 0)
             g_string_append_printf(text, "%s: %s\n", name, escaped ? escaped : plain);
         for (size_t i = 0;
              json_unpack(json_array_get(value, i), "[ss]", &setting, &its_value) == 0; i++)

@@ -1,14 +1,17 @@
-/* proxmox/config_lxc - a container's raw lxc.* lines, for config.c. Pure.
+/* proxmox/config_lxc - a container's raw lxc.* lines and its environment, for config.c. Pure.
  *
- * They are read as one list: what somebody has written into the native configuration and no
- * field stands for, then the spec's field `lxc`. Only the latter is changed by keys.
+ * The lines are read as one list, the key `lxc`: what somebody has written into the native
+ * configuration and no field stands for, then the spec's field `lxc`. Only the latter is
+ * changed by keys. As in Proxmox, its lines lxc.environment.runtime are the key `env` instead.
  */
 #pragma once
 
 #include "backend/guest/spec.h"
 
-/* A new array of [key, value]. */
-json_t *proxmox_lxc_list(const GuestSpec *spec);
-/* The field that makes the list what text says, which is "KEY: VALUE" or "KEY = VALUE" on each
- * line. A new text, empty for no lines. An error has the field lxc. */
-char *proxmox_lxc_field(const GuestSpec *spec, const char *text, GError **error);
+/* Puts `lxc`, an array of [key, value], and `env`, with a NUL between two variables, into a
+ * guest's keys; or takes out those that it has none of. */
+void proxmox_lxc_write(const GuestSpec *spec, json_t *config);
+/* Replaces `lxc` and `env` of a request by the key `lxc` in the words of its field, which is
+ * empty for no lines. A request's `lxc` has "KEY: VALUE" or "KEY = VALUE" on each line, and its
+ * `env` "NAME=VALUE". An error has one of the two as its field. */
+gboolean proxmox_lxc_read(const GuestSpec *spec, json_t *keys, GError **error);

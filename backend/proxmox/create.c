@@ -246,9 +246,9 @@ static gboolean add_removals(const ProxmoxCall *call, const ProxmoxGuest *guest,
     for (gsize i = 0; (key = wire_strings_at(reverted, i)); i++) {
         const json_t *now = json_object_get(guest->current, key);
         g_autoptr(json_t) list = json_is_array(now) ? json_pack("{s:O}", key, now) : NULL;
-        g_autofree char *lines = proxmox_config_lines(list);
+        g_autofree char *lines = list ? proxmox_config_lines(list) : proxmox_env_lines(now);
         json_object_set_new(keys, key,
-                            list ? wire_string(lines)
+                            list || g_str_equal(key, "env") ? wire_string(lines)
                             : json_is_integer(now)
                                 ? json_sprintf("%" JSON_INTEGER_FORMAT, json_integer_value(now))
                                 : json_string(wire_get_string(guest->current, key, "")));

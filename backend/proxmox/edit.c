@@ -38,8 +38,9 @@ char *proxmox_edit_text(const json_t *config)
     g_auto(GStrv) names = proxmox_sorted_keys(config);
     append_description(text, wire_get_string(config, "description", ""));
     for (char **name = names; *name; name++)
-        if (!proxmox_is_one_of(*name, "description|" RAW))
+        if (!proxmox_is_one_of(*name, "description|env|" RAW))
             append_key(text, config, *name);
+    append_key(text, config, "env");
     append_key(text, config, RAW);
     (void)g_string_replace(text, ": \n", ":\n", 0); /* scripts look for "^lxc.cap.drop:$" */
     return g_string_free(text, FALSE);
@@ -83,13 +84,17 @@ static gboolean read_line(GuestKind kind, json_t *keys, const char *line, GError
     if (!halves[1] || (!*g_strstrip(halves[1]) && !is_raw))
         return wire_fail(error, WIRE_ERROR_PARAMS, "'%.60s' is not 'key: value'", line);
     const char *name = g_strstrip(halves[0]), *value = halves[1];
-    if (is_raw) {
+    if (is_raw && g_str_equal(name, GUEST_ENV_KEY)) {
+        add_line(keys, "env", value);
+    } else if (is_raw) {
         g_autofree char *setting = g_strconcat(name, ": ", value, NULL);
         add_line(keys, RAW, g_strchomp(setting));
     } else if (!find_key(kind, name) || g_str_equal(name, RAW)) {
         return wire_fail(error, WIRE_ERROR_PARAMS, "%.60s: Gantry has no such key", name);
     } else if (g_str_equal(name, "description")) {
         add_description(keys, value);
+    } else if (g_str_equal(name, "env")) {
+        add_line(keys, name, value);
     } else {
         json_object_set_new(keys, name, wire_string(value));
     }

@@ -52,10 +52,10 @@ GROUP("dev[n]", HOSTS)
     OPTION("mode", TEXT, HOST(mode), "0660")
 
 KEY("lxc", TEXT, GUEST(lxc), NULL, SECRET | LOCAL) /* see config_lxc.h */
+KEY("env", TEXT, NO_FIELD, NULL, SECRET | LOCAL, .read = read_elsewhere)
 
 KEY("cmode", TEXT, .values = "tty|console|shell")
 KEY("debug", SWITCH)
 KEY("console", SWITCH, .values = "1")
 KEY("tty", NUMBER, .values = "0|1|2|3|4")
 KEY("entrypoint", TEXT, .values = "/sbin/init")
-KEY("env", TEXT, NONE)

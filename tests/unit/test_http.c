@@ -91,6 +91,12 @@ static void test_params(void)
     assert_params(NULL, "text/xml", "<a/>", NULL);
     assert_params("a=%ff", NULL, "", NULL);
     assert_params("a=%", NULL, "", NULL);
+    assert_params(NULL, form, "env=A%3D%2500%00B%3Dc", "{\"env\":\"A=%00\\nB=c\"}");
+    assert_params(NULL, json, "{\"env\":\"A=b\\u0000B=c\"}", "{\"env\":\"A=b\\nB=c\"}");
+    assert_params(NULL, form, "env=A%3Db%0aB%3Dc", NULL);
+    assert_params(NULL, json, "{\"env\":\"A=b\\nB=c\"}", NULL);
+    assert_params(NULL, form, "a=b%00c", NULL);
+    assert_params(NULL, json, "{\"a\":[\"b\\u0000c\"]}", NULL);
 }
 
 /* A ticket comes in a cookie among others, or where a token would. */

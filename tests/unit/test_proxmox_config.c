@@ -63,10 +63,11 @@ static const char *const samples[][2] = {
     {"vmgenid", "0|6a1b0e9a-0000-4000-8000-0123456789ab"},
 };
 
-/* Of the test's own making, fixed once the guest is there, or in test_host_devices.c. */
+/* Of the test's own making, fixed once the guest is there, or in test_host_devices.c and
+ * test_proxmox_raw.c. */
 #define NOT_BY_CHANCE                                                                          \
     "size|media|import-from|mp|macaddr|hwaddr|uuid|unprivileged|cipassword|template|"          \
-    "hugepages|hostpci[n]|usb[n]|virtiofs[n]|dev[n]|cicustom"
+    "env|hugepages|hostpci[n]|usb[n]|virtiofs[n]|dev[n]|cicustom"
 
 static char *choose(const char *choices)
 {

@@ -31,6 +31,9 @@ static const Edit accepted[] = {
     {CT, CT "# 100%\n#a%3Ab\n", "{'description':'old\\n 100%\\na:b'}"},
     {CT, CT "lxc.mount.auto = proc:rw\nlxc.environment: A=b\n",
      "{'lxc':'lxc.cap.drop:\\nlxc.mount.auto: proc:rw\\nlxc.environment: A=b'}"},
+    {CT, CT "lxc.environment.runtime: A=b:c\nlxc.environment.runtime = D=\n",
+     "{'env':'A=b:c\\nD='}"},
+    {CT "lxc.environment.runtime: A=b\n", CT, "{'delete':'env'}"},
     {CT, VOLUME ROOT, "{'delete':'description,mp0,lxc'}"},
 };
 

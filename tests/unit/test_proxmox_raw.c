@@ -94,6 +94,40 @@ static void test_lines(void)
     assert_has(gone, "\nlxc.idmap = u 0 100000 65536\nlxc.idmap = g 0 100000 65536\n");
 }
 
+static void assert_lines(const GuestSpec *spec, const char *lines)
+{
+    g_autoptr(json_t) config = proxmox_config_write(spec);
+    g_autoptr(json_t) both = json_pack("{s:O*,s:O*}", "env", json_object_get(config, "env"),
+                                       "lxc", json_object_get(config, "lxc"));
+    g_autofree char *text = proxmox_config_lines(both);
+    g_assert_cmpstr(text, ==, lines);
+}
+
+/* It shares a field with the raw lines, and neither key changes the other. */
+static void test_environment(void)
+{
+    static const char *const refused[] = {"A", "A-B=c", "A=b\rlxc.hook.mount = /a", "A=b "};
+    g_autoptr(GuestSpec) plain = new_container(), two = set(plain, "env", "A=b = c\nWORD=");
+    g_autoptr(GuestSpec) both = set(two, "lxc", "lxc.environment: OWN=1");
+    g_autoptr(GuestSpec) no_env = set(both, "env", ""), no_lines = set(both, "lxc", "");
+    g_autoptr(json_t) config = proxmox_config_write(both);
+    const json_t *env = json_object_get(config, "env");
+    g_assert_cmpmem(json_string_value(env), json_string_length(env), "A=b = c\0WORD=", 13);
+    g_auto(GStrv) native = lxc_config_all(both->definition, "lxc.environment");
+    g_assert_cmpstrv(native, ((const char *[]){"OWN=1", "A=b = c", "WORD=", NULL}));
+    g_assert_null(strstr(both->remembered, "WORD"));
+    assert_lines(no_env, "lxc.environment: OWN=1\n");
+    assert_lines(no_lines,
+                 "lxc.environment.runtime: A=b = c\nlxc.environment.runtime: WORD=\n");
+    g_assert_null(strstr(no_env->definition, "runtime"));
+    for (size_t i = 0; i < G_N_ELEMENTS(refused); i++) {
+        g_autoptr(GError) error = NULL;
+        g_autoptr(json_t) keys = json_pack("{s:s}", "env", refused[i]);
+        g_assert_false(proxmox_config_read(plain, keys, NULL, &error));
+        g_assert_cmpstr(wire_error_field(error), ==, "env");
+    }
+}
+
 /* What somebody has written into the configuration is in the list, and stays where it is. */
 static void test_native_lines(void)
 {
@@ -295,6 +329,7 @@ int main(int argc, char **argv)
     g_test_init(&argc, &argv, NULL);
     g_test_add_func("/proxmox-raw/words", test_words);
     g_test_add_func("/proxmox-raw/lines", test_lines);
+    g_test_add_func("/proxmox-raw/environment", test_environment);
     g_test_add_func("/proxmox-raw/native-lines", test_native_lines);
     g_test_add_func("/proxmox-raw/bad-lines", test_bad_lines);
     g_test_add_func("/proxmox-raw/device", test_device);

@@ -9,6 +9,7 @@
 #define BEGIN    "# gantry.raw begin"
 #define END      "# gantry.raw end"
 #define REPLACED "# gantry.raw replaces "
+#define RUNTIME  "# gantry.raw runtime\nlxc.environment"
 #define ID_MAP   "lxc.idmap"
 #define ALLOW    "lxc.cgroup2.devices.allow"
 /* An unprivileged container has no list of devices, and a first rule would begin one that
@@ -22,6 +23,7 @@ char *lxc_raw_split(const char *config, char **raw)
         return g_strdup(config);
     g_autoptr(GString) text = g_string_new(config);
     (void)g_string_replace(text, ALL_DEVICES, "", 0);
+    (void)g_string_replace(text, "\n" RUNTIME, "\n" GUEST_ENV_KEY, 0);
     g_auto(GStrv) lines = g_strsplit(text->str, "\n", -1);
     GString *own = g_string_new(NULL), *block = g_string_new(NULL);
     gboolean inside = FALSE;
@@ -59,9 +61,11 @@ void lxc_raw_append(GString *config, const char *raw)
                           : NULL;
     if (without)
         g_string_assign(config, without);
-    g_string_append_printf(config, "%s%s" BEGIN "\n%s\n" END "\n",
+    g_autoptr(GString) lines = g_string_prepend_c(g_string_new(raw), '\n');
+    (void)g_string_replace(lines, "\n" GUEST_ENV_KEY, "\n" RUNTIME, 0);
+    g_string_append_printf(config, "%s%s" BEGIN "%s\n" END "\n",
                            g_str_has_suffix(config->str, "\n") ? "" : "\n",
-                           unlisted && sets(raw, ALLOW) ? ALL_DEVICES : "", raw);
+                           unlisted && sets(raw, ALLOW) ? ALL_DEVICES : "", lines->str);
 }
 
 /* The node's user that the container's root is. */

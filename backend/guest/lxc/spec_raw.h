@@ -5,10 +5,12 @@
  *   # gantry.raw end
  *
  * They come last, so they overrule the other fields, and none of them is read as a disk, a
- * device or a limit. Two things differ from appending them, as they do in Proxmox VE:
+ * device or a limit. Three things differ from appending them, as they do in Proxmox VE:
  *
  *   - An lxc.idmap among them replaces the container's map, which becomes comments meanwhile.
  *   - A rule that allows a device takes no other device from an unprivileged container.
+ *   - GUEST_ENV_KEY, which older versions of LXC lack, is written as lxc.environment below a
+ *     comment. So the hooks that mount things into the container get that variable too.
  */
 #pragma once
 
