@@ -134,7 +134,8 @@ static void emit(yaml_emitter_t *emitter, const json_t *value)
                          "^(|[-+]?[0-9.][0-9a-fox_.:+-]*|~|null|true|false|yes|no|on|off)$",
                          word, G_REGEX_CASELESS, 0);
         (void)yaml_scalar_event_initialize(
-            &event, NULL, NULL, (const yaml_char_t *)word, (int)(text ? strlen(text) : json_string_length(value)), 1, 1,
+            &event, NULL, NULL, (const yaml_char_t *)word,
+            (int)(text ? strlen(text) : json_string_length(value)), 1, 1,
             quoted ? YAML_SINGLE_QUOTED_SCALAR_STYLE : YAML_ANY_SCALAR_STYLE);
         free(text);
     }

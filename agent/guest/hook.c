@@ -25,12 +25,14 @@ static gboolean may_start(const GuestSpec *spec, const char *native, GError **er
 static gboolean serve(const char *what, const GuestSpec *spec, const char *native,
                       GError **error)
 {
+    const GuestDriver *driver = guest_driver_of(spec->kind);
     const char *pid = g_getenv("LXC_PID");
+    int init = (int)g_ascii_strtoll(pid ? pid : "", NULL, 10);
     if (g_str_equal(what, "starting"))
         return may_start(spec, native, error);
     if (g_str_equal(what, "devices"))
-        return guest_device_files_make(spec, (int)g_ascii_strtoll(pid ? pid : "", NULL, 10),
-                                       error);
+        return guest_device_files_make(spec, init, error) &&
+               (!driver->set_ports || driver->set_ports(spec, init, error));
     if (!g_str_equal(what, "ended"))
         return wire_fail(error, WIRE_ERROR_PARAMS, "there is no hook '%s'", what);
     guest_hookscript_detach(native);

@@ -231,6 +231,9 @@ typedef struct {
      * first disk or NIC which it did not take or release. Can be done again. */
     gboolean (*hotplug)(const GuestSettings *settings, const char *native, const GuestSpec *old,
                         const GuestSpec *spec, const Job *job, GError **error);
+    /* For the hook of a guest whose init is about to run: limits or disconnects its NICs. NULL
+     * where the definition does that. */
+    gboolean (*set_ports)(const GuestSpec *spec, pid_t init, GError **error);
     /* The first step of a recovery that goes by the guest's definition: afterwards a definition
      * that the killed task was writing is there as a whole, or nothing is left of it. */
     gboolean (*settle)(const GuestSettings *settings, const char *native, GError **error);

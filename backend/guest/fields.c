@@ -276,9 +276,10 @@ static void add_part(json_t *fields, const GuestSpec *spec, const GuestSpecPart 
             value = json_false();
         /* Else every definition would get metadata for it. */
         if (json_is_false(value) &&
-            g_strv_contains((const char *const[]){"no_backup", "no_firewall", "primary",
-                                                  "config_drive", NULL},
-                            field->name))
+            (g_strv_contains((const char *const[]){"no_backup", "no_firewall", "primary",
+                                                   "config_drive", NULL},
+                             field->name) ||
+             (spec->kind == GUEST_KIND_CT && g_str_equal(field->name, "disconnect"))))
             continue;
         (void)json_object_set_new(fields, name, value);
     }

@@ -219,6 +219,10 @@ static gboolean check_nic(const GuestSpec *spec, const GuestSpec *old, const Gue
         return refuse(item, "bridge", "a NIC needs a bridge once it has had one", error);
     if (nic->bridge ? is_same(nic->bridge, "none") : !before && !alone)
         return refuse(item, "bridge", "a NIC needs a bridge", error);
+    if (spec->kind == GUEST_KIND_CT && (nic->rate || nic->disconnect) && nic->connection &&
+        !is_same(nic->connection, "veth"))
+        return refuse(item, nic->rate ? "rate" : "disconnect",
+                      "that is set on the node's end of a veth, and this NIC is none", error);
     const GuestNicSpec *there = guest_spec_nic(old, nic->index);
     for (const GuestNicSpec *other = spec->nics; other; other = other->next)
         if (other != nic && is_same(nic->mac, other->mac) &&

@@ -69,6 +69,7 @@
 {"systemctl", "systemd"},
 {"systemd-analyze", "systemd"},
 {"tar", "tar"},
+{"tc", "iproute2"},
 {"thin_check", "thin-provisioning-tools"},
 {"thin_dump", "thin-provisioning-tools"},
 {"timedatectl", "systemd"},

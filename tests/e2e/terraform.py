@@ -154,6 +154,7 @@ class Bpg(Session):
             mounts=[(one["file"].split(":")[0], one["mp"], one.get("size"),
                      one.get("backup") == "1") for one in mounts],
             nics=[(one["name"], one["bridge"], one.get("ip"), one.get("firewall") == "1") for one in nics],
+            env=dict(one.split("=", 1) for one in get("env", "").split("\0") if one),
             idmap=[value for key, value in get("lxc", []) if key == "lxc.idmap"], onboot=get("onboot") == 1,
             tags=sorted(filter(None, get("tags", "").split(";"))), started=started)
 

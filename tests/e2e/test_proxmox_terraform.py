@@ -151,6 +151,32 @@ def bpg_container(lab, bpg):
     check("both are destroyed", bpg.destroy(f"{NODE}/lxc/204") and bpg.destroy(path))
 
 
+def bpg_routed_container(lab, bpg):
+    """With a gateway and no block `dns`, and with `environment_variables`."""
+    path, card = f"{NODE}/lxc/205", "bridge=vmbr0,gw=192.0.2.1,ip=192.0.2.7/24,name=eth0"
+    lab.sh("rm -f /etc/resolv.conf; echo nameserver 192.0.2.99 >/etc/resolv.conf")
+
+    def seen(what, expected, script):
+        lib.becomes(what, expected, lambda: inside(lab, "routed", script))
+
+    bpg.task("post", f"{NODE}/lxc", Bpg.CT_DEFAULTS | dict(
+        vmid=205, ostemplate=TEMPLATE, hostname="routed", memory=64, unprivileged=1, rootfs="volume=local:1",
+        env="A=b c\0WORD=x=y", net0=f"{card},link_down=1"))
+    box = dict(dns=None, env={"A": "b c", "WORD": "x=y"}, started=True)
+    settled("bpg, a container with a gateway and variables", box, bpg.read_container(205))
+    seen("its init has the variables", "A=b c\nWORD=x=y", "tr '\\0' '\\n' </proc/1/environ | grep -E '^(A|WORD)='")
+    seen("its card is disconnected", "0", "cat /sys/class/net/eth0/carrier")
+    bpg("put", f"{path}/config", dict(nameserver="192.0.2.53", env="A=d", net0=card))
+    settled("bpg, both changed", dict(dns="192.0.2.53", env={"A": "d"}), bpg.read_container(205))
+    seen("its card is connected at once", "1", "cat /sys/class/net/eth0/carrier")
+    bpg("put", f"{path}/config", dict(revert="env"))
+    settled("the variables that it runs with come back", dict(env=box["env"]), bpg.read_container(205))
+    bpg("put", f"{path}/config", dict(delete="env,nameserver"))
+    settled("bpg, both removed", box | dict(env={}), bpg.read_container(205))
+    seen("it has the node's DNS server", "nameserver 192.0.2.99", "grep nameserver /etc/resolv.conf")
+    check("it is destroyed", bpg.destroy(path))
+
+
 def telmate_iso(lab, telmate):
     path = f"{NODE}/qemu/210"
     vm = Telmate.VM | dict(name="iso", memory=96, pool="web", ide2=ISO, scsi0=("local", 100 << 20, "raw", False),
@@ -238,6 +264,7 @@ def test(lab):
     template, vm = bpg_image(lab, bpg)
     for name, part in (("bpg's clone", lambda: bpg_clone(lab, bpg, template, vm)),
                        ("bpg's ISO", lambda: bpg_iso(lab, bpg)), ("bpg's container", lambda: bpg_container(lab, bpg)),
+                       ("bpg's routed container", lambda: bpg_routed_container(lab, bpg)),
                        ("Telmate's ISO", lambda: telmate_iso(lab, telmate)),
                        ("Telmate's clone", lambda: telmate_clone(telmate, template)),
                        ("Telmate's container", lambda: telmate_container(telmate)),

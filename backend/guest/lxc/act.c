@@ -3,6 +3,8 @@
 #include "backend/guest/lxc/config.h"
 #include "backend/guest/lxc/cpuset.h"
 #include "backend/guest/lxc/inspect.h"
+#include "backend/guest/lxc/ports.h"
+#include "backend/guest/lxc/spec.h"
 #include "backend/guest/passthrough.h"
 #include "backend/guest/vlan.h"
 #include "backend/wire/error.h"
@@ -225,6 +227,17 @@ static gboolean prepare_hardware(const GuestSettings *settings, const char *nati
     return wire_fail_prefix(error, "container '%s' can't be started: ", spec->name);
 }
 
+/* What a hook says is not in liblxc's log. */
+static gboolean can_limit(const char *path, const char *name, GError **error)
+{
+    int directory = lxc_directory_open(path, name, NULL);
+    g_autofree char *config = directory < 0 ? NULL : lxc_config_read(directory, NULL);
+    g_autoptr(GuestSpec) spec = lxc_spec_read(config ? config : "");
+    if (directory >= 0)
+        (void)close(directory);
+    return lxc_ports_check(NULL, spec, error);
+}
+
 static gboolean start(const char *path, const char *name, const json_t *params, const Job *job,
                       GError **error)
 {
@@ -241,7 +254,8 @@ static gboolean start(const char *path, const char *name, const json_t *params, 
     (void)handle->want_close_all_fds(handle, true);
     job_progress(job, -1, "starting");
     if (!handle->start(handle, 0, NULL)) {
-        lxc_act_fail(handle, "started", error);
+        if (can_limit(path, name, error))
+            lxc_act_fail(handle, "started", error);
         return FALSE;
     }
     job_log(job, "container '%s' runs, init is process %d", name,

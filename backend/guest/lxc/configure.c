@@ -1,5 +1,5 @@
-/* Reading a container's spec, and changing it. Limits and mounts hold at once, all else from
- * the next start on. */
+/* Reading a container's spec, and changing it. Limits, mounts and what is set on the node's end
+ * of a NIC hold at once, all else from the next start on. */
 #include "backend/guest/lxc/act.h"
 #include "backend/guest/lxc/config.h"
 #include "backend/guest/lxc/hotplug.h"
@@ -9,6 +9,7 @@
 #include "backend/guest/lxc/identity.h"
 #include "backend/guest/lxc/mounts.h"
 #include "backend/guest/lxc/network.h"
+#include "backend/guest/lxc/ports.h"
 #include "backend/guest/lxc/process.h"
 #include "backend/guest/lxc/spec.h"
 #include "backend/guest/lxc/spec_devices.h"
@@ -210,6 +211,8 @@ static gboolean change_in(int directory, LxcHandle *handle, const GuestSpec *old
 gboolean lxc_change(const GuestSettings *settings, const char *native, const GuestSpec *old,
                     GuestSpec *spec, const Job *job, GError **error)
 {
+    if (!lxc_ports_check(old, spec, error))
+        return FALSE;
     g_autofree char *path = g_path_get_dirname(native);
     int directory = lxc_directory_open(path, old->name, error);
     if (directory < 0)
@@ -231,9 +234,11 @@ gboolean lxc_hotplug(const GuestSettings *settings, const char *native, const Gu
 {
     g_autoptr(LxcHandle) handle = open_running(native);
     g_autofree char *config = handle ? lxc_definition(settings, native, TRUE, error) : NULL;
-    if (config)
-        lxc_hotplug_limits(handle, old->definition, config, job);
-    return config || !handle;
+    if (!config)
+        return !handle;
+    lxc_hotplug_limits(handle, old->definition, config, job);
+    g_autoptr(GuestSpec) running = lxc_spec(settings, native, FALSE, error);
+    return running && lxc_ports_change(running, old, spec, error);
 }
 
 gboolean lxc_define(const char *path, const char *name, const json_t *params, const Job *job,

@@ -2,6 +2,7 @@
 #include "backend/guest/lxc/act.h"
 #include "backend/guest/lxc/identity.h"
 #include "backend/guest/lxc/network.h"
+#include "backend/guest/lxc/ports.h"
 #include "backend/guest/lxc/root.h"
 #include "backend/guest/lxc/spec.h"
 #include "backend/guest/lxc/spec_raw.h"
@@ -67,7 +68,8 @@ gboolean lxc_create(const GuestSettings *settings, const char *native, GuestSpec
     if (!root || !root->source || !root->archive)
         return wire_fail(error, WIRE_ERROR_PARAMS,
                          "a container needs a template and a directory on this node");
-    if (spec->unprivileged && !lxc_mapping_find(&mapping, job, error))
+    if (!lxc_ports_check(NULL, spec, error) ||
+        (spec->unprivileged && !lxc_mapping_find(&mapping, job, error)))
         return FALSE;
     if (chown(root->source, mapping.first, mapping.first) < 0)
         return storage_failure(root->source, error);

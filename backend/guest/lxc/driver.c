@@ -6,6 +6,7 @@
 #include "backend/guest/lxc/describe.h"
 #include "backend/guest/lxc/needs.h"
 #include "backend/guest/lxc/observe.h"
+#include "backend/guest/lxc/ports.h"
 #include "backend/guest/lxc/root.h"
 #include "backend/guest/lxc/spec.h"
 #include "backend/guest/lxc/stream.h"
@@ -60,6 +61,7 @@ const GuestDriver guest_driver_lxc = {
     .create = lxc_create,
     .change = lxc_change,
     .hotplug = lxc_hotplug,
+    .set_ports = lxc_ports_start,
     .settle = lxc_create_tidy,
     .volumes = lxc_volumes,
     .clone = lxc_clone,

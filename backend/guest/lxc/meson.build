@@ -27,6 +27,7 @@ guest_sources += files(
   'network_files.c',
   'observe.c',
   'observe_paths.c',
+  'ports.c',
   'process.c',
   'public.c',
   'pump.c',

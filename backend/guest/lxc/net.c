@@ -124,6 +124,7 @@ static void ask(LxcNet *net, Request *request, Handle handle, gpointer user)
 
 typedef struct {
     int index;
+    guint32 peer;
     LxcNetInterface interface;
 } Link;
 
@@ -143,6 +144,8 @@ static void take_link(const struct nlmsghdr *message, gpointer user)
             link->interface.has_mac = TRUE;
         } else if (a->rta_type == IFLA_MTU && length == sizeof(guint32)) {
             memcpy(&link->interface.mtu, RTA_DATA(a), length);
+        } else if (a->rta_type == IFLA_LINK && length == sizeof link->peer) {
+            memcpy(&link->peer, RTA_DATA(a), length);
         } else if (a->rta_type == IFLA_STATS64) {
             struct rtnl_link_stats64 stats = {0};
             memcpy(&stats, RTA_DATA(a), MIN(length, sizeof stats));
@@ -166,6 +169,35 @@ static Link find_link(LxcNet *net, const char *name)
     add_name(&request, name);
     ask(net, &request, take_link, &link);
     return link;
+}
+
+typedef struct {
+    const char *mac;
+    guint peer;
+} Search;
+
+static void take_peer(const struct nlmsghdr *message, gpointer user)
+{
+    Search *search = user;
+    Link link = {0};
+    take_link(message, &link);
+    const guint8 *bytes = link.interface.mac;
+    g_autofree char *mac = g_strdup_printf("%02x:%02x:%02x:%02x:%02x:%02x", bytes[0], bytes[1],
+                                           bytes[2], bytes[3], bytes[4], bytes[5]);
+    if (link.peer && g_ascii_strcasecmp(mac, search->mac) == 0)
+        search->peer = link.peer;
+}
+
+guint lxc_net_peer(LxcNet *net, const char *mac)
+{
+    Search search = {mac};
+    Request request = {.header = {.nlmsg_len = NLMSG_LENGTH(sizeof(struct ifinfomsg)),
+                                  .nlmsg_type = RTM_GETLINK,
+                                  .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP},
+                       .link = {.ifi_family = AF_UNSPEC}};
+    if (mac)
+        ask(net, &request, take_peer, &search);
+    return search.peer ? search.peer : find_link(net, net->names[0]).peer;
 }
 
 gboolean lxc_net_read(LxcNet *net, guint64 *in, guint64 *out)

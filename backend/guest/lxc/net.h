@@ -32,6 +32,10 @@ gboolean lxc_net_read(LxcNet *net, guint64 *in, guint64 *out);
 #define LXC_NET_ADDRESSES 32
 GStrv lxc_net_addresses(LxcNet *net);
 
+/* The node's index of the other end of a veth: of the one with that MAC address (may be NULL),
+ * or else with the first of the names. 0: there is none. */
+guint lxc_net_peer(LxcNet *net, const char *mac);
+
 /* One interface in detail, for describing: the names given. */
 typedef struct {
     char name[16];

@@ -288,7 +288,8 @@ static gboolean is_in_comment(const char *name)
            g_str_equal(name, "timezone") || g_str_equal(name, "hookscript") ||
            g_str_equal(name, "distribution") || g_str_equal(name, "node_nameserver") ||
            g_str_has_suffix(name, ".no_backup") ||
-           g_str_equal(guest_field_base(name), "no_firewall");
+           g_strv_contains((const char *const[]){"no_firewall", "rate", "disconnect", NULL},
+                           guest_field_base(name));
 }
 
 /* ---- reading ---- */
