@@ -332,6 +332,29 @@ static void read_balloon(const ProxmoxSubject *subject, const char *text)
         GUEST_UNSET(subject->spec, balloon);
 }
 
+#define LEVEL "x86-64-v"
+
+/* A level is known by its features, so the flag aes makes another of it. */
+static char *write_cputype(const ProxmoxSubject *subject)
+{
+    const char *type = subject->spec->cpu,
+               *flags = subject->spec->cpu_flags ? subject->spec->cpu_flags : "";
+    if (type && g_str_has_prefix(type, LEVEL) && strstr(flags, "-aes"))
+        return g_strdup(LEVEL "2");
+    return g_strdup(g_strcmp0(type, LEVEL "2") == 0 && strstr(flags, "+aes") ? LEVEL "2-AES"
+                                                                             : type);
+}
+
+/* Other flags go with the level that was given, not with what the earlier ones made of it. */
+static void read_flags(const ProxmoxSubject *subject, const char *text)
+{
+    g_autoptr(json_t) options =
+        proxmox_property_parse(wire_get_string(subject->config, "cpu", ""), "cputype", NULL);
+    const char *type = wire_get_string(options, "cputype", "");
+    if (g_str_has_prefix(type, LEVEL))
+        subject->spec->cpu = guest_spec_keep(subject->spec, type);
+}
+
 static char *write_flags(const ProxmoxSubject *subject)
 {
     const char *flags = subject->spec->cpu_flags;

@@ -32,7 +32,7 @@ static const char *const samples[][2] = {
     {"searchdomain", "example.org"},
     {"bios", "seabios|ovmf"},
     {"keyboard", "en-us|de"},
-    {"cputype", "kvm64|host|max|x86-64-v2-AES"},
+    {"cputype", "kvm64|host|max|x86-64-v2|x86-64-v2-AES"},
     {"model", "virtio|e1000"},
     {"action", "reset|none|pause"},
     {"family|manufacturer|product|serial|sku|version", "QUJD|ZHM9bm9jbG91ZA=="},
@@ -406,6 +406,21 @@ static void test_board(void)
     g_assert_cmpint(with->memory, ==, 96 << 20);
 }
 
+static void test_level_with_aes(void)
+{
+    static const char *const steps[] = {"x86-64-v2,flags=+aes",     "x86-64-v2,flags=+pcid",
+                                        "x86-64-v2-AES,flags=-aes", "x86-64-v2-AES",
+                                        "x86-64-v3,flags=-aes",     "x86-64-v3,flags=+pcid"};
+    g_autoptr(GuestSpec) spec = NULL;
+    for (size_t i = 0; i < G_N_ELEMENTS(steps); i++) {
+        g_autoptr(json_t) keys = json_pack("{s:s,s:s}", "name", "web", "cpu", steps[i]);
+        g_autoptr(GuestSpec) old = g_steal_pointer(&spec);
+        spec = configure(GUEST_KIND_VM, old, keys);
+        g_autoptr(json_t) config = proxmox_config_write(spec);
+        g_assert_cmpstr(wire_get_string(config, "cpu", NULL), ==, steps[i]);
+    }
+}
+
 static void test_snippets(void)
 {
     g_autoptr(json_t) keys =
@@ -622,7 +637,8 @@ static Class class_of(const ProxmoxKey *row)
 {
     if (row->values && !*row->values)
         return REFUSED;
-    if (row->values && !strchr(row->values, '>') && !row->read)
+    if (row->values && !strchr(row->values, '>') &&
+        (!row->read || row->syntax == PROXMOX_SYNTAX_WORDS))
         return LIMITED;
     return row->field.name || row->read ? IMPLEMENTED : REMEMBERED;
 }
@@ -691,6 +707,7 @@ int main(int argc, char **argv)
     g_test_add_func("/proxmox-config/ahead", test_ahead);
     g_test_add_func("/proxmox-config/next-name", test_next_name);
     g_test_add_func("/proxmox-config/board", test_board);
+    g_test_add_func("/proxmox-config/level-with-aes", test_level_with_aes);
     g_test_add_func("/proxmox-config/snippets", test_snippets);
     g_test_add_func("/proxmox-config/size-of-directory", test_size_of_directory);
     g_test_add_func("/proxmox-config/refusals", test_refusals);
