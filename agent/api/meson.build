@@ -17,6 +17,9 @@ foreach name : ['ha-manager', 'pct', 'pvesm', 'pveum', 'qm', 'qmrestore']
     install_dir: get_option('sbindir'))
 endforeach
 
+executable('vma', 'vma_main.c', include_directories: root_inc, dependencies: guest_import,
+  install: true)
+
 # The same as files.
 executable('gantry-pvefs', 'pvefs.c', 'pvefs_caller.c', 'pvefs_cluster.c', 'pvefs_main.c',
   include_directories: root_inc, install: true,

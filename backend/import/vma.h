@@ -49,6 +49,10 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(VmaReader, vma_reader_free)
 const VmaDevice *vma_reader_devices(const VmaReader *reader);
 /* The text of a configuration file, or NULL. The caller frees it. */
 char *vma_reader_config(const VmaReader *reader, const char *name);
+/* Of those that it has. The caller frees them. */
+GStrv vma_reader_config_names(const VmaReader *reader);
+/* When it was made, in seconds since 1970. */
+gint64 vma_reader_time(const VmaReader *reader);
 gboolean vma_reader_next(VmaReader *reader, VmaExtent *extent, GError **error);
 
 /* ---- writing ---- */

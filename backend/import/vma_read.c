@@ -158,6 +158,23 @@ char *vma_reader_config(const VmaReader *reader, const char *name)
     return NULL;
 }
 
+GStrv vma_reader_config_names(const VmaReader *reader)
+{
+    g_autoptr(GStrvBuilder) names = g_strv_builder_new();
+    for (size_t i = 0; i < VMA_CONFIGS; i++) {
+        const char *name = name_at(reader, HEADER_CONFIG_NAMES + 4 * i);
+        size_t length = 0;
+        if (name && blob_at(reader, HEADER_CONFIG_DATA + 4 * i, &length))
+            g_strv_builder_add(names, name);
+    }
+    return g_strv_builder_end(names);
+}
+
+gint64 vma_reader_time(const VmaReader *reader)
+{
+    return (gint64)number(reader->header + HEADER_TIME, 8);
+}
+
 /* ---- extents ---- */
 
 static gboolean mark_cluster(VmaReader *reader, guint device, guint64 cluster, GError **error)

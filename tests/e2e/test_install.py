@@ -56,6 +56,7 @@ AGENT_FILES = """\
 755 usr/bin/gantry-pvefs
 755 usr/bin/gantryd
 755 usr/bin/pvesh
+755 usr/bin/vma
 755 usr/lib/gantry/before-start
 755 usr/lib/gantry/own-screen
 755 usr/lib/gantry/vz-directory

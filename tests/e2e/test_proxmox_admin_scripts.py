@@ -67,6 +67,17 @@ def archives(lab):
              "300.log", "300.log", "300.vma", "300.vma.lzo", "3000.vma", "301.log", "301.vma.gz")), "1"], said)
     holds("other rules are refused there", "keep-last=N", lab.try_run(
         "vzdump", "300", "--dumpdir", "/root/away", "--prune-backups", "keep-daily=2").stderr)
+    said = script(lab, "vma unpacks a file, a compressed one and a pipe", """
+        qm create 306 --memory 64 >/dev/null; head -c 3M /dev/urandom >random.raw; truncate -s 5M random.raw
+        qm set 306 --scsi0 local:0,import-from=$PWD/random.raw >/dev/null; mkdir unpack; vzdump 306 --dumpdir unpack --quiet
+        qm destroy 306; cd unpack; zstd -qd *.zst; vma extract -v *.vma a >log; vma extract *.zst b >log
+        zstd -dc *.zst | vma extract - c >log; for each in a b c; do cmp $each/disk-drive-scsi0.raw ../random.raw; done
+        vma verify *.vma; vma config *.vma | cmp - a/qemu-server.conf; vma list *.vma | grep ^DEV
+        vma extract *.vma a >log 2>&1 || grep -o 'File exists' log
+        head -c 2M *.vma | vma extract - d >log 2>&1 || grep -o 'cut short' log; ls d | grep disk""")
+    same("but overwrites nothing, and gives half a disk no proper name",
+         ["DEV: dev_id=1 size: 5242880 devname: drive-scsi0", "File exists", "cut short", "tmp-disk-drive-scsi0.raw"],
+         said[-4:])
     said = script(lab, "a VM is restored over itself from there, and copied through a pipe", """
         qm set 301 --cores 3 >/dev/null; qmrestore away/*.vma.gz 301 --force >/dev/null
         qm config 301 | grep -c 'cores: 3' || true
