@@ -22,8 +22,8 @@ executable('vma', 'vma_main.c', include_directories: root_inc, dependencies: gue
 
 # The same as files.
 executable('gantry-pvefs', 'pvefs.c', 'pvefs_caller.c', 'pvefs_cluster.c', 'pvefs_main.c',
-  include_directories: root_inc, install: true,
-  dependencies: [api, threads, dependency('fuse3', version: '>=3.12', include_type: 'system')])
+  'pvefs_place.c', include_directories: root_inc, install: true,
+  dependencies: [api, firewall, threads, dependency('fuse3', version: '>=3.12', include_type: 'system')])
 
 # The same over HTTPS.
 https_deps = [api, threads, dependency('libevent'), dependency('libevent_openssl'),

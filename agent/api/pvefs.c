@@ -1,7 +1,7 @@
 #include "agent/api/pvefs.h"
 
 #include "agent/api/pvefs_caller.h"
-#include "agent/api/pvefs_cluster.h"
+#include "agent/api/pvefs_place.h"
 #include "backend/wire/error.h"
 #include "backend/wire/io.h"
 
@@ -13,22 +13,13 @@
 #include <unistd.h>
 
 enum {
-    FILE_MAX = 1 << 20, /* bytes, as in Proxmox VE */
+    FILE_MAX = PVEFS_FILE_MAX,
     BLOCK = 512,
     STAMPS_MAX = 65536,
     MOVE_SECONDS = 10 /* from mv's unlink() to its open() */
 };
 
-#define COROSYNC_CONF "/etc/corosync/corosync.conf"
-#define READ_ONLY     "of Proxmox VE's own files, only those of existing guests can be changed"
-/* Proxmox VE acts on these names at the top. As plain files they would seem to be in force. */
-#define RESERVED                                                                               \
-    "^(priv|firewall|ha|sdn|mapping|virtual-guest|openvz|ceph|\\.(clusterlog|debug|rrd)|"      \
-    "(datacenter|domains|jobs|notifications|replication|status|user)\\.cfg|"                   \
-    "(ceph|vzdump)\\.conf|corosync\\.conf\\.new|vzdump\\.cron|authkey\\.pub|"                  \
-    "pve-root-ca\\.pem|pve-www\\.key)$"
-
-static struct timespec mounted;
+#define READ_ONLY "of Proxmox VE's own files, only guests and firewall rules can be changed"
 
 static const PvefsSettings *settings(void)
 {
@@ -72,85 +63,12 @@ static int or_errno(ssize_t result)
 
 /* ---- places ---- */
 
-static char *corosync_text(const char *socket, GError **error)
-{
-    GString *text = io_read_file(AT_FDCWD, COROSYNC_CONF, FILE_MAX);
-    return text ? g_string_free(text, FALSE)
-                : wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "this node is in no cluster");
-}
-
-/* etckeeper leaves it all out, so apt does not depend on the agent. */
-static char *gitignore_text(const char *socket, GError **error)
-{
-    return g_strdup("*\n");
-}
-
-/* Scripts know Proxmox VE by it. The original has counters of changes too. */
-static char *version_text(const char *socket, GError **error)
-{
-    return g_strdup_printf("{\n\"starttime\": %" G_GINT64_FORMAT "\n}\n",
-                           (gint64)mounted.tv_sec);
-}
-
-/* What is at the top beside nodes/: a file, or a link into this node's folder. */
-static const struct Top {
-    const char *name;
-    char *(*text)(const char *socket, GError **error);
-    const char *below;
-} tops[] = {{".gitignore", gitignore_text},
-            {".members", pvefs_members},
-            {".version", version_text},
-            {".vmlist", pvefs_vmlist},
-            {"corosync.conf", corosync_text},
-            {"storage.cfg", pvefs_storages},
-            {"local", .below = ""},
-            {"lxc", .below = "/lxc"},
-            {"qemu-server", .below = "/qemu-server"}};
-
-typedef enum { NOWHERE, ROOT, TOP_FILE, LINK, NODES, NODE, FOLDER, GUEST, SPARE } PlaceKind;
-
-typedef struct {
-    PlaceKind kind;
-    const struct Top *top;
-    PvefsGuest guest; /* as far as the path says */
-} Place;
-
-/* By the path alone. The kernel has looked up each folder on the way. */
-static Place place_of(const char *path)
-{
-    Place place = {NOWHERE};
-    if (!path)
-        return place;
-    g_auto(GStrv) parts = g_strsplit(path + 1, "/", -1);
-    guint depth = g_strv_length(parts);
-    for (size_t i = 0; depth == 1 && i < G_N_ELEMENTS(tops); i++)
-        if (g_str_equal(tops[i].name, parts[0]))
-            return (Place){tops[i].text ? TOP_FILE : LINK, &tops[i]};
-    if (depth == 0)
-        return (Place){ROOT};
-    if (!g_str_equal(parts[0], "nodes"))
-        return g_regex_match_simple(RESERVED, parts[0], G_REGEX_RAW, 0) ? place
-                                                                        : (Place){SPARE};
-    if (depth > 2 && !g_str_equal(parts[2], "lxc") && !g_str_equal(parts[2], "qemu-server"))
-        return place;
-    place.kind = (const PlaceKind[]){NODES, NODE, FOLDER, SPARE}[MIN(depth, 4) - 1];
-    (void)g_strlcpy(place.guest.node, depth > 1 ? parts[1] : "", sizeof place.guest.node);
-    place.guest.kind =
-        depth > 2 && g_str_equal(parts[2], "lxc") ? GUEST_KIND_CT : GUEST_KIND_VM;
-    if (depth == 4 && g_regex_match_simple("^[1-9][0-9]{0,8}\\.conf$", parts[3],
-                                           G_REGEX_RAW | G_REGEX_DOLLAR_ENDONLY, 0)) {
-        place.kind = GUEST;
-        place.guest.number = (int)g_ascii_strtoll(parts[3], NULL, 10);
-    }
-    return place;
-}
-
 /* Of a TOP_FILE or a GUEST. */
 static char *text_of(const Place *place, GError **error)
 {
     if (place->kind == TOP_FILE)
         return place->top->text(settings()->socket, error);
-    if (place->guest.number < GUEST_NUMBER_MIN)
+    if (!place->guest.rules && place->guest.number < GUEST_NUMBER_MIN)
         return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "no guest has such a number");
     return pvefs_guest_read(settings()->socket, &place->guest, error);
 }
@@ -206,7 +124,7 @@ static struct timespec stamp_of(const char *path, const char *text)
  * the guest's file is missing for that process alone. */
 typedef struct {
     pid_t mover;
-    int number;
+    PvefsGuest guest;
     gint64 until; /* monotonic */
 } Move;
 static Move moves[64];
@@ -215,9 +133,8 @@ static guint next_move;
 static void move_begin(const PvefsGuest *guest)
 {
     g_autoptr(GMutexLocker) held = g_mutex_locker_new(&remembering);
-    moves[next_move++ % G_N_ELEMENTS(moves)] =
-        (Move){caller(), guest->number,
-               g_get_monotonic_time() + (gint64)MOVE_SECONDS * G_USEC_PER_SEC};
+    moves[next_move++ % G_N_ELEMENTS(moves)] = (Move){
+        caller(), *guest, g_get_monotonic_time() + (gint64)MOVE_SECONDS * G_USEC_PER_SEC};
 }
 
 /* Whether the caller has unlinked it; with `ends`, for the last time. */
@@ -225,7 +142,7 @@ static gboolean is_moving(const PvefsGuest *guest, gboolean ends)
 {
     g_autoptr(GMutexLocker) held = g_mutex_locker_new(&remembering);
     for (Move *move = moves; move < moves + G_N_ELEMENTS(moves); move++)
-        if (move->mover == caller() && move->number == guest->number &&
+        if (move->mover == caller() && pvefs_guest_equal(&move->guest, guest) &&
             g_get_monotonic_time() < move->until) {
             move->until = ends ? 0 : move->until;
             return TRUE;
@@ -254,9 +171,10 @@ typedef struct {
  * meanwhile. Any other file that is renamed onto a guest's, such as a backup, is meant as a
  * whole. */
 static GSList *readers; /* the Handles that only read a guest's file */
+static GSList *writers; /* and the others of a guest's file */
 typedef struct {
     pid_t maker;
-    int number;
+    PvefsGuest guest;
     char text[];
 } Origin;
 static GHashTable *origins; /* by the plain file's path */
@@ -272,7 +190,7 @@ static void origin_note(const char *path)
         size_t size = strlen(reader->settled) + 1;
         Origin *origin = g_malloc(sizeof *origin + size);
         origin->maker = maker;
-        origin->number = reader->place.guest.number;
+        origin->guest = reader->place.guest;
         memcpy(origin->text, reader->settled, size);
         g_hash_table_insert(origins, g_strdup(path), origin);
         return;
@@ -287,6 +205,16 @@ static Origin *origin_take(const char *path)
     gpointer origin = NULL;
     (void)g_hash_table_steal_extended(origins, path, &key, &origin);
     return origin;
+}
+
+/* As in Proxmox VE, there is no file without rules; but one that is being written is there. */
+static gboolean is_absent(const PvefsGuest *guest, const char *text)
+{
+    g_autoptr(GMutexLocker) held = g_mutex_locker_new(&remembering);
+    for (const GSList *each = writers; each; each = each->next)
+        if (pvefs_guest_equal(&((const Handle *)each->data)->place.guest, guest))
+            return FALSE;
+    return guest->rules && !*text;
 }
 
 static Handle *handle_of(const struct fuse_file_info *info)
@@ -348,6 +276,7 @@ static void handle_free(Handle *handle)
 {
     g_mutex_lock(&remembering);
     readers = g_slist_remove(readers, handle);
+    writers = g_slist_remove(writers, handle);
     g_mutex_unlock(&remembering);
     if (handle->descriptor >= 0)
         (void)close(handle->descriptor);
@@ -378,8 +307,11 @@ static int open_file(const char *path, mode_t mode, struct fuse_file_info *info)
     }
     info->fh = (uintptr_t)handle;
     g_autoptr(GMutexLocker) held = g_mutex_locker_new(&remembering);
-    if (handle->place.kind == GUEST && (info->flags & (O_ACCMODE | O_TRUNC)) == O_RDONLY)
+    if (handle->place.kind == GUEST &&
+        (info->flags & (O_ACCMODE | O_TRUNC | O_CREAT)) == O_RDONLY)
         readers = g_slist_prepend(readers, handle);
+    else if (handle->place.kind == GUEST)
+        writers = g_slist_prepend(writers, handle);
     return 0;
 }
 
@@ -390,6 +322,8 @@ static int on_open(const char *path, struct fuse_file_info *info)
 
 static int refuse_new(const char *path)
 {
+    if (place_of(path).guest.rules)
+        return refuse("create", path, EPERM, "there is no such guest: create it first");
     return place_of(path).kind == GUEST
                ? refuse("create", path, EPERM,
                         "no such guest is on this node: use qm or pct to create or migrate one")
@@ -401,11 +335,12 @@ static int on_create(const char *path, mode_t mode, struct fuse_file_info *info)
     const Place place = place_of(path);
     if (place.kind == GUEST && is_moving(&place.guest, TRUE))
         info->flags |= O_TRUNC;
-    else if (place.kind != SPARE)
-        return refuse_new(path);
-    else
+    else if (place.kind == SPARE)
         origin_note(path);
-    return open_file(path, mode, info);
+    else if (!place.guest.rules)
+        return refuse_new(path);
+    int result = open_file(path, mode, info);
+    return result == -ENOENT && place.guest.rules ? refuse_new(path) : result;
 }
 
 static int on_read(const char *path, char *data, size_t size, off_t offset,
@@ -464,7 +399,7 @@ static int on_flush(const char *path, struct fuse_file_info *info)
     if (pvefs_caller_process(caller()) != handle->opener)
         return 0;
     if (lseek(handle->descriptor, 0, SEEK_END) == 0)
-        return -EINVAL;
+        return *handle->settled ? -EINVAL : 0;
     handle->changed = FALSE;
     handle->refusal = pvefs_caller_is_killed(caller())
                           ? refuse("change", handle->path, EIO, "its writer was killed")
@@ -516,6 +451,8 @@ static int describe_text(const char *path, const Place *place, struct stat *stat
         place->kind == LINK ? target_of(place, &error) : text_of(place, &error);
     if (!text)
         return fail("read", path, error);
+    if (is_absent(&place->guest, text))
+        return -ENOENT;
     describe(status,
              place->kind == LINK    ? S_IFLNK | 0777
              : place->kind == GUEST ? S_IFREG | 0640
@@ -555,7 +492,7 @@ static int on_getattr(const char *path, struct stat *status, struct fuse_file_in
     case LINK:
         return describe_text(path, &place, status);
     default:
-        describe(status, S_IFDIR | 0700, 0, mounted);
+        describe(status, S_IFDIR | 0700, 0, pvefs_mounted);
         return place.kind == NODE ? find_node(path, place.guest.node) : 0;
     }
 }
@@ -584,12 +521,12 @@ static GStrv list_root(void)
         pvefs_nodes(settings()->socket, g_atomic_int_get(&was_silent), &error);
     g_atomic_int_set(&was_silent, !nodes && wire_error_code(error) == WIRE_ERROR_TIMEOUT);
     if (nodes)
-        g_strv_builder_add(names, "nodes");
+        g_strv_builder_add_many(names, "nodes", "firewall", NULL);
     else
         (void)fail("list", "", error);
-    for (size_t i = 0; nodes && i < G_N_ELEMENTS(tops); i++)
-        if (tops[i].text != corosync_text || access(COROSYNC_CONF, F_OK) == 0)
-            g_strv_builder_add(names, tops[i].name);
+    for (const PvefsTop *top = pvefs_tops; nodes && top->name; top++)
+        if (!g_str_equal(top->name, "corosync.conf") || access(COROSYNC_CONF, F_OK) == 0)
+            g_strv_builder_add(names, top->name);
     return g_strv_builder_end(names);
 }
 
@@ -601,7 +538,9 @@ static GStrv list(const Place *place, GError **error)
     case NODES:
         return pvefs_nodes(settings()->socket, FALSE, error);
     case NODE:
-        return g_strsplit("lxc qemu-server", " ", -1);
+        return pvefs_node_files(settings()->socket, place->guest.node, error);
+    case FIREWALL:
+        return pvefs_rule_files(settings()->socket, error);
     case FOLDER:
         return pvefs_guests(settings()->socket, place->guest.node, place->guest.kind, error);
     case SPARE:
@@ -632,7 +571,7 @@ static int on_readdir(const char *path, void *entries, fuse_fill_dir_t fill, off
     for (char **name = names; *name; name++)
         (void)fill(entries, *name, &(struct stat){.st_mode = type_of(path, *name)}, 0, 0);
     g_autofree char *spare = spare_path(path);
-    gboolean has_spares = place.kind == ROOT ? *names != NULL : place.kind >= FOLDER;
+    gboolean has_spares = place.kind == ROOT ? *names != NULL : place.kind >= NODE;
     g_autoptr(GDir) folder = has_spares ? g_dir_open(spare, 0, NULL) : NULL;
     for (const char *name; folder && (name = g_dir_read_name(folder));)
         if (!g_strv_contains((const char *const *)names, name))
@@ -649,9 +588,13 @@ static int on_unlink(const char *path)
         return or_errno(unlink(spare));
     if (place.kind != GUEST)
         return refuse("remove", path, EROFS, READ_ONLY);
-    if (!pvefs_caller_is(caller(), "mv"))
+    g_autoptr(GError) error = NULL;
+    if (pvefs_caller_is(caller(), "mv"))
+        move_begin(&place.guest);
+    else if (!place.guest.rules)
         return refuse("remove", path, EPERM, "use 'qm destroy' or 'pct destroy'");
-    move_begin(&place.guest);
+    else if (!pvefs_rules_remove(settings()->socket, &place.guest, &error))
+        return fail("remove", path, error);
     return 0;
 }
 
@@ -668,7 +611,7 @@ static int rename_onto_guest(const char *from, const char *to, const Place *targ
         return -errno;
     g_autofree char *text = read_text(descriptor, &error);
     (void)close(descriptor);
-    gboolean is_edit = origin && origin->number == target->guest.number &&
+    gboolean is_edit = origin && pvefs_guest_equal(&origin->guest, &target->guest) &&
                        origin->maker == pvefs_caller_process(caller());
     if (!text || !pvefs_guest_replace(settings()->socket, &target->guest,
                                       is_edit ? origin->text : now, text, &error))
@@ -703,6 +646,9 @@ static int on_rename(const char *from, const char *to, unsigned flags)
         return rename_onto_guest(from, to, &target, origin);
     if (source.kind == GUEST && target.kind == SPARE)
         return rename_from_guest(from, &source, to);
+    if (source.kind == GUEST && target.kind == GUEST &&
+        (source.guest.rules || target.guest.rules))
+        return refuse("move", from, EPERM, "copy it, and then remove it");
     if (source.kind == GUEST && target.kind == GUEST)
         return refuse("move", from, EPERM,
                       "use 'qm migrate' or 'pct migrate', and 'gantry guest take' for the "
@@ -755,7 +701,7 @@ static void *on_init(struct fuse_conn_info *connection, struct fuse_config *conf
     config->attr_timeout = 1;
     config->direct_io = 1;
     config->hard_remove = 1;
-    (void)clock_gettime(CLOCK_REALTIME, &mounted);
+    (void)clock_gettime(CLOCK_REALTIME, &pvefs_mounted);
     stamps = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
     origins = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
     return fuse_get_context()->private_data;

@@ -1,6 +1,9 @@
 #include "agent/api/pvefs_cluster.h"
 
 #include "agent/api/agents.h"
+#include "agent/api/pvefs.h"
+#include "agent/api/pvefs_caller.h"
+#include "backend/firewall/file.h"
 #include "backend/proxmox/config.h"
 #include "backend/proxmox/edit.h"
 #include "backend/wire/error.h"
@@ -258,7 +261,141 @@ char *pvefs_storages(const char *socket, GError **error)
     return g_string_free(text, FALSE);
 }
 
+/* ---- firewall rules ---- */
+
+/* The agent sorts a file's sections, and a script's next line belongs under the heading that it
+ * has written last. So a file reads as it was written here, until somebody else changes it. */
+static GMutex spelling;
+static json_t *spellings; /* by target: the text as it is stored, and as it was written */
+static GMutex writing;    /* held from the look at the rules to the note of their spelling */
+
+static char *rules_target(const PvefsGuest *file)
+{
+    return file->number  ? g_strdup_printf("%d", file->number)
+           : *file->node ? g_strconcat("node/", file->node, NULL)
+                         : g_strdup("cluster");
+}
+
+/* Has text and digest. */
+static json_t *rules_read(const Visit *visit, const PvefsGuest *file, GError **error)
+{
+    g_autofree char *target = rules_target(file);
+    json_t *listed = ask(visit, NULL, "firewall.list",
+                         json_pack("{s:o}", "target", wire_string(target)), error);
+    g_autoptr(GMutexLocker) held = g_mutex_locker_new(&spelling);
+    const json_t *written = json_object_get(spellings, target);
+    if (json_equal(json_object_get(written, "stored"), json_object_get(listed, "text")))
+        wire_set_text(listed, "text", wire_get_string(written, "text", ""));
+    return listed;
+}
+
+static char *rules_text(const Visit *visit, const PvefsGuest *file, GError **error)
+{
+    g_autoptr(json_t) listed = rules_read(visit, file, error);
+    return listed ? g_strdup(wire_get_string(listed, "text", "")) : NULL;
+}
+
+static void note_spelling(const PvefsGuest *file, const char *text)
+{
+    g_autoptr(FirewallFile) parsed = firewall_file_parse(text,
+                                                         file->number  ? FIREWALL_GUEST
+                                                         : *file->node ? FIREWALL_NODE
+                                                                       : FIREWALL_CLUSTER,
+                                                         NULL);
+    g_autofree char *target = rules_target(file), *stored = firewall_file_print(parsed);
+    g_autoptr(GMutexLocker) held = g_mutex_locker_new(&spelling);
+    spellings = spellings ? spellings : json_object();
+    json_object_set_new(
+        spellings, target,
+        json_pack("{s:o,s:o}", "stored", wire_string(stored), "text", wire_string(text)));
+}
+
+/* before NULL: the text is appended. text NULL: all rules go. */
+static gboolean rules_change(const char *socket, const PvefsGuest *file, const char *before,
+                             const char *text, GError **error)
+{
+    g_autoptr(GMutexLocker) held = g_mutex_locker_new(&writing);
+    g_auto(Visit) visit = visit_begin(socket);
+    g_autoptr(json_t) listed = rules_read(&visit, file, error);
+    if (!listed)
+        return FALSE;
+    const char *now = wire_get_string(listed, "text", "");
+    g_autofree char *after = g_strconcat(before || !text ? "" : now, text, NULL);
+    if (g_str_equal(after, now) || g_strcmp0(after, before) == 0)
+        return TRUE;
+    if (before && !g_str_equal(before, now))
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "somebody else has changed the rules meanwhile: edit the file again");
+    if (text && !*after)
+        return wire_fail(error, WIRE_ERROR_PARAMS,
+                         "the new text is empty: to drop all rules, remove the file");
+    if (!g_utf8_validate(after, -1, NULL))
+        return wire_fail(error, WIRE_ERROR_PARAMS, "the new text is not UTF-8");
+    g_autoptr(json_t) done = ask(
+        &visit, NULL, "firewall.import",
+        json_pack("{s:s,s:s,s:s,s:s}", "target", wire_get_string(listed, "target", ""), "text",
+                  after, "digest", wire_get_string(listed, "digest", ""), "client", "local"),
+        error);
+    if (!done)
+        return FALSE;
+    note_spelling(file, after);
+    JSON_EACH (warning, json_object_get(done, "warnings"))
+        pvefs_caller_tell(fuse_get_context()->pid, json_string_value(warning));
+    return TRUE;
+}
+
+gboolean pvefs_rules_remove(const char *socket, const PvefsGuest *file, GError **error)
+{
+    return rules_change(socket, file, NULL, NULL, error);
+}
+
+/* Adds the name if there are rules. A guest may have gone since it was listed. */
+static gboolean add_rule_file(const Visit *visit, const PvefsGuest *file, const char *name,
+                              GStrvBuilder *names, GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    g_autofree char *text = rules_text(visit, file, &failure);
+    if (text && *text)
+        g_strv_builder_add(names, name);
+    return text || wire_error_code(failure) == WIRE_ERROR_NOT_FOUND ||
+           wire_pass(error, &failure);
+}
+
+GStrv pvefs_node_files(const char *socket, const char *node, GError **error)
+{
+    g_auto(Visit) visit = visit_begin(socket);
+    g_autoptr(GStrvBuilder) names = g_strv_builder_new();
+    PvefsGuest file = {.rules = TRUE};
+    (void)g_strlcpy(file.node, node, sizeof file.node);
+    g_strv_builder_add_many(names, "lxc", "qemu-server", NULL);
+    return add_rule_file(&visit, &file, "host.fw", names, error) ? g_strv_builder_end(names)
+                                                                 : NULL;
+}
+
+GStrv pvefs_rule_files(const char *socket, GError **error)
+{
+    g_autoptr(GArray) guests = list_guests(socket, error);
+    g_auto(Visit) visit = visit_begin(socket);
+    g_autoptr(GStrvBuilder) names = g_strv_builder_new();
+    if (!guests ||
+        !add_rule_file(&visit, &(PvefsGuest){.rules = TRUE}, "cluster.fw", names, error))
+        return NULL;
+    for (guint i = 0; i < guests->len; i++) {
+        const PvefsGuest *guest = &g_array_index(guests, PvefsGuest, i);
+        g_autofree char *name = g_strdup_printf("%d.fw", guest->number);
+        if (!add_rule_file(&visit, guest, name, names, error))
+            return NULL;
+    }
+    return g_strv_builder_end(names);
+}
+
 /* ---- a guest's file ---- */
+
+gboolean pvefs_guest_equal(const PvefsGuest *one, const PvefsGuest *other)
+{
+    return one->rules == other->rules && one->number == other->number &&
+           (one->number || g_str_equal(one->node, other->node));
+}
 
 static json_t *call_config(const Visit *visit, const char *verb, const PvefsGuest *guest,
                            const json_t *params, GError **error)
@@ -294,6 +431,8 @@ static char *read_otherwise(const Visit *visit, const PvefsGuest *guest, GError 
 char *pvefs_guest_read(const char *socket, const PvefsGuest *guest, GError **error)
 {
     g_auto(Visit) visit = visit_begin(socket);
+    if (guest->rules)
+        return rules_text(&visit, guest, error);
     g_autoptr(GError) failure = NULL;
     g_autoptr(json_t) greeting = visit.way.greeting(visit.way.user, error);
     if (!greeting)
@@ -362,11 +501,11 @@ static gboolean change(const char *socket, const PvefsGuest *guest, const char *
 gboolean pvefs_guest_replace(const char *socket, const PvefsGuest *guest, const char *before,
                              const char *after, GError **error)
 {
-    return change(socket, guest, before, after, error);
+    return (guest->rules ? rules_change : change)(socket, guest, before, after, error);
 }
 
 gboolean pvefs_guest_append(const char *socket, const PvefsGuest *guest, const char *lines,
                             GError **error)
 {
-    return change(socket, guest, NULL, lines, error);
+    return (guest->rules ? rules_change : change)(socket, guest, NULL, lines, error);
 }

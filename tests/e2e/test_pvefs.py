@@ -77,6 +77,33 @@ def own_files(lab):
          "daily", "weekly", "nodes", "storage.cfg", "storage.cfg.bak", "tool", "/etc/pve/tool/jobs/cron")
 
 
+def rules(lab):
+    lab.run("pvesh", "create", "/cluster/firewall/groups", "--group", "apart")
+    export = "gantry firewall export {} | grep ."
+    says(lab, "a guest has a file of rules once it is written", f"""
+        cd /etc/pve/firewall; test ! -e 200.fw; printf '[RULES]\\nGROUP apart\\n' | cat >>200.fw
+        ls; {export.format(200)}""", "200.fw", "cluster.fw", "[RULES]", "GROUP apart")
+    says(lab, "a line goes under the heading that was written last", f"""
+        FW=/etc/pve/firewall/200.fw; echo '[OPTIONS]' >>$FW; echo 'policy_in: DROP' >>$FW
+        sed -i s/DROP/ACCEPT/ $FW; {export.format(200)}""", "[OPTIONS]", "policy_in: ACCEPT", "[RULES]", "GROUP apart")
+    says(lab, "rules are copied, moved in and removed", f"""
+        cd /etc/pve/firewall; cp 200.fw 201.fw; {export.format(201)} | tail -n 1
+        printf '[RULES]\\nIN DROP\\n' >/tmp/new; mv /tmp/new 201.fw; {export.format(201)} | tail -n 1
+        rm 201.fw; pvesh get /nodes/node1/lxc/201/firewall/rules --output-format json""", "GROUP apart", "IN DROP", "[]")
+    says(lab, "the node and the cluster have files too", f"""
+        cd /etc/pve; printf '[RULES]\\nIN DROP -p tcp -dport 81\\n' >local/host.fw; sed -i s/81/82/ local/host.fw
+        printf '[ALIASES]\\noffice 192.0.2.0/24\\n' >>firewall/cluster.fw; ls local/
+        {export.format("node1")} | tail -n 1; {export.format("cluster")} | grep office""",
+         "host.fw", "lxc", "qemu-server", "IN DROP -p tcp -dport 82", "office 192.0.2.0/24")
+    before = lab.run("gantry", "firewall", "export", "200")
+    for edit, words in (("sed -i 's/GROUP apart/IN PERHAPS/' 200.fw", "cannot be taken"),
+                        ("cp 200.fw 999.fw", "no such guest"), ("cp 200.fw web.fw", "Read-only file system"),
+                        ("sed -i d 200.fw", "remove the file")):
+        ended = bash(lab, "cd /etc/pve/firewall; " + edit)
+        check(f"refused with the reason: {edit}", words in ended.stderr and ended.returncode, ended)
+    same("and the rules are as before", before, lab.run("gantry", "firewall", "export", "200"))
+
+
 def refusals(lab):
     before = lab.run("cat", VM)
     for edit, fails, words in (
@@ -118,6 +145,7 @@ def test(lab):
     reading(lab)
     editing(lab)
     own_files(lab)
+    rules(lab)
     refusals(lab)
 
 
