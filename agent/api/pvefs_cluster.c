@@ -263,6 +263,8 @@ char *pvefs_storages(const char *socket, GError **error)
 
 /* ---- firewall rules ---- */
 
+#define SUFFIX ".fw"
+
 /* The agent sorts a file's sections, and a script's next line belongs under the heading that it
  * has written last. So a file reads as it was written here, until somebody else changes it. */
 static GMutex spelling;
@@ -368,8 +370,8 @@ GStrv pvefs_node_files(const char *socket, const char *node, GError **error)
     PvefsGuest file = {.rules = TRUE};
     (void)g_strlcpy(file.node, node, sizeof file.node);
     g_strv_builder_add_many(names, "lxc", "qemu-server", NULL);
-    return add_rule_file(&visit, &file, "host.fw", names, error) ? g_strv_builder_end(names)
-                                                                 : NULL;
+    return add_rule_file(&visit, &file, "host" SUFFIX, names, error) ? g_strv_builder_end(names)
+                                                                     : NULL;
 }
 
 GStrv pvefs_rule_files(const char *socket, GError **error)
@@ -378,11 +380,11 @@ GStrv pvefs_rule_files(const char *socket, GError **error)
     g_auto(Visit) visit = visit_begin(socket);
     g_autoptr(GStrvBuilder) names = g_strv_builder_new();
     if (!guests ||
-        !add_rule_file(&visit, &(PvefsGuest){.rules = TRUE}, "cluster.fw", names, error))
+        !add_rule_file(&visit, &(PvefsGuest){.rules = TRUE}, "cluster" SUFFIX, names, error))
         return NULL;
     for (guint i = 0; i < guests->len; i++) {
         const PvefsGuest *guest = &g_array_index(guests, PvefsGuest, i);
-        g_autofree char *name = g_strdup_printf("%d.fw", guest->number);
+        g_autofree char *name = g_strdup_printf("%d" SUFFIX, guest->number);
         if (!add_rule_file(&visit, guest, name, names, error))
             return NULL;
     }

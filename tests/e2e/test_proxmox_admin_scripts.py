@@ -69,7 +69,8 @@ def archives(lab):
         "vzdump", "300", "--dumpdir", "/root/away", "--prune-backups", "keep-daily=2").stderr)
     said = script(lab, "vma unpacks a file, a compressed one and a pipe", """
         qm create 306 --memory 64 >/dev/null; head -c 3M /dev/urandom >random.raw; truncate -s 5M random.raw
-        qm set 306 --scsi0 local:0,import-from=$PWD/random.raw >/dev/null; mkdir unpack; vzdump 306 --dumpdir unpack --quiet
+        qm set 306 --scsi0 local:0,import-from=$PWD/random.raw >/dev/null
+        mkdir unpack; vzdump 306 --dumpdir unpack --quiet
         qm destroy 306; cd unpack; zstd -qd *.zst; vma extract -v *.vma a >log; vma extract *.zst b >log
         zstd -dc *.zst | vma extract - c >log; for each in a b c; do cmp $each/disk-drive-scsi0.raw ../random.raw; done
         vma verify *.vma; vma config *.vma | cmp - a/qemu-server.conf; vma list *.vma | grep ^DEV

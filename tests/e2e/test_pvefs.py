@@ -89,7 +89,8 @@ def rules(lab):
     says(lab, "rules are copied, moved in and removed", f"""
         cd /etc/pve/firewall; cp 200.fw 201.fw; {export.format(201)} | tail -n 1
         printf '[RULES]\\nIN DROP\\n' >/tmp/new; mv /tmp/new 201.fw; {export.format(201)} | tail -n 1
-        rm 201.fw; pvesh get /nodes/node1/lxc/201/firewall/rules --output-format json""", "GROUP apart", "IN DROP", "[]")
+        rm 201.fw; pvesh get /nodes/node1/lxc/201/firewall/rules --output-format json""",
+         "GROUP apart", "IN DROP", "[]")
     says(lab, "the node and the cluster have files too", f"""
         cd /etc/pve; printf '[RULES]\\nIN DROP -p tcp -dport 81\\n' >local/host.fw; sed -i s/81/82/ local/host.fw
         printf '[ALIASES]\\noffice 192.0.2.0/24\\n' >>firewall/cluster.fw; ls local/
