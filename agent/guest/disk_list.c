@@ -6,6 +6,7 @@
 #include "agent/guest/unused.h"
 #include "agent/guest/volumes.h"
 #include "agent/storage/catalog.h"
+#include "backend/proxmox/config.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/object.h"
@@ -95,6 +96,17 @@ static gpointer run_unused(gpointer data, GError **error)
     return unused ? json_pack("{s:o}", "unused", unused) : NULL;
 }
 
+/* Its name in `qm config` or `pct config`, if that is not its own: libvirt and LXC rename no
+ * guest that runs, and have each name once. NULL otherwise. */
+static json_t *other_name(const GuestOwner *guest)
+{
+    g_autoptr(GuestSpec) spec = guest->driver->spec(guest->settings, guest->native, TRUE, NULL);
+    g_autoptr(json_t) config = spec && spec->remembered ? proxmox_config_write(spec) : NULL;
+    const char *name =
+        wire_get_string(config, "name", wire_get_string(config, "hostname", NULL));
+    return config && name && g_strcmp0(name, spec->name) != 0 ? json_string(name) : NULL;
+}
+
 /* A container's root is as df in it shows it. Only while it runs is that certain to be mounted,
  * and a file system larger than the limit is not the container's own. */
 static gpointer run_measure(gpointer data, GError **error)
@@ -107,7 +119,7 @@ static gpointer run_measure(gpointer data, GError **error)
         return NULL;
     json_t *disk = object_boot_disk(disks, "kind");
     if (!disk)
-        return json_pack("{s:i}", "size", -1);
+        return json_pack("{s:i,s:o*}", "size", -1, "name", other_name(&guest));
     const char *where = wire_get_string(disk, "where", NULL);
     if (where && guest_needs_avoids(where))
         return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE, "%s does not answer", where);
@@ -121,7 +133,7 @@ static gpointer run_measure(gpointer data, GError **error)
         size = size ? size : total;
         used = total <= size ? total - (json_int_t)root.f_bfree * (json_int_t)root.f_frsize : 0;
     }
-    return json_pack("{s:I,s:I}", "size", size, "used", used);
+    return json_pack("{s:I,s:I,s:o*}", "size", size, "used", used, "name", other_name(&guest));
 }
 
 /* job: all but its key and what concerns its data and its result. */

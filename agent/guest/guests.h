@@ -39,6 +39,7 @@ typedef struct {
     gpointer reporter;           /* of that summary */
     char *actor;                 /* whose task that was */
     gint64 disk_size, disk_used; /* of its boot disk (sizes.c); 0: not known; -1: it has none */
+    char *called;                /* Proxmox's name for it, if that is another (sizes.c) */
     gint64 measured;             /* when these were last asked for, monotonic; 0: never */
 } Guest;
 

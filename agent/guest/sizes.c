@@ -72,7 +72,7 @@ static json_t *make_answer(const Round *round)
         if (is_asked(round, guest))
             json_object_set_new(
                 sizes, guest->id,
-                json_pack("{s:o*,s:o*,s:o*}", "size",
+                json_pack("{s:s*,s:o*,s:o*,s:o*}", "name", guest->called, "size",
                           guest->disk_size < 0 ? json_integer(0) : known(guest->disk_size),
                           "used", known(guest->disk_used), "pid", known(guest->summary->pid)));
     }
@@ -89,6 +89,8 @@ static void on_measured(gpointer result, const GError *error, gpointer user)
     if (guest && result) {
         guest->disk_size = wire_get_integer(result, "size", 0);
         guest->disk_used = wire_get_integer(result, "used", 0);
+        g_free(guest->called);
+        guest->called = g_strdup(wire_get_string(result, "name", NULL));
     }
     json_decref(result);
     g_clear_pointer(&round->current, g_free);

@@ -112,8 +112,8 @@ static void add_status(const ProxmoxCall *call, const json_t *guest, json_t *mad
 
 void proxmox_sizes_add(const json_t *sizes, const json_t *guest, json_t *made)
 {
-    static const ProxmoxField always[] = {{"maxdisk", "size", PROXMOX_COPY},
-                                          PROXMOX_FIELDS_END};
+    static const ProxmoxField always[] = {
+        {"maxdisk", "size", PROXMOX_COPY}, {"name", "name", PROXMOX_COPY}, PROXMOX_FIELDS_END};
     static const ProxmoxField live[] = {
         {"disk", "used", PROXMOX_COPY}, {"pid", "pid", PROXMOX_COPY}, PROXMOX_FIELDS_END};
     const json_t *own = json_object_get(sizes, wire_get_string(guest, "id", ""));

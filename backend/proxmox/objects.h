@@ -12,7 +12,8 @@
  * called (cpus, maxcpu). */
 json_t *proxmox_guest_make(const json_t *guest, const json_t *node, const char *cpus);
 
-/* Adds maxdisk, disk and pid to made, as far as sizes (of guest.sizes, or NULL) has them. */
+/* Adds maxdisk, disk, pid and the configured name to made, as far as sizes (of guest.sizes, or
+ * NULL) has them. */
 void proxmox_sizes_add(const json_t *sizes, const json_t *guest, json_t *made);
 
 /* What it reads of guest.list: to ask for more costs both sides. A new array of names. */

@@ -193,11 +193,13 @@ def telmate_iso(lab, telmate):
         delete="ciuser,cipassword,sshkeys,shares"))
     settled("Telmate, a new name holds at once and more memory waits", dict(name="renamed", pending=True),
             telmate.read_vm(210))
+    lib.becomes("qm list has it while the VM runs", "renamed running",
+                lambda: lab.sh("qm list | awk '$1 == 210 {print $2, $3}'").strip())
     holds("the name a_b is refused", "can't be a guest's name", lab.try_run("qm", "set", 210, "--name", "a_b").stderr)
     for act in ("stop", "start"):  # it has no system that could follow a reboot
         telmate.task("post", f"{path}/status/{act}")
     settled("Telmate, that VM changed", vm | dict(name="renamed", memory=128, ide2="none"), telmate.read_vm(210))
-    lib.becomes("the start has renamed it", "renamed", lambda: telmate.listed(210)["name"])
+    lib.becomes("the start has renamed it", True, lambda: "renamed" in lab.run("virsh", "list", "--name").split())
     holds("now a second start is refused", "already running", telmate.ask("post", f"{path}/status/start", {})["error"])
     holds("it is destroyed", " does not exist", telmate.destroy(210))
 
