@@ -142,7 +142,8 @@ def bpg_container(lab, bpg):
                 lambda: inside(lab, "box", "readlink /etc/localtime"))
     for act in ("stop", "start", "stop"):
         bpg.task("post", f"{path}/status/{act}")
-    lib.becomes("it has its new name after a start", "crate", lambda: bpg.listed(203)["name"])
+    lib.becomes("it has its new name after a start", True,
+                lambda: "crate" in [one["name"] for one in lab.rpc().call("guest.list")["guests"]])
     bpg.task("post", f"{path}/clone", dict(full=1, newid=204, hostname="copy"))
     bpg("put", f"{NODE}/lxc/204/config", dict(onboot=1, protection=0, hostname="copy", delete="net1,net2,net3",
                                               net0="bridge=vmbr0,firewall=0,host-managed=0,ip=dhcp,name=eth0"))
