@@ -23,6 +23,9 @@
 /* Guests come first: what hashes and compresses takes what they leave. */
 enum { NICENESS = 15 };
 enum { FULL_DAYS = 30, FREEZE_SECONDS = 60, DAY_S = 86400 };
+/* A process that hangs in its storage outlives SIGKILL, and so gets no recovery, but its guard
+ * dies. That must have freed the guest before, also on a node that is overloaded. */
+enum { GRACE_SECONDS = 90 };
 
 /* What check() adds to the parameters: tags and notes are part of a backup. */
 #define RUN_EXTRAS(X) X(JSON, document)
@@ -378,6 +381,7 @@ const TaskKind backup_run_task_kinds[] = {
     {.method = "backup.run",
      .lane = TASK_LANE_BULK,
      .lets_power = TRUE,
+     .grace = GRACE_SECONDS,
      .check = check,
      .run = run,
      .recover = recover},

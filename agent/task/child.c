@@ -28,6 +28,7 @@ typedef struct {
     char *doing;
     gint64 written;
     gboolean stale;
+    gint64 listened; /* when a pending signal was last looked for */
     guint64 log_max;
     gboolean log_full;
     json_t *warnings;  /* an array of strings, each once */
@@ -93,10 +94,27 @@ static void job_add_log(const char *line, gpointer user)
                          "the log ends here: it has reached its limit");
 }
 
+/* The kernel gives SIGTERM to the first thread, even while that sleeps in a storage that hangs,
+ * where no handler runs. The signal is then still pending for the others. */
+static void take_pending_signal(void)
+{
+    sigset_t terminate;
+    (void)sigemptyset(&terminate);
+    (void)sigaddset(&terminate, SIGTERM);
+    if (sigtimedwait(&terminate, NULL, &(struct timespec){0}) == SIGTERM)
+        is_cancelled = 1;
+}
+
 static gboolean job_is_cancelled(gpointer user)
 {
     Child *child = user;
     g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&child->mutex);
+    if (g_get_monotonic_time() - child->listened >= STATUS_INTERVAL_US) {
+        const int saved = errno;
+        take_pending_signal();
+        errno = saved;
+        child->listened = g_get_monotonic_time();
+    }
     /* Asked often by whoever works long: a good moment for what was held back. */
     if (child->stale && g_get_monotonic_time() - child->written >= STATUS_INTERVAL_US)
         write_status(child);

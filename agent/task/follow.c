@@ -168,13 +168,17 @@ static gboolean grace_is_over(gpointer data)
     return G_SOURCE_REMOVE;
 }
 
+static guint grace_of(const Task *task)
+{
+    return task->kind && task->kind->grace ? task->kind->grace : task->engine->grace;
+}
+
 void follow_terminate(Task *task)
 {
     send_signal(task, SIGTERM);
     if (!task->grace_source)
-        task->grace_source =
-            engine_attach(task->engine, g_timeout_source_new_seconds(task->engine->grace),
-                          grace_is_over, task);
+        task->grace_source = engine_attach(
+            task->engine, g_timeout_source_new_seconds(grace_of(task)), grace_is_over, task);
 }
 
 static void follow_process(Task *task, int pidfd, int watch)
@@ -344,7 +348,7 @@ static void explain_gone(Task *task)
     else if (task->was_killed)
         set_error(task, WIRE_ERROR_CANCELLED, NULL,
                   g_strdup_printf("cancelled by %s: it did not stop within %u s and was killed",
-                                  task->canceller, task->engine->grace));
+                                  task->canceller, grace_of(task)));
     else if (task->exit)
         set_error(task, WIRE_ERROR_FAILED, NULL,
                   g_strdup_printf("the task's process was killed (%s)", task->exit));

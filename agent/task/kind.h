@@ -70,6 +70,7 @@ typedef struct TaskKind {
     gboolean plans; /* it only finds out what another task would do: watches leave it out */
     gboolean peers_cancel; /* the agent of a node that drains may cancel it */
     gboolean migrates;     /* guests, or has that done: their rules are not mended meanwhile */
+    guint grace;           /* seconds from SIGTERM to SIGKILL; 0: the engine's */
     gconstpointer variant; /* what tells kinds apart that share run() or recover() */
 
     /* Whether it makes sense now, and what the task is about: see start.h. May be NULL. */

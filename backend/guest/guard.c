@@ -1,5 +1,7 @@
 #include "backend/guest/guard.h"
 
+#include <sys/resource.h>
+
 enum { LOOK_US = 500000, LOOKS = 6 };
 
 struct GuestGuard {
@@ -28,6 +30,8 @@ static gboolean rest(GuestGuard *guard)
 static gpointer run(gpointer data)
 {
     GuestGuard *guard = data;
+    /* Of this thread alone: a guest waits for it, however nice the backup is. */
+    (void)setpriority(PRIO_PROCESS, 0, 0);
     for (int due = 0; !guard->acted && rest(guard);) {
         due = guard->is_due(guard->user) ? due + 1 : 0;
         if (due < LOOKS)

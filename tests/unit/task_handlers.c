@@ -8,7 +8,9 @@
 #include <fcntl.h>
 #include <glib/gstdio.h>
 #include <poll.h>
+#include <sched.h>
 #include <stdio.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 static gboolean run_echo(const TaskRequest *request, const Job *job, json_t **result,
@@ -74,6 +76,42 @@ static gboolean run_deaf(const TaskRequest *request, const Job *job, json_t **re
             (void)pause();
     (void)close(held);
     return wait_at_gate(request, job, TRUE, error);
+}
+
+typedef struct {
+    const Job *job;
+    int asleep[2], wake[2]; /* pipes */
+} Stuck;
+
+/* Takes longer to end the task than the tests' engine would grant. */
+static gpointer watch_stuck(gpointer data)
+{
+    const Stuck *stuck = data;
+    char byte;
+    (void)!read(stuck->asleep[0], &byte, 1);
+    job_progress(stuck->job, 10, "waiting");
+    while (job_continue(stuck->job, NULL))
+        g_usleep(10000);
+    g_usleep(2500000);
+    (void)!write(stuck->wake[1], &byte, 1);
+    return NULL;
+}
+
+/* Its first thread sleeps where no signal's handler runs, as in a storage that hangs. */
+static gboolean run_stuck(const TaskRequest *request, const Job *job, json_t **result,
+                          GError **error)
+{
+    Stuck stuck = {job};
+    char byte = 0;
+    g_assert_true(pipe(stuck.asleep) == 0 && pipe(stuck.wake) == 0);
+    GThread *watcher = g_thread_new("watcher", watch_stuck, &stuck);
+    if (syscall(SYS_clone, CLONE_VFORK | SIGCHLD, 0, 0, 0, 0) == 0) {
+        (void)!write(stuck.asleep[1], &byte, 1);
+        (void)!read(stuck.wake[0], &byte, 1);
+        (void)syscall(SYS_exit, 0);
+    }
+    (void)g_thread_join(watcher);
+    return job_continue(job, error);
 }
 
 static gboolean keep_note(const Job *job, const char *file, GError **error)
@@ -149,6 +187,7 @@ static const TaskKind kinds[] = {
      .overrules = patient,
      .run = run_echo},
     {.method = "test.deaf", .run = run_deaf},
+    {.method = "test.stuck", .grace = 60, .run = run_stuck},
     {.method = "test.make", .run = run_make, .recover = recover_make},
     {.method = "test.chatter", .run = run_chatter},
 };

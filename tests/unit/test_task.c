@@ -275,9 +275,9 @@ static void test_warnings(Fixture *fixture, gconstpointer data)
     }
 }
 
-static void test_cancel(Fixture *fixture, gconstpointer data)
+static void assert_cancels(Fixture *fixture, const char *method)
 {
-    const char *id = submit(fixture, "test.wait", "vm/100", "{}");
+    const char *id = submit(fixture, method, "vm/100", "{}");
     WAIT_DOING(id, "waiting");
     g_assert_true(task_engine_cancel(fixture->engine, id, "bob", NULL));
     WAIT_ENDED(id);
@@ -286,6 +286,12 @@ static void test_cancel(Fixture *fixture, gconstpointer data)
     g_autoptr(GError) error = NULL;
     g_assert_false(task_engine_cancel(fixture->engine, id, "bob", &error));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_STATE);
+}
+
+static void test_cancel(Fixture *fixture, gconstpointer data)
+{
+    assert_cancels(fixture, "test.wait");
+    assert_cancels(fixture, "test.stuck");
 }
 
 static void test_deaf_is_killed(Fixture *fixture, gconstpointer data)
