@@ -12,8 +12,9 @@ from terminal import GANTRY
 
 SHARED = pathlib.Path(lib.LAB_DIRECTORY, "shared")
 ARCHITECTURE = subprocess.check_output(["dpkg", "--print-architecture"], text=True).strip()
-# It waits while /run/hold is there, and fails while /run/fail is.
+# It prints, as real scripts do. It waits while /run/hold is there, and fails while /run/fail is.
 POSTINST = """#!/bin/sh -e
+echo "Creating config file"
 echo "begin $(hostname)" >>/srv/shared/order
 while [ -e /run/hold ]; do sleep 0.1; done
 [ ! -e /run/fail ]

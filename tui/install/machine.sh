@@ -224,7 +224,11 @@ follow() {
 
 # In a session of its own, and under systemd in a scope of its own, so that dpkg comes to its end
 # whatever becomes of SSH. The job has the lock; apt and the services that it starts do not.
+# Progress needs a descriptor of its own: apt closes it for dpkg, and a maintainer script that
+# cannot write to its standard output fails.
 detach() {
+    # An earlier error message may point to the last log.
+    [ ! -s $log ] || cat $log >>$log.old
     scope='systemd-run --quiet --collect --scope'
     [ -d /run/systemd/system ] && $scope true 2>/dev/null || scope=
     # shellcheck disable=SC2016,SC2086
@@ -233,8 +237,8 @@ detach() {
         "$@" --download-only 9>&- || exit
         "$@" -s 9>&- | sed -En "/^Inst gantry(-agent)? /d; s/^Inst ([^ ]+) .*/\1/p" >"$place/list" &&
             sync "$place/list" && mv "$place/list" "$place/begun" && sync "$place" && "$@" 9>&- && rm -r "$place"' sh $place \
-        apt-get $apt_options -o APT::Status-Fd=1 -o DPkg::Lock::Timeout=120 --no-remove install "$@" \
-        </dev/null >$log 2>&1
+        apt-get $apt_options -o APT::Status-Fd=3 -o DPkg::Lock::Timeout=120 --no-remove install "$@" \
+        </dev/null >$log 2>&1 3>&1
 }
 
 receive() {
