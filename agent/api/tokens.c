@@ -156,7 +156,7 @@ static gboolean may_add(const Request *request, const TokenAddParams *token, GEr
     gint64 expires = wire_get_integer(asking, "expires", 0),
            left = (expires - wire_now()) / 86400;
     /* A token of root's is root, which an admin need not be. */
-    if (request->uid != 0 && strcmp(token->user, request->user) != 0)
+    if (!request_is_root(request) && strcmp(token->user, request->user) != 0)
         return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "user",
                                "only root makes tokens for others");
     if (role > request->role)
@@ -191,6 +191,19 @@ static StoreTransaction *build_set(const Store *store, gpointer user, GError **e
                : NULL;
 }
 
+/* A token must not revoke or weaken a token that has a higher role. */
+static gboolean may_change(const Request *request, const char *path, GError **error)
+{
+    WireRole role = WIRE_ROLE_NONE;
+    g_autoptr(json_t) target = request->token ? read_token(request->agent->store, path) : NULL;
+    (void)wire_role_from_name(wire_get_string(target, "role", ""), &role);
+    return role <= request->role ||
+           wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "name",
+                           "cannot change token %s: it has the role %s, and your token only %s",
+                           path + strlen(FOLDER "/"), wire_role_name(role),
+                           wire_role_name(request->role));
+}
+
 static void change(Request *request, gboolean add, DocumentBuild builder)
 {
     GError *error = NULL;
@@ -205,7 +218,8 @@ static void change(Request *request, gboolean add, DocumentBuild builder)
     else if (request->role != WIRE_ROLE_ADMIN && strcmp(token.user, request->user) != 0)
         wire_error_set_field(&error, WIRE_ERROR_NOT_ALLOWED, "user",
                              "only an admin changes the tokens of others");
-    if (error || (add && !may_add(request, &token, &error))) {
+    if (error || (add && !may_add(request, &token, &error)) ||
+        !may_change(request, path, &error)) {
         request_fail(request, error);
         return;
     }

@@ -331,7 +331,7 @@ static void serve_invite(Request *request)
                                          .native = "",
                                          .params = params,
                                          .owner = request->user,
-                                         .uid = request->uid},
+                                         .uid = request_task_uid(request)},
                        on_submitted, inviting);
 }
 

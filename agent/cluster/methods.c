@@ -111,7 +111,7 @@ void cluster_submit_then(Request *request, const json_t *params, const char *nam
                                          .native = "",
                                          .params = params,
                                          .owner = request->user,
-                                         .uid = request->uid},
+                                         .uid = request_task_uid(request)},
                        done, user);
 }
 

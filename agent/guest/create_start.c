@@ -173,7 +173,7 @@ static void on_claimed(int number, const GError *error, gpointer user)
                                          .native = beginning->native,
                                          .params = beginning->params,
                                          .owner = request->user,
-                                         .uid = request->uid},
+                                         .uid = request_task_uid(request)},
                        on_submitted, beginning);
 }
 

@@ -121,7 +121,7 @@ static void serve_add(Request *request)
 {
     const MappingAddParams params = mapping_add_params(request->params);
     request->object = g_strdup(params.mapping);
-    if (request->uid != 0)
+    if (!request_is_root(request))
         request_refuse(request, WIRE_ERROR_NOT_ALLOWED, NULL,
                        "only root may add a mapping, since it gives guests a part of the node");
     else if (!g_regex_match_simple("^[A-Za-z][A-Za-z0-9_-]*$", params.mapping, 0, 0))

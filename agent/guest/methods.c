@@ -345,9 +345,13 @@ static void serve_pending(Request *request)
 static json_t *show_spec(const GuestDriver *driver, GuestSpec *spec, const json_t *catalog,
                          gboolean is_admin)
 {
-    g_autofree char *text = is_admin ? NULL : driver->public_definition(spec->definition);
-    g_autoptr(GuestSpec) shown =
-        text && spec->unknown.count ? driver->read_spec(text, NULL) : NULL;
+    gboolean redact = !is_admin && spec->unknown.count > 0;
+    g_autofree char *text =
+        redact && spec->definition ? driver->public_definition(spec->definition) : NULL;
+    g_autoptr(GuestSpec) shown = text ? driver->read_spec(text, NULL) : NULL;
+    /* A VM's snapshot has no definition to filter, so none of its extra lines is shown. */
+    if (redact && !shown)
+        spec->unknown = wire_strings(guest_spec_take_json(spec, json_array()));
     if (shown) {
         json_t *lines = guest_spec_take_json(spec, json_deep_copy(shown->unknown.items));
         g_auto(GStrv) raw = g_strsplit(shown->lxc ? shown->lxc : "", "\n", -1);
@@ -604,7 +608,7 @@ static void serve_attach(Request *request)
 {
     GError *error = NULL;
     const Guest *guest = asked_guest(request, &error);
-    if (guest && request->uid != 0)
+    if (guest && !request_is_root(request))
         request_refuse(request, WIRE_ERROR_NOT_ALLOWED, NULL,
                        "only root enters a container itself: use 'gantry guest exec'");
     else if (guest && guest_permits(guest, GUEST_ACT_EXEC, &error))

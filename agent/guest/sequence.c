@@ -29,8 +29,7 @@ static json_t *read_steps(const json_t *params, GError **error)
                                 "steps must be a JSON array of at most %d calls", STEPS_MAX);
 }
 
-/* A task asks with an administrator's rights, so a step is one whose row says all about who may
- * call it: an act on a guest or a volume, or waiting. */
+/* A step is an operation on a guest or a volume, or a wait. */
 static gboolean may_be_step(const WireMethod *method)
 {
     return method->waits || (g_str_has_prefix(method->name, "volume.") && method->task) ||
@@ -67,6 +66,9 @@ static gboolean check(TaskStart *start, GError **error)
     }
     g_autofree char *text = json_dumps(steps, JSON_COMPACT);
     json_object_set_new(start->params, "steps", wire_string(text));
+    /* Handlers have guards beyond their row's role, which must see the owner's role too. */
+    const TaskLimits limits = {.role_limit = wire_role_name(start->request->role)};
+    (void)json_object_update_new(start->params, task_limits_json(&limits));
     task_start_set_object(start, "", WIRE_OR(task_sequence_params(start->params), title, ""),
                           "");
     return steps != NULL;

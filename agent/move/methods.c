@@ -236,7 +236,7 @@ static void serve_receive(Request *request)
                                          .native = offer->native,
                                          .params = request->params,
                                          .owner = request->user,
-                                         .uid = request->uid},
+                                         .uid = request_task_uid(request)},
                        on_receiving, receiving);
 }
 

@@ -46,7 +46,7 @@ static gboolean may_set(const Request *request, GError **error)
     const WireStrings options = network_plan_params(request->params).options;
     const char *option;
     for (gsize i = 0; (option = wire_strings_at(options, i)); i++) {
-        if (request->uid == 0 || is_harmless(option))
+        if (request_is_root(request) || is_harmless(option))
             continue;
         return wire_fail_field(
             error, WIRE_ERROR_NOT_ALLOWED, "options",

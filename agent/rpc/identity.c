@@ -4,7 +4,7 @@
 #include <pwd.h>
 #include <sys/socket.h>
 
-enum { GROUPS_MAX = 1024, NAME_BUFFER = 65536, UID_UNKNOWN = 65534 /* nobody */ };
+enum { GROUPS_MAX = 1024, NAME_BUFFER = 65536 };
 
 int identity_peer(int descriptor, uid_t *uid, pid_t *pid)
 {

@@ -15,6 +15,8 @@
 #include <glib.h>
 #include <sys/types.h>
 
+enum { UID_UNKNOWN = 65534 /* nobody */ };
+
 typedef struct {
     uid_t uid;
     pid_t pid;

@@ -34,6 +34,16 @@ void request_free(Request *request)
     g_free(request);
 }
 
+gboolean request_is_root(const Request *request)
+{
+    return request->uid == 0 && request->role >= WIRE_ROLE_ADMIN;
+}
+
+uid_t request_task_uid(const Request *request)
+{
+    return request->uid != 0 || request_is_root(request) ? request->uid : (uid_t)UID_UNKNOWN;
+}
+
 gboolean request_is_known(const Agent *agent, const WireMethod *method, GError **error)
 {
     return !method->documents || store_knows(agent->store, error);

@@ -57,6 +57,11 @@ typedef struct RequestRoutes {
 /* A request of a session: who is the session's identity, or NULL before hello. */
 Request *request_new(Agent *agent, RequestClient *client, const Identity *who, uid_t uid,
                      const WireMessage *message, const WireMethod *method);
+/* Whether the caller may do what is reserved for root, such as naming a file of the node. A
+ * token of root with a role below admin may not. */
+gboolean request_is_root(const Request *request);
+/* The user ID to record in a task that the request starts: 0 only if request_is_root(). */
+uid_t request_task_uid(const Request *request);
 /* Whether what it answers with is known here. */
 gboolean request_is_known(const Agent *agent, const WireMethod *method, GError **error);
 /* The agent calls a method by itself, as an administrator does: for schedules and for the

@@ -6,6 +6,7 @@
 #include "agent/session/session_private.h"
 #include "agent/stream/stream.h"
 #include "agent/task/board.h"
+#include "agent/task/kind.h"
 #include "backend/wire/error.h"
 #include "config.h"
 
@@ -160,6 +161,9 @@ static gboolean speak_for_task(Identity *identity, uid_t connected, const Agent 
                                "only a task that is at work speaks for whoever began it");
     g_free(identity->user);
     identity->user = g_strdup(task->owner);
+    const char *limit = task_limits(task->params).role_limit;
+    if (limit && !wire_role_from_name(limit, &identity->most))
+        identity->most = WIRE_ROLE_NONE;
     return TRUE;
 }
 

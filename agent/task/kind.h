@@ -36,6 +36,7 @@
 
 #include "agent/local/task_info.h"
 #include "backend/job/job.h"
+#include "backend/wire/struct.h"
 
 struct Agent;
 struct TaskStart;
@@ -48,10 +49,15 @@ typedef enum {
     TASK_LANES
 } TaskLane;
 
+/* A parameter that a kind's check may add: the highest role with which the task calls its
+ * agent. Every kind that makes calls chosen by its owner must set it; others call as admin. */
+#define TASK_LIMITS(X) X(STRING, role_limit)
+WIRE_STRUCT(TaskLimits, task_limits, TASK_LIMITS)
+
 /* A task as its process knows it. */
 typedef struct {
     const char *id, *method, *object, *name, *native, *owner;
-    guint uid;
+    guint uid;              /* 0 only if the owner had root's rights: see request_task_uid() */
     const json_t *params;   /* an object */
     const json_t *settings; /* the agent's, an object: see TaskSettings */
     gconstpointer variant;  /* of its kind */

@@ -65,7 +65,7 @@ void task_start_serve_as(Request *request, const char *method)
                                          .native = start.native,
                                          .params = start.params,
                                          .owner = request->user,
-                                         .uid = request->uid},
+                                         .uid = request_task_uid(request)},
                        task_start_answer, request);
 }
 
