@@ -60,8 +60,11 @@ static void take_here(GuestDocuments *documents, int number, const json_t *objec
     if (!known && !guest_owner_find(documents, number) &&
         g_hash_table_contains(documents->doomed, GINT_TO_POINTER(number)))
         return;
-    /* An agent that starts before its store has caught up may have given the number again. */
     GuestOwner *other = guest_owner_find(documents, number);
+    /* The echo of a write from before a rename, not a rival for the number. */
+    if (other && guest_owner_was(other, native))
+        return;
+    /* An agent that starts before its store has caught up may have given the number again. */
     if (other && other->seen && !other->visiting)
         guest_owner_renumber(documents, other);
     if (known) {
@@ -241,8 +244,14 @@ void guest_documents_part(GuestDocuments *documents, int number)
 void guest_documents_move(GuestDocuments *documents, GuestKind kind, int number,
                           const char *native, const char *name)
 {
-    guest_owner_drop(documents, number);
-    guest_owner_write(documents, guest_owner_add(documents, number, kind, native, name));
+    GuestOwner *owner = guest_owner_find(documents, number);
+    if (owner)
+        guest_owner_rename(documents, owner, native, name);
+    else
+        owner = guest_owner_add(documents, number, kind, native, name);
+    owner->seen = TRUE;
+    if (!owner->written)
+        guest_owner_write(documents, owner);
 }
 
 void guest_documents_renew(GuestDocuments *documents, GuestKind kind, int number,

@@ -12,6 +12,9 @@ typedef struct {
     int number;
     GuestKind kind;
     char *native, *name, *state;
+    /* Native identifiers from before a rename, which the store may still hold or echo. Emptied
+     * once the current one is written. */
+    GPtrArray *former_natives;
     gboolean seen;                 /* a guest has asked for it, not only the store told of it */
     gboolean written;              /* as it is here */
     gboolean writing;              /* a write is under way */
@@ -46,6 +49,11 @@ GuestOwner *guest_owner_find(const GuestDocuments *documents, int number);
 GuestOwner *guest_owner_add(GuestDocuments *documents, int number, GuestKind kind,
                             const char *native, const char *name);
 void guest_owner_drop(GuestDocuments *documents, int number);
+/* Changes the native identifier. A write in progress continues, and another follows it. */
+void guest_owner_rename(GuestDocuments *documents, GuestOwner *owner, const char *native,
+                        const char *name);
+/* Whether native is one of the owner's former_natives. */
+gboolean guest_owner_was(const GuestOwner *owner, const char *native);
 /* One that nobody has: the lowest, or, while it is not known who has which, from the top. */
 int guest_owner_free_number(GuestDocuments *documents);
 /* Now it is known: the guest gets a number like all others. */

@@ -32,6 +32,7 @@ void guest_owner_free(gpointer data)
     g_free(owner->native);
     g_free(owner->name);
     g_free(owner->state);
+    g_ptr_array_unref(owner->former_natives);
     g_free(owner);
 }
 
@@ -52,6 +53,7 @@ GuestOwner *guest_owner_add(GuestDocuments *documents, int number, GuestKind kin
     owner->native = g_strdup(native);
     owner->name = g_strdup(name);
     owner->state = g_strdup("");
+    owner->former_natives = g_ptr_array_new_with_free_func(g_free);
     owner->seen = TRUE;
     g_hash_table_replace(documents->by_number, GINT_TO_POINTER(number), owner);
     g_hash_table_replace(documents->by_native, owner->native, owner);
@@ -65,6 +67,26 @@ void guest_owner_drop(GuestDocuments *documents, int number)
     if (owner && g_hash_table_lookup(documents->by_native, owner->native) == owner)
         g_hash_table_remove(documents->by_native, owner->native);
     g_hash_table_remove(documents->by_number, GINT_TO_POINTER(number));
+}
+
+gboolean guest_owner_was(const GuestOwner *owner, const char *native)
+{
+    return g_ptr_array_find_with_equal_func(owner->former_natives, native, g_str_equal, NULL);
+}
+
+void guest_owner_rename(GuestDocuments *documents, GuestOwner *owner, const char *native,
+                        const char *name)
+{
+    if (g_str_equal(owner->native, native))
+        return;
+    if (g_hash_table_lookup(documents->by_native, owner->native) == owner)
+        g_hash_table_remove(documents->by_native, owner->native);
+    g_ptr_array_add(owner->former_natives, owner->native);
+    owner->native = g_strdup(native);
+    g_free(owner->name);
+    owner->name = g_strdup(name);
+    owner->written = FALSE;
+    g_hash_table_replace(documents->by_native, owner->native, owner);
 }
 
 /* ---- claiming ---- */
@@ -150,8 +172,9 @@ static void on_conflict(GuestDocuments *documents, GuestOwner *owner)
 {
     const StoreDocument *document = guest_document_find(documents, owner->number, "");
     g_autoptr(json_t) object = document ? document_parse(document->content) : NULL;
+    const char *native = wire_get_string(object, "native", "");
     gboolean own = object && (owner->taking || is_own(documents, owner, object)) &&
-                   g_strcmp0(wire_get_string(object, "native", ""), owner->native) == 0;
+                   (g_str_equal(native, owner->native) || guest_owner_was(owner, native));
     if (!document || own) {
         guest_owner_write(documents, owner);
     } else if (owner->seen && !guest_owner_is_elsewhere(documents, owner, object)) {
@@ -183,14 +206,17 @@ static void on_written(guint64 revision, const GError *error, gpointer user)
     if (!owner && code != WIRE_ERROR_CANCELLED &&
         g_hash_table_contains(documents->doomed, GINT_TO_POINTER(writing->number)))
         guest_documents_forget(documents, writing->number);
-    if (!owner || !g_str_equal(owner->native, writing->native) ||
+    gboolean renamed = owner && !g_str_equal(owner->native, writing->native);
+    if (!owner || (renamed && !guest_owner_was(owner, writing->native)) ||
         (error && code == WIRE_ERROR_CANCELLED)) {
         writing_free(writing);
         return;
     }
     owner->writing = FALSE;
-    gboolean same =
-        g_str_equal(owner->name, writing->name) && g_str_equal(owner->state, writing->state);
+    gboolean same = !renamed && g_str_equal(owner->name, writing->name) &&
+                    g_str_equal(owner->state, writing->state);
+    if (!error && !renamed)
+        g_ptr_array_set_size(owner->former_natives, 0);
     if (!error) {
         owner->written = same;
         owner->taking = FALSE;

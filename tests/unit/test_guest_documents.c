@@ -329,6 +329,27 @@ static void test_as_read(Fixture *fixture, gconstpointer data)
     g_assert_true(guest_documents_check(fixture->documents, number, nothing, NULL));
 }
 
+static gboolean is_stored_as(const Fixture *fixture, int number, const char *native)
+{
+    g_autoptr(json_t) guest = guest_documents_find(fixture->documents, number);
+    return g_str_equal(wire_get_string(guest, "native", ""), native);
+}
+
+/* A rename is undone while its write is still in progress. */
+static void test_rename_undone(Fixture *fixture, gconstpointer data)
+{
+    int number = number_of(fixture, "old");
+    WAIT_FOR(is_written(fixture, number));
+    guest_documents_move(fixture->documents, GUEST_KIND_VM, number, "new", "new");
+    guest_documents_move(fixture->documents, GUEST_KIND_VM, number, "old", "old");
+    int later = number_of(fixture, "later");
+    WAIT_FOR(is_written(fixture, later));
+    g_assert_cmpint(fixture->renumbered, ==, 0);
+    WAIT_FOR(is_stored_as(fixture, number, "old"));
+    g_assert_cmpint(number_of(fixture, "old"), ==, number);
+    g_assert_cmpint(guest_documents_known(fixture->documents, "new"), ==, 0);
+}
+
 int main(int argc, char **argv)
 {
     g_test_init(&argc, &argv, NULL);
@@ -339,6 +360,7 @@ int main(int argc, char **argv)
     ADD("taken", test_taken);
     ADD("given-twice", test_given_twice);
     ADD("moves", test_moves);
+    ADD("rename-undone", test_rename_undone);
     ADD("handed-over", test_handed_over);
     ADD("unseen", test_unseen);
     ADD("words", test_words);
