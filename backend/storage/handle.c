@@ -205,3 +205,16 @@ gboolean storage_handle_at_tree(const json_t *catalog, const char *path, Storage
     const StorageAddress address = {STORAGE_AT_FILE, (char *)(gintptr)path, NULL, STORAGE_TREE};
     return storage_handle_at(catalog, &address, handle, error);
 }
+
+gboolean storage_activate_tree(const json_t *catalog, const char *path, GError **error)
+{
+    StoragePlace place;
+    g_autofree char *volume = NULL;
+    g_autoptr(GError) failure = NULL;
+    const char *name = storage_name_at(catalog, path, &volume);
+    const StorageDriver *driver = name ? storage_place_name(catalog, name, &place, NULL) : NULL;
+    /* Not found: a plain directory inside the storage, which is no volume. */
+    return !driver || !driver->activate_tree || !*volume ||
+           driver->activate_tree(&place, volume, &failure) ||
+           wire_error_code(failure) == WIRE_ERROR_NOT_FOUND || wire_pass(error, &failure);
+}

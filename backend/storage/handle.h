@@ -46,3 +46,7 @@ const char *storage_address_where(const StorageAddress *address);
 /* What backend/guest/needs.h is asked about: the path, or /pool/image. The caller frees it. */
 char *storage_address_needed(const StorageAddress *address);
 StorageAddress storage_address_copy(const StorageAddress *address);
+
+/* Makes sure that the volume at path, if there is one, is mounted: see
+ * StorageDriver.activate_tree. Quicker than getting a handle, which does the same. Blocks. */
+gboolean storage_activate_tree(const json_t *catalog, const char *path, GError **error);

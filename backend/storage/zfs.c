@@ -155,6 +155,27 @@ static StorageAddress address_of(const StoragePlace *place, const char *volume,
                                   format};
 }
 
+/* A dataset that is not mounted leaves an empty directory at its mount point. A disk has "-"
+ * for the property. */
+static gboolean zfs_activate_tree(const StoragePlace *place, const char *volume, GError **error)
+{
+    g_autofree char *full = dataset(place, volume), *before = NULL, *after = NULL;
+    g_autoptr(GError) failure = NULL;
+    if (!RUN(place, LOOK, &before, error, "get", "-H", "-o", "value", "mounted", full))
+        return FALSE;
+    if (!g_str_equal(before, "no"))
+        return TRUE;
+    /* The property decides, not the exit status: another process may mount it meanwhile. */
+    (void)RUN(place, CHANGE, NULL, &failure, "mount", full);
+    if (!RUN(place, LOOK, &after, error, "get", "-H", "-o", "value", "mounted", full))
+        return FALSE;
+    return g_str_equal(after, "yes") ||
+           wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                     "cannot mount the ZFS dataset %s: %s. If it is encrypted, load its key "
+                     "with 'zfs load-key'",
+                     full, failure ? failure->message : "zfs mount had no effect");
+}
+
 static gboolean zfs_locate(const StoragePlace *place, const char *volume,
                            StorageAddress *address, GError **error)
 {
@@ -162,8 +183,10 @@ static gboolean zfs_locate(const StoragePlace *place, const char *volume,
     if (!storage_tool_check_name(place, volume, error) ||
         !RUN(place, LOOK, &output, error, "get", "-H", "-o", "value", "type", full))
         return FALSE;
-    *address =
-        address_of(place, volume, strcmp(output, "volume") == 0 ? STORAGE_RAW : STORAGE_TREE);
+    gboolean is_disk = g_str_equal(output, "volume");
+    if (!is_disk && !zfs_activate_tree(place, volume, error))
+        return FALSE;
+    *address = address_of(place, volume, is_disk ? STORAGE_RAW : STORAGE_TREE);
     return TRUE;
 }
 
@@ -611,6 +634,7 @@ const StorageDriver storage_driver_zfs = {
     .list = zfs_list,
     .offer = zfs_offer,
     .locate = zfs_locate,
+    .activate_tree = zfs_activate_tree,
     .volume_at = zfs_volume_at,
     .where = zfs_where,
     .name = zfs_name,

@@ -47,7 +47,7 @@ if build_agent
     ['spec', [guest]],
     ['storage', [storage]],
     ['storage_blocks', [storage]],
-    ['storage_dir', [storage]], ['volume_name', [wire]],
+    ['storage_dir', [storage]], ['storage_zfs', [storage]], ['volume_name', [wire]],
     ['store', [store]], ['store_content', [store]], ['store_group', [agent]], ['store_stream', [store]],
     ['task', [task, task_handlers]],
     ['worker', [agent]],

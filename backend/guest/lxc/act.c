@@ -7,6 +7,7 @@
 #include "backend/guest/lxc/spec.h"
 #include "backend/guest/passthrough.h"
 #include "backend/guest/vlan.h"
+#include "backend/storage/handle.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
@@ -216,12 +217,21 @@ void lxc_act_settle(const char *path, const char *name)
 
 /* ---- acts ---- */
 
+static gboolean activate_volumes(const GuestSettings *settings, const GuestSpec *spec,
+                                 GError **error)
+{
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        if (disk->source && !storage_activate_tree(settings->storages, disk->source, error))
+            return FALSE;
+    return TRUE;
+}
+
 /* What is wrong with the configuration itself, the start says. */
 static gboolean prepare_hardware(const GuestSettings *settings, const char *native,
                                  const Job *job, GError **error)
 {
     g_autoptr(GuestSpec) spec = guest_driver_lxc.spec(settings, native, TRUE, NULL);
-    if (!spec || (guest_vlans_check(spec, error) &&
+    if (!spec || (activate_volumes(settings, spec, error) && guest_vlans_check(spec, error) &&
                   guest_passthrough_follow(settings, native, spec, TRUE, job, error)))
         return TRUE;
     return wire_fail_prefix(error, "container '%s' can't be started: ", spec->name);

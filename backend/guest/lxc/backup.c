@@ -100,8 +100,9 @@ static gboolean add_volume(Saving *saving, LxcMount *mount, guint place, GError 
     g_array_append_val(saving->volumes, ((ArchiveVolume){g_strdup(inside + 1), -1}));
     g_ptr_array_add(saving->mounts, mount);
     ArchiveVolume *volume = volume_at(saving, saving->volumes->len - 1);
-    if (!open_volume_at(volume, mount->source, error) ||
-        !storage_handle_at_tree(saving->storages, mount->source, &handle, error))
+    /* The handle first: getting it mounts the volume. */
+    if (!storage_handle_at_tree(saving->storages, mount->source, &handle, error) ||
+        !open_volume_at(volume, mount->source, error))
         return FALSE;
     guint64 limit = handle.size ? handle.size : storage_tree_limit(mount->source);
     json_object_set_new(saving->limits, name, json_integer((json_int_t)limit));
