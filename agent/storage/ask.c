@@ -348,11 +348,12 @@ json_t *storage_listing_json(const StorageListing *listing)
         const StorageVolume *volume = listing->volumes->pdata[i];
         json_array_append_new(
             volumes,
-            json_pack("{s:o,s:o,s:I,s:I,s:o,s:o,s:b,s:b}", "name", wire_string(volume->name),
-                      "format", wire_string(volume->format), "size", (json_int_t)volume->size,
-                      "allocation", (json_int_t)volume->allocation, "modified",
-                      figure_known(volume->modified), "backing", wire_string(volume->backing),
-                      "damaged", volume->damaged, "encrypted", volume->encrypted));
+            json_pack("{s:o,s:o,s:I,s:I,s:o,s:o,s:b,s:b,s:I}", "name",
+                      wire_string(volume->name), "format", wire_string(volume->format), "size",
+                      (json_int_t)volume->size, "allocation", (json_int_t)volume->allocation,
+                      "modified", figure_known(volume->modified), "backing",
+                      wire_string(volume->backing), "damaged", volume->damaged, "encrypted",
+                      volume->encrypted, "file_size", (json_int_t)volume->file_size));
     }
     return json_pack("{s:o,s:b}", "volumes", volumes, "more", listing->more);
 }

@@ -223,6 +223,11 @@ static json_t *volume_make(const ProxmoxCall *call, const json_t *volume)
         g_strdup_printf("%s:%s", wire_get_string(call->params, "storage", ""), name);
     json_t *made = json_pack("{s:o,s:s}", "volid", wire_string(id), "content", content);
     proxmox_fields_add(made, volume, fields);
+    /* Only a guest's disk is listed with its virtual size. Terraform compares the size of a
+     * downloaded file with the URL's, and replaces file and VM if they differ. */
+    gint64 file_size = wire_get_integer(volume, "file_size", 0);
+    if (file_size > 0 && !proxmox_is_one_of(content, "images|rootdir"))
+        json_object_set_new(made, "size", json_integer(file_size));
     wire_set_text(made, "format",
                   their_format(name, content, wire_get_string(volume, "format", "")));
     add_owner(made, wire_get_string(volume, "owner", NULL));

@@ -47,6 +47,7 @@ typedef struct {
     gint64 modified;    /* seconds since 1970; 0: not known */
     char *backing;      /* backing file as it stands in the image; NULL: none */
     gboolean damaged, encrypted;
+    guint64 file_size; /* length in bytes; 0: it is not a file */
 } StorageVolume;
 
 #define STORAGE_VOLUMES_MAX 10000

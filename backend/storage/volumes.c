@@ -86,6 +86,7 @@ static void add_file(Walk *walk, int directory, const char *name, const char *pr
         .backing = *image.backing ? g_strdup(image.backing) : NULL,
         .damaged = image.damaged,
         .encrypted = image.encrypted,
+        .file_size = (guint64)status.st_size,
     };
     g_ptr_array_add(walk->listing.volumes, volume);
 }
