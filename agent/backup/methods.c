@@ -280,7 +280,9 @@ static gpointer run_prune(gpointer data, GError **error)
         return NULL;
     json_t *rows = store ? backup_prune(store, &keep, params.of, NULL, params.preview, error)
                          : json_array();
-    return rows ? json_pack("{s:o}", "backups", rows) : NULL;
+    return rows ? json_pack("{s:o,s:s*}", "backups", rows, "storage",
+                            backup_place_choose(work->storages, params.storage, NULL))
+                : NULL;
 }
 
 static void serve_prune(Request *request)

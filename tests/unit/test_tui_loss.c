@@ -29,8 +29,10 @@ typedef struct {
 
 /* ---- the agent ---- */
 
-static json_t *answer_to(const char *method)
+static json_t *answer_to(const char *method, gboolean preview)
 {
+    if (preview)
+        return json_pack("{s:[{s:s,s:b}]}", "backups", "id", "vm/100/old", "kept", FALSE);
     if (g_str_equal(method, "hello"))
         return json_pack("{s:i,s:i,s:s,s:s}", "major", WIRE_PROTOCOL_MAJOR, "minor",
                          WIRE_PROTOCOL_MINOR, "node", "node1", "role", "admin");
@@ -50,11 +52,14 @@ static gboolean on_request(int socket, GIOCondition condition, gpointer user)
         gssize length = end - fixture->input->str + 1;
         g_autoptr(json_t) request = json_loadb(fixture->input->str, (size_t)length, 0, NULL);
         const char *method = wire_get_string(request, "method", "");
+        json_t *params = json_object_get(request, "params");
+        gboolean preview = wire_get_boolean(params, "preview", FALSE);
         g_autoptr(json_t) reply =
             json_pack("{s:s,s:O,s:o}", "jsonrpc", "2.0", "id", json_object_get(request, "id"),
-                      "result", answer_to(method));
+                      "result", answer_to(method, preview));
         g_autofree char *line = json_dumps(reply, JSON_COMPACT);
-        (void)json_object_set(fixture->calls, method, json_object_get(request, "params"));
+        if (!preview) /* which deletes nothing */
+            (void)json_object_set(fixture->calls, method, params);
         g_assert_true(io_write_text(socket, line) && io_write_text(socket, "\n"));
         g_string_erase(fixture->input, 0, length);
     }

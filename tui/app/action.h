@@ -137,6 +137,9 @@ typedef struct {
     const char *outcome; /* of steps whose last words are none; may be NULL */
     /* Gets the method's answer, where that holds something for the person. May be NULL. */
     void (*shows)(struct Console *console, const json_t *result);
+    /* For a method with `preview`: appends what its answer says would be deleted to the text of
+     * the confirmation, and returns how many objects that is. May be NULL. */
+    guint (*victims)(const json_t *preview, GString *text);
 } Action;
 
 #define ACTION_KEYS_MAX 4

@@ -45,6 +45,27 @@ void answers_show_pruned(Console *console, const json_t *result)
         list_show_page(console, "What the rules keep", page);
 }
 
+guint answers_list_pruned(const json_t *preview, GString *text)
+{
+    const guint shown = 6; /* so that the dialog fits 24 lines */
+    g_autoptr(GString) lines = g_string_new(NULL);
+    guint count = 0;
+    size_t index;
+    const json_t *backup;
+    json_array_foreach(json_object_get(preview, "backups"), index, backup)
+    {
+        if (!wire_get_boolean(backup, "kept", TRUE) && count++ < shown)
+            g_string_append_printf(lines, "  %s  %s\n", wire_get_string(backup, "id", "?"),
+                                   wire_get_string(backup, "name", ""));
+    }
+    g_string_append_printf(text, "This deletes %u of %zu backups on storage %s:\n%s", count,
+                           index, wire_get_string(preview, "storage", "(default)"), lines->str);
+    if (count > shown)
+        g_string_append_printf(text, "  and %u more; the form's Preview lists all\n",
+                               count - shown);
+    return count;
+}
+
 void answers_show_report(Console *console, const json_t *result)
 {
     g_autoptr(Page) page = page_new(screen_glyphs(console->screen));

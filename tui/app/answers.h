@@ -1,6 +1,7 @@
 /* app/answers - dialogs for the answers that a person must read: Action.shows. */
 #pragma once
 
+#include <glib.h>
 #include <jansson.h>
 
 struct Console;
@@ -11,6 +12,8 @@ void answers_show_token(struct Console *console, const json_t *result);
 void answers_show_key(struct Console *console, const json_t *result);
 /* Of backup.prune: which backups go, and why. */
 void answers_show_pruned(struct Console *console, const json_t *result);
+/* Action.victims of backup.prune. */
+guint answers_list_pruned(const json_t *preview, GString *text);
 /* Of backup.restore_settings. */
 void answers_show_report(struct Console *console, const json_t *result);
 /* Of ha.preview for one node. */

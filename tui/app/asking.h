@@ -51,6 +51,8 @@ const ModelNode *asking_node(const Asking *asking);
 void asking_ask(Asking *asking, const char *method, json_t *params, RpcReply reply,
                 gpointer user);
 void asking_answered(const Asking *asking);
+/* The submitted parameters that the action's method takes, as a new object. */
+json_t *asking_method_params(const Asking *asking);
 /* Keeps the keys from now on: in the list below, they would be other actions. */
 void asking_hold_keys(Asking *asking);
 /* Ends that. NULL when the person has given up or the console ends; else the keys, to be

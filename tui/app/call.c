@@ -272,7 +272,7 @@ static void run_steps(Asking *asking)
 }
 
 /* A page gives what its row has, whether the method takes it or not. */
-static json_t *params_for_method(const Asking *asking)
+json_t *asking_method_params(const Asking *asking)
 {
     json_t *params = json_object();
     for (const WireParameter *row = wire_method_find(asking->action->method)->parameters;
@@ -287,13 +287,14 @@ void asking_send(Asking *asking)
     if (action_has_steps(asking->action)) {
         run_steps(asking);
     } else if (asking->subjects) {
-        json_t *params = params_for_method(asking);
+        json_t *params = asking_method_params(asking);
         (void)json_object_del(params, "guest");
         console_act_on(asking->console, asking->action, g_steal_pointer(&asking->subjects),
                        params);
         asking_free(asking);
     } else {
-        asking_ask(asking, asking->action->method, params_for_method(asking), on_reply, asking);
+        asking_ask(asking, asking->action->method, asking_method_params(asking), on_reply,
+                   asking);
     }
 }
 

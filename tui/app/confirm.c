@@ -194,6 +194,37 @@ static void on_snapshots(const json_t *result, const GError *error, gpointer use
                on_plan, asking);
 }
 
+/* ---- a deletion by rules ---- */
+
+static void on_preview(const json_t *preview, const GError *error, gpointer user)
+{
+    Asking *asking = user;
+    asking_answered(asking);
+    g_autoptr(GArray) held = asking_release_keys(asking);
+    if (!held) {
+        asking_free(asking);
+        return;
+    }
+    if (error) {
+        g_clear_error(&asking->problem);
+        asking->problem = g_error_copy(error);
+        form_show(asking);
+        return;
+    }
+    g_autoptr(GString) victims = g_string_new(NULL);
+    const char *confirms = asking->action->confirms;
+    /* The agent may have chosen a default, which must not change between the two calls. */
+    if (confirms && json_object_get(preview, confirms))
+        json_object_set(asking->params, confirms, json_object_get(preview, confirms));
+    if (asking->action->victims(preview, victims) == 0) {
+        console_say(asking->console, ROLE_TEXT, "%s: there is nothing to delete on %s",
+                    asking->action->label, word_of(asking));
+        asking_free(asking);
+        return;
+    }
+    ask(asking, victims->str, "");
+}
+
 void confirm_and_send(Asking *asking)
 {
     const Action *action = asking->action;
@@ -202,6 +233,11 @@ void confirm_and_send(Asking *asking)
         asking_ask(asking, "guest.snapshots",
                    json_pack("{s:O*}", "guest", json_object_get(asking->params, "guest")),
                    on_snapshots, asking);
+    } else if (action->victims && action_loss(action, asking->params)) {
+        json_t *params = asking_method_params(asking);
+        json_object_set_new(params, "preview", json_true());
+        asking_hold_keys(asking);
+        asking_ask(asking, action->method, params, on_preview, asking);
     } else if (action_wants_name(action, asking->params) ||
                action_wants_yes(action, asking->typed != NULL)) {
         ask(asking, NULL, "");

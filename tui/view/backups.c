@@ -31,6 +31,20 @@ static char *say_loss(const ListPage *page, const json_t *row)
                            others ? "" : " It is the only backup of this guest.");
 }
 
+/* On the node and storage of the selected backup, and at first only for its guest. */
+static void prune(ListPage *page, const json_t *row)
+{
+    const char *storage = wire_get_string(row, "storage", "");
+    bool is_archive = g_str_has_prefix(wire_get_string(row, "id", ""), "vzdump-");
+    console_call(
+        list_page_console(page), action_find("backup.prune"),
+        &(ActionCall){.node = list_page_node(page, row),
+                      .name = storage,
+                      .given = json_pack("{s:s}", "storage", storage),
+                      .preset = json_pack("{s:O*,s:s*}", "of", json_object_get(row, "guest"),
+                                          "format", is_archive ? "vzdump" : NULL)});
+}
+
 static const ListSource sources[] = {
     {.method = "backup.list", .ask = LIST_ASK_ALL, .shape = shape}, {0}};
 
@@ -61,7 +75,7 @@ static const ListAction actions_of_backups[] = {
     {"f", "files", "backup.files", "backup=id storage", .run = backup_files_open},
     {"t", NULL, "backup.test", "backup=id storage"},
     {"v", NULL, "backup.verify"},
-    {NULL, NULL, "backup.prune"},
+    {NULL, NULL, "backup.prune", "storage", .run = prune},
     {NULL, NULL, "backup.clean"},
     {NULL, NULL, "backup.restore.all"},
     {NULL, NULL, "backup.restore.settings"},

@@ -299,7 +299,7 @@ const WireMethod wire_methods_backup[] = {
                    "sets a backup's protection or notes", "nothing"),
     CHANGE("backup.prune", ADMIN, prune_parameters,
            "deletes the backups that the retention rules do not keep",
-           "backups, each with kept and why",
+           "storage; backups, each with kept and why",
            .loses = "the backups that the rules do not keep are deleted for good"),
     TASK_COMMAND("backup.clean", ADMIN, clean_parameters,
                  "reclaims the space that no backup uses any more"),
