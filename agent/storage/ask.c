@@ -8,6 +8,7 @@
 #include "backend/storage/driver.h"
 #include "backend/storage/files.h"
 #include "backend/storage/handle.h"
+#include "backend/storage/mount_record.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -290,6 +291,7 @@ static json_t *measure(const json_t *catalog, const char *name, GError **error)
     const StorageDriver *driver = storage_place_find(catalog, name, &place, error);
     if (!driver || !driver->measure(&place, &room, error))
         return NULL;
+    storage_mount_record(&place);
     offer_snippets(json_object_get(catalog, name), driver, &place);
     g_autofree char *filesystem = room.filesystem, *marker = read_marker(driver, &place);
     double used = (double)room.used / (double)MAX(room.total, 1);
@@ -401,6 +403,7 @@ static json_t *leave_storage(const json_t *catalog, const char *name, GError **e
     const StorageDriver *driver = storage_place_find(catalog, name, &place, error);
     if (!driver || (driver->deactivate && !driver->deactivate(&place, error)))
         return NULL;
+    storage_mount_forget(&place);
     return json_object();
 }
 

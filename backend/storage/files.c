@@ -2,6 +2,7 @@
 
 #include "backend/storage/copy.h"
 #include "backend/storage/handle.h"
+#include "backend/storage/mount_record.h"
 #include "backend/storage/tool.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
@@ -57,6 +58,10 @@ int storage_files_open(const StoragePlace *place, GError **error)
                        "storage %s: nothing is mounted on %s: mount it, nothing is written "
                        "below it until then",
                        place->name, path);
+        (void)close(directory);
+        return -1;
+    }
+    if (!storage_mount_check(place, path, error)) {
         (void)close(directory);
         return -1;
     }

@@ -1,0 +1,96 @@
+#include "backend/storage/mount_record.h"
+
+#include "backend/wire/error.h"
+#include "backend/wire/message.h"
+
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define RECORDS "/var/lib/gantry/storage-mounts"
+
+/* The path of the storage's record; NULL if the storage has no directory of its own. */
+static char *record_path(const StoragePlace *place)
+{
+    const char *path = wire_get_string(place->parameters, "path", NULL);
+    if (!path)
+        return NULL;
+    g_autofree char *key = g_strconcat(place->name, "\n", path, NULL);
+    g_autofree char *name = g_compute_checksum_for_string(G_CHECKSUM_SHA256, key, -1);
+    return g_build_filename(RECORDS, name, NULL);
+}
+
+static gboolean is_explicit(const StoragePlace *place)
+{
+    return json_object_get(place->parameters, "mountpoint") != NULL;
+}
+
+/* The mount point of the file system that holds path, with a final slash; NULL on failure.
+ * Unlike a comparison of device numbers, statx() sees bind mounts and ignores subvolumes. */
+static char *find_mount_point(const char *path)
+{
+    g_autofree char *directory = realpath(path, NULL);
+    for (char *slash; directory && (slash = strrchr(directory, '/')); *slash = '\0') {
+        struct statx status;
+        if (statx(AT_FDCWD, directory, 0, 0, &status) != 0)
+            return NULL;
+        if (status.stx_attributes & STATX_ATTR_MOUNT_ROOT)
+            return g_strconcat(directory, slash[1] ? "/" : "", NULL);
+    }
+    return directory ? g_strdup("/") : NULL;
+}
+
+static char *read_record(const char *record)
+{
+    char *mount_point = NULL;
+    return g_file_get_contents(record, &mount_point, NULL, NULL) ? mount_point : NULL;
+}
+
+/* Whether the directory has fallen through to a file system above the recorded one. */
+static gboolean is_unmounted(const char *recorded, const char *current)
+{
+    return recorded && current && g_str_has_prefix(recorded, current) &&
+           !g_str_equal(recorded, current);
+}
+
+gboolean storage_mount_check(const StoragePlace *place, const char *path, GError **error)
+{
+    g_autofree char *record = is_explicit(place) ? NULL : record_path(place);
+    g_autofree char *recorded = record ? read_record(record) : NULL;
+    g_autofree char *current = recorded ? find_mount_point(path) : NULL;
+    if (!is_unmounted(recorded, current))
+        return TRUE;
+    return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                     "storage %s: nothing is mounted on %.*s, where its file system was. Mount "
+                     "it, or if the storage has moved for good, run 'gantry storage set %s "
+                     "--mountpoint=no'",
+                     place->name, (int)strlen(recorded) - 1, recorded, place->name);
+}
+
+void storage_mount_record(const StoragePlace *place)
+{
+    g_autofree char *record = record_path(place);
+    if (!record)
+        return;
+    if (is_explicit(place)) {
+        (void)unlink(record);
+        return;
+    }
+    g_autofree char *recorded = read_record(record);
+    g_autofree char *current = find_mount_point(wire_get_string(place->parameters, "path", ""));
+    /* The file system may have been unmounted since the caller checked it. */
+    if (!current || g_str_equal(current, recorded ? recorded : "/") ||
+        is_unmounted(recorded, current))
+        return;
+    if (g_mkdir_with_parents(RECORDS, 0700) == 0)
+        (void)g_file_set_contents(record, current, -1, NULL);
+}
+
+void storage_mount_forget(const StoragePlace *place)
+{
+    g_autofree char *record = record_path(place);
+    if (record)
+        (void)unlink(record);
+}
