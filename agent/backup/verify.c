@@ -45,12 +45,21 @@ static gboolean run(const TaskRequest *request, const Job *job, json_t **result,
                          "%s%u backups hurt in %s: 'gantry task log %s' names them; take new "
                          "backups of those guests",
                          chunks ? chunks : "", stats.hurt, store->label, request->id);
+    if (stats.skipped > 0)
+        job_warn(
+            job,
+            "the server did not verify %u backups in %s: 'gantry task log %s' names them. "
+            "To verify other owners' backups, give the token the privilege Datastore.Verify",
+            stats.skipped, store->label, request->id);
+    g_autofree char *scope = stats.skipped
+                                 ? g_strdup_printf("the verified backups of %s", store->label)
+                                 : g_strdup(store->label);
     *result = json_pack("{s:i,s:I,s:I}", "backups", (int)stats.backups, "chunks",
                         (json_int_t)stats.chunks, "bytes", (json_int_t)stats.bytes);
     json_object_set_new(*result, "remarks",
                         json_pack("[o,s*]",
                                   json_sprintf("nothing is damaged in %s; backups read: %u",
-                                               store->label, stats.backups),
+                                               scope, stats.backups),
                                   locked));
     return TRUE;
 }

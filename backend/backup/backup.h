@@ -36,6 +36,8 @@ BackupInfo backup_info(const json_t *manifest);
 const char *backup_notes(const json_t *manifest);
 /* "ok", "failed", or NULL: it was never verified. */
 const char *backup_verify_state(const json_t *manifest);
+/* The ID of the server's task that recorded that state, or NULL. */
+const char *backup_verify_task(const json_t *manifest);
 /* The fingerprint of the key that it is signed with; NULL: it names none. */
 const char *backup_fingerprint(const json_t *manifest);
 gboolean backup_is_encrypted(const json_t *manifest);

@@ -103,6 +103,11 @@ const char *backup_verify_state(const json_t *manifest)
     return wire_get_string(unprotected(manifest, "verify_state"), "state", NULL);
 }
 
+const char *backup_verify_task(const json_t *manifest)
+{
+    return wire_get_string(unprotected(manifest, "verify_state"), "upid", NULL);
+}
+
 const char *backup_fingerprint(const json_t *manifest)
 {
     return json_string_value(unprotected(manifest, "key-fingerprint"));

@@ -5,10 +5,10 @@
 
 enum { POLL_FIRST_US = 100000, POLL_MAX_US = 2000000 };
 
-/* Starts one and waits for its end. *outcome is "OK", "WARNINGS: N" or why it failed; the
- * caller frees it. params is taken over. */
+/* Starts a task and waits for its end. *outcome is "OK", "WARNINGS: N" or why it failed, and
+ * *upid (optional) the task's ID; the caller frees both. params is taken over. */
 static gboolean run_task(PbsClient *client, const char *path, json_t *params, const Job *job,
-                         char **outcome, GError **error)
+                         char **outcome, char **upid, GError **error)
 {
     g_autoptr(json_t) id = pbs_client_call(client, "POST", path, params, error);
     if (!id || (!json_is_string(id) && !pbs_client_refuse_answer(client, error)))
@@ -27,6 +27,8 @@ static gboolean run_task(PbsClient *client, const char *path, json_t *params, co
         if (!g_str_equal(wire_get_string(state, "status", ""), "running")) {
             *outcome =
                 g_strdup_printf("%.400s", wire_get_string(state, "exitstatus", "unknown"));
+            if (upid)
+                *upid = g_strdup(json_string_value(id));
             return TRUE;
         }
     }
@@ -59,7 +61,7 @@ gboolean server_collect(BackupStore *store, CollectOptions options, const Job *j
     if (!options.wait)
         return wire_fail(error, WIRE_ERROR_BUSY,
                          "the server collects garbage on its own schedule");
-    g_autoptr(json_t) status = run_task(client, "gc", NULL, job, &outcome, error) &&
+    g_autoptr(json_t) status = run_task(client, "gc", NULL, job, &outcome, NULL, error) &&
                                        check_outcome(client, outcome, job, error)
                                    ? pbs_client_call(client, "GET", "gc", NULL, error)
                                    : NULL;
@@ -81,11 +83,11 @@ gboolean server_verify(BackupStore *store, const char *node, const Job *job, Ver
                        GError **error)
 {
     PbsClient *client = client_of(store);
-    g_autofree char *outcome = NULL;
+    g_autofree char *outcome = NULL, *upid = NULL;
     json_t *params =
         json_pack("{s:s*,s:b}", "ns", *client->namespace ? client->namespace : NULL,
                   "ignore-verified", FALSE);
-    g_autoptr(GPtrArray) all = run_task(client, "verify", params, job, &outcome, error)
+    g_autoptr(GPtrArray) all = run_task(client, "verify", params, job, &outcome, &upid, error)
                                    ? backup_list(store, NULL, error)
                                    : NULL;
     VerifyStats found = {0};
@@ -93,8 +95,13 @@ gboolean server_verify(BackupStore *store, const char *node, const Job *job, Ver
         const Backup *backup = all->pdata[i];
         const char *state = backup_verify_state(backup->manifest);
         const gboolean hurt = backup->problem || g_strcmp0(state, "failed") == 0;
-        found.backups += state != NULL;
-        found.locked += state && backup_is_encrypted(backup->manifest);
+        /* A result of an earlier task says nothing about the backup's state today. */
+        const gboolean read = g_strcmp0(backup_verify_task(backup->manifest), upid) == 0;
+        found.backups += read;
+        found.skipped += !read;
+        found.locked += read && backup_is_encrypted(backup->manifest);
+        if (!read)
+            job_log(job, "the server did not verify backup %s", backup->name);
         found.hurt += hurt;
         if (hurt)
             job_log(job, "backup %s is damaged: %s", backup->name,

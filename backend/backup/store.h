@@ -84,6 +84,7 @@ typedef struct {
     guint unread;          /* chunks that the disk has failed to read */
     guint backups, hurt;   /* looked through; of these, with something damaged */
     guint locked;          /* encrypted backups of which only the checksums were checked */
+    guint skipped;         /* backups that a server has left out of this verification */
 } VerifyStats;
 
 typedef struct BackupStoreOps {

@@ -171,6 +171,11 @@ def server(site):
     becomes("pruning leaves the newest", [second], lambda: site.ids("pbs"))
     check("the server's clean-up frees space", done("a clean-up", rpc, "backup.clean")["result"]["freed"] > MIB)
     same("the server verifies", 3, done("a verification", rpc, "backup.verify")["result"]["backups"])
+    rpc.call("storage.add", storage="audit", **{**site.settings, "token": "node@pbs!audit", "secret": "s3cret-audit"})
+    result = done("a token that only lists them verifies", rpc, "backup.verify", storage="audit")["result"]
+    same("the earlier results are not counted", 0, result["backups"])
+    holds("and a warning says so", "did not verify 3 backups", result.get("warnings"))
+    rpc.call("storage.remove", storage="audit", confirm="audit")
     return second
 
 

@@ -39,8 +39,9 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from datastore import DYNAMIC, FIXED, Damaged, Index, Store, is_encrypted, read, unwrap, wrap
 
 # Secret and privileges. "backup" alone is for the groups that the token owns.
-TOKENS = {"node@pbs!all": ("s3cret/all", {"backup", "modify", "read"}),
-          "node@pbs!append": ("s3cret-append", {"backup"})}
+TOKENS = {"node@pbs!all": ("s3cret/all", {"backup", "modify", "read", "verify"}),
+          "node@pbs!append": ("s3cret-append", {"backup"}),
+          "node@pbs!audit": ("s3cret-audit", {"backup", "read"})}
 MANIFEST, UNIT = "index.json.blob", 4 << 20
 SAFE = r"[A-Za-z0-9_][A-Za-z0-9._-]*"
 DIGEST, WID = "[0-9a-f]{64}", range(1, 257)
@@ -238,23 +239,29 @@ class Api:
     def notes(self, notes, **snapshot):
         annotate(self.may(snapshot_path(**snapshot), "modify"), "notes", notes)
 
-    def task(self, kind, outcome):
+    def task(self, kind, outcome, verified=()):
         upid = f"UPID:pbs:00000001:00000001:{len(tasks):08X}:{int(time.time()):08X}:{kind}:store:{self.token}:"
+        for snapshot, state in verified:
+            annotate(snapshot, "verify_state", {"upid": upid, "state": state})
         tasks[upid] = iter([{"status": "running"}, {"status": "stopped", "exitstatus": outcome}])
         return upid
 
     def verify(self, ns="", ignore_verified=True):
-        outcome = "OK"
+        """A token without the privilege for all backups verifies its own, and the others are passed over."""
+        outcome, verified = "OK", []
         for path in glob.glob(f"{space_path(ns)}/**/{MANIFEST}", recursive=True):
             snapshot, state = os.path.dirname(path), "ok"
             if ignore_verified and "verify_state" in manifest_of(snapshot)["unprotected"]:
+                continue
+            owner = load(os.path.dirname(snapshot), "owner").decode().strip()
+            if "verify" not in self.privileges and owner != self.token:
                 continue
             try:
                 is_sound(snapshot)
             except (Refusal, Damaged):
                 state, outcome = "failed", "verification failed - please check the log for details"
-            annotate(snapshot, "verify_state", {"upid": f"UPID:{len(tasks)}", "state": state})
-        return self.task("verify", outcome)
+            verified.append((snapshot, state))
+        return self.task("verify", outcome, verified)
 
     def collect(self):
         """At once: the real one spares what was used within a day."""
