@@ -172,6 +172,7 @@ static int run_program(void *payload)
 {
     const Program *program = payload;
     become_program(program);
+    (void)umask(022); /* the agent's 077 would hide new files from the container's services */
     int code;
     const char *name = "/bin/sh";
     if (program->command) {
