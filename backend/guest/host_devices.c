@@ -314,6 +314,9 @@ static char *name_disk(const char *root, const char *path)
     const char *best = NULL;
     for (char **name = names; name && *name; name++) {
         g_autofree char *link = path_of(root, BY_ID, *name);
+        /* This name comes from the disk's contents, and goes when the guest formats it. */
+        if (g_str_has_prefix(*name, "lvm-pv-"))
+            continue;
         if (is_within(link, file) && (!best || strstr(best, "nvme-eui.")))
             best = *name;
     }
