@@ -331,6 +331,7 @@ static gboolean run(const TaskRequest *request, const Job *job, json_t **result,
                                   .over = params.over != NULL,
                                   .disks = params.disks,
                                   .same_macs = params.same_macs,
+                                  .old_network = params.old_network,
                                   .trusted = params.trust,
                                   .salvage = params.salvage,
                                   .make = make_volume,
@@ -346,9 +347,12 @@ static gboolean run(const TaskRequest *request, const Job *job, json_t **result,
     if ((!restore.over && !backup_bring_rules(request, source, job, error)) ||
         !guest_restore(&restore, error) || !job_note(job, NULL, error))
         return FALSE;
-    if (restore.over && !guest_restore_is_partial(&restore) &&
-        !backup_bring_rules(request, source, job, error))
+    gboolean replaced = restore.over && !guest_restore_is_partial(&restore);
+    if (replaced && restore.old_network && !backup_bring_rules(request, source, job, error))
         return wire_fail_prefix(error, "%s is restored, but ", request->name);
+    if (replaced && !restore.old_network && source->firewall)
+        json_array_append_new(remarks, json_string("it keeps its current firewall rules; "
+                                                   "--old-network restores the backup's"));
     reserve_addresses(&creation);
     if (!restore.over && has_macs)
         json_array_append_new(

@@ -143,6 +143,48 @@ static void choose_macs(const GuestRestore *restore, GuestSpec *spec, const Gues
                  restore->name);
 }
 
+static gboolean is_connected_alike(const GuestNicSpec *one, const GuestNicSpec *other)
+{
+    return g_strcmp0(one->source, other->source) == 0 && one->vlan == other->vlan &&
+           g_strcmp0(one->trunks, other->trunks) == 0 && one->disconnect == other->disconnect &&
+           one->no_firewall == other->no_firewall;
+}
+
+/* Restoring data must not move a guest out of its tenant's network or past its firewall. The
+ * NIC's model and addresses stay the backup's, since the restored system is set up for them. */
+static void keep_connection(const GuestRestore *restore, GuestNicSpec *nic,
+                            const GuestNicSpec *current)
+{
+    const char *was = nic->source ? nic->source : "no network";
+    if (!current) {
+        job_warn(restore->job, "%s gets the NIC net%d back from the backup, connected to %s",
+                 restore->name, (int)nic->index, was);
+        return;
+    }
+    if (g_strcmp0(nic->address, current->address) != 0 ||
+        g_strcmp0(nic->address6, current->address6) != 0)
+        job_warn(restore->job,
+                 "net%d of %s has the backup's IP configuration again: check it with 'gantry "
+                 "guest show %s'",
+                 (int)nic->index, restore->name, restore->name);
+    if (is_connected_alike(nic, current))
+        return;
+    json_array_append_new(restore->remarks,
+                          json_sprintf("net%d keeps its current connection; --old-network "
+                                       "restores the backup's, to %s",
+                                       (int)nic->index, was));
+#define KEEP(field) (nic->field = current->field, nic->given.field = current->given.field)
+    KEEP(connection);
+    KEEP(bridge);
+    KEEP(network);
+    KEEP(vlan);
+    KEEP(trunks);
+    KEEP(disconnect);
+    KEEP(no_firewall);
+#undef KEEP
+    nic->source = current->source;
+}
+
 /* ---- which disks ---- */
 
 static gboolean check_wanted(const Restoring *restoring, GError **error)
@@ -383,6 +425,9 @@ gboolean guest_restore(const GuestRestore *restore, GError **error)
     for (guint i = 0; i < volumes->len; i++)
         guest_spec_disk(saved, g_array_index(volumes, Volume, i).disk->name)->source = "";
     choose_macs(restore, spec, present);
+    for (GuestNicSpec *nic = spec->nics; nic && present && !restore->old_network;
+         nic = nic->next)
+        keep_connection(restore, nic, guest_spec_nic(present, nic->index));
     if ((restore->complete && !restore->complete(restore, spec, error)) ||
         !restorer->define(restore, saved, spec, present, error))
         return FALSE;

@@ -24,11 +24,12 @@ typedef struct GuestRestore {
     /* A VM's disks by their names; none: all. A new VM has no others, and an old one keeps them
      * and its definition. */
     WireStrings disks;
-    gboolean same_macs; /* a new guest keeps the MAC addresses of the source */
-    gboolean trusted;   /* its definition may name programs that the node runs */
-    gboolean salvage;   /* go on past damaged data */
-    gboolean imported;  /* the guest moves here for good, and is not only looked at */
-    gboolean shut_down; /* as in GuestSourceRead */
+    gboolean same_macs;   /* a new guest keeps the MAC addresses of the source */
+    gboolean old_network; /* with over: NICs are connected as in the source, not as today */
+    gboolean trusted;     /* its definition may name programs that the node runs */
+    gboolean salvage;     /* go on past damaged data */
+    gboolean imported;    /* the guest moves here for good, and is not only looked at */
+    gboolean shut_down;   /* as in GuestSourceRead */
     /* Makes an empty volume for the disk, which the caller removes again unless a definition
      * comes to name it. */
     gboolean (*make)(const struct GuestRestore *restore, const GuestDiskSpec *disk,

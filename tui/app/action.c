@@ -83,7 +83,7 @@
     "bios secureboot tpm nesting user password sshkeys boot revert " USUAL_OF_NICS
 #define USUAL_OF_JOBS                                                                          \
     "when guests except storage enabled keep_last keep_daily keep_weekly keep_monthly"
-#define RESTORE_FIELDS "name number over to disks unique salvage trust bandwidth"
+#define RESTORE_FIELDS "name number over to disks unique old_network salvage trust bandwidth"
 
 static const Action table[] = {
     DO("open", "open", "Enter", OBJECTS, OPEN, "open the selected row"),

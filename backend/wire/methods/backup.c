@@ -152,6 +152,9 @@ static const WireParameter restore_parameters[] = {
          "yes or no converts a container to unprivileged or privileged; default: as it was"},
     {"unique", WIRE_TYPE_BOOLEAN, false, .label = "New MACs and UUID",
      .help = "make new MAC addresses and a new UUID; use when the original runs elsewhere"},
+    {"old_network", WIRE_TYPE_BOOLEAN, false, .label = "Old network", .since = "0.3.0",
+     .help = "with --over, also restore the backup's firewall rules, bridges and VLANs; "
+             "default: the guest keeps its current ones"},
     {"salvage", WIRE_TYPE_BOOLEAN, false,
      .help = "restore what is left of a damaged backup, and list what is lost"},
     {"trust", WIRE_TYPE_BOOLEAN, false, .label = "Trust it",
