@@ -63,6 +63,13 @@ static gboolean delete_rows(sqlite3 *handle, const char *sql, double before, gin
     return database_execute(statement, error);
 }
 
+/* Anyone can cause refusals, so they are counted apart and never push a change out of the audit
+ * log. A change has "ok" or a task's ID as its result, and a refusal has a sentence. */
+#define IS_REFUSAL "(ifnull(result, '') LIKE '% %')"
+#define TRIM_AUDIT(which)                                                                      \
+    "DELETE FROM audit WHERE " which " AND (time < ?1 OR id <= (SELECT id FROM audit"          \
+    "  WHERE " which " ORDER BY id DESC LIMIT 1 OFFSET ?2))"
+
 static gboolean run_trim(sqlite3 *handle, gpointer data, GError **error)
 {
     const Trim *trim = data;
@@ -71,9 +78,9 @@ static gboolean run_trim(sqlite3 *handle, gpointer data, GError **error)
                        "  AND unrecovered = 0 AND (ended < ?1 OR id <= (SELECT id FROM task"
                        "    ORDER BY id DESC LIMIT 1 OFFSET ?2))",
                        trim->now - DAYS(trim->task_days), LOCAL_TASK_ROWS, error) &&
-           delete_rows(handle,
-                       "DELETE FROM audit WHERE time < ?1 OR id <= (SELECT id FROM audit"
-                       "  ORDER BY id DESC LIMIT 1 OFFSET ?2)",
+           delete_rows(handle, TRIM_AUDIT(IS_REFUSAL), trim->now - DAYS(LOCAL_AUDIT_DAYS),
+                       LOCAL_AUDIT_ROWS, error) &&
+           delete_rows(handle, TRIM_AUDIT("NOT " IS_REFUSAL),
                        trim->now - DAYS(LOCAL_AUDIT_DAYS), LOCAL_AUDIT_ROWS, error) &&
            delete_rows(handle,
                        "DELETE FROM event WHERE time < ?1 OR id <= (SELECT id FROM event"

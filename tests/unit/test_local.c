@@ -2,6 +2,7 @@
 #include "tests/unit/wait.h"
 
 #include <glib/gstdio.h>
+#include <sqlite3.h>
 #include <string.h>
 
 typedef struct {
@@ -171,6 +172,32 @@ static void test_identifiers(void)
     g_assert_cmpint(task_id_time(id), ==, G_GINT64_CONSTANT(1795428900123456));
 }
 
+static void test_refusals_keep_changes(Fixture *fixture, gconstpointer data)
+{
+    local_audit_add(fixture->local,
+                    &(LocalAudit){.who = "anna", .method = "guest.stop", .result = "ok"},
+                    on_done, fixture);
+    WAIT_FOR(fixture->done == 1);
+    sqlite3 *handle = NULL;
+    g_assert_cmpint(sqlite3_open(fixture->path, &handle), ==, SQLITE_OK);
+    (void)sqlite3_busy_timeout(handle, 60000);
+    g_autofree char *flood = g_strdup_printf(
+        "WITH RECURSIVE n(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM n WHERE i < %d) "
+        "INSERT INTO audit (time, uid, who, method, object, params, result) "
+        "SELECT time, uid, 'viewer', method, object, params, 'not allowed' "
+        "FROM n, (SELECT * FROM audit LIMIT 1)",
+        LOCAL_AUDIT_ROWS);
+    g_assert_cmpint(sqlite3_exec(handle, flood, NULL, NULL, NULL), ==, SQLITE_OK);
+    g_assert_cmpint(sqlite3_close(handle), ==, SQLITE_OK);
+    local_trim(fixture->local, LOCAL_TASK_DAYS, on_done, fixture);
+    WAIT_FOR(fixture->done == 2);
+    /* Of rows 1 to 3, only the oldest refusal is gone. */
+    local_audit_list(fixture->local, "4", 10, on_rows, fixture);
+    WAIT_FOR(fixture->done == 3);
+    g_assert_cmpuint(json_array_size(fixture->rows), ==, 2);
+    g_assert_cmpstr(row_text(fixture, 1, "who"), ==, "anna");
+}
+
 int main(int argc, char **argv)
 {
     g_test_init(&argc, &argv, NULL);
@@ -179,6 +206,7 @@ int main(int argc, char **argv)
     ADD("audit-and-events", test_audit_and_events);
     ADD("tasks-are-trimmed", test_tasks_are_trimmed);
     ADD("rows-are-bounded", test_rows_are_bounded);
+    ADD("refusals-keep-changes", test_refusals_keep_changes);
     g_test_add_func("/local/identifiers", test_identifiers);
     return g_test_run();
 }
