@@ -1,4 +1,5 @@
 local_lib = static_library('local',
+  'caller.c',
   'database.c',
   'lost.c',
   'rows.c',

@@ -6,6 +6,7 @@
  */
 #pragma once
 
+#include "agent/local/caller.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/task.h"
@@ -18,6 +19,7 @@ typedef struct {
     char *native; /* the object's native identifier, or "" */
     char *owner;  /* who asked, by name and by number */
     guint uid;
+    Caller *caller; /* the owner's rights at that time; NULL only in a new one */
     json_t *params; /* an object */
 
     char *boot; /* the boot in which it was asked for */

@@ -212,6 +212,11 @@ const char *stream_new(StreamTable *table, const StreamAsk *ask, const char *use
     return stream->name;
 }
 
+const char *stream_open(const Request *request, const StreamAsk *ask, GError **error)
+{
+    return stream_new(request->agent->streams, ask, request->user, request->uid, error);
+}
+
 static Stream *find(const StreamTable *table, const char *name, uid_t uid, GError **error)
 {
     Stream *stream = g_hash_table_lookup(table->streams, name);

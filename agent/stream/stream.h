@@ -42,6 +42,8 @@ void stream_table_free(StreamTable *table); /* ends the children */
 /* The new stream's identifier (borrowed) or NULL. */
 const char *stream_new(StreamTable *table, const StreamAsk *ask, const char *user, uid_t uid,
                        GError **error);
+/* The same for the caller of a request. */
+const char *stream_open(const Request *request, const StreamAsk *ask, GError **error);
 /* Whether this user may turn a session into that stream. */
 gboolean stream_claim(StreamTable *table, const char *stream, uid_t uid, GError **error);
 /* Starts the child on the descriptor, which it takes. */

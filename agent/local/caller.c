@@ -1,0 +1,80 @@
+#include "agent/local/caller.h"
+
+#include "backend/wire/message.h"
+
+Caller *caller_new(const Caller *fields)
+{
+    Caller *caller = g_atomic_rc_box_dup(sizeof *fields, fields);
+    caller->user = g_strdup(fields->user);
+    caller->pools = json_deep_copy(fields->pools);
+    caller->token = g_strdup(fields->token);
+    return caller;
+}
+
+Caller *caller_ref(const Caller *caller)
+{
+    return caller ? g_atomic_rc_box_acquire((Caller *)(gintptr)caller) : NULL;
+}
+
+static void caller_clear(gpointer data)
+{
+    Caller *caller = data;
+    g_free(caller->user);
+    json_decref(caller->pools);
+    g_free(caller->token);
+}
+
+void caller_unref(Caller *caller)
+{
+    if (caller)
+        g_atomic_rc_box_release_full(caller, caller_clear);
+}
+
+gboolean caller_is_root(const Caller *caller)
+{
+    return caller && caller->uid == 0 && caller->role >= WIRE_ROLE_ADMIN;
+}
+
+uid_t caller_legacy_uid(const Caller *caller)
+{
+    if (caller_is_root(caller))
+        return 0;
+    return caller && caller->uid != 0 ? caller->uid : CALLER_NO_UID;
+}
+
+char *caller_token_name(const Caller *caller)
+{
+    g_auto(GStrv) parts = g_strsplit(caller->token ? caller->token : "", "/", 4);
+    return g_strv_length(parts) == 4 ? g_strdup_printf("%s@pam!%s", parts[1], parts[2]) : NULL;
+}
+
+json_t *caller_to_json(const Caller *caller)
+{
+    json_t *pools = json_object();
+    JSON_MEMBERS (pool, role, caller->pools)
+        json_object_set_new(pools, pool,
+                            json_string(wire_role_name((WireRole)json_integer_value(role))));
+    return json_pack("{s:I,s:s,s:o,s:s*}", "uid", (json_int_t)caller->uid, "role",
+                     wire_role_name(MIN(caller->role, WIRE_ROLE_ADMIN)), "pools", pools,
+                     "token", caller->token);
+}
+
+static WireRole read_role(const json_t *name)
+{
+    WireRole role = WIRE_ROLE_NONE;
+    (void)wire_role_from_name(json_string_value(name), &role);
+    return role;
+}
+
+Caller *caller_from_json(const json_t *object, const char *user, uid_t legacy_uid)
+{
+    Caller *caller = g_atomic_rc_box_new0(Caller);
+    caller->user = g_strdup(user);
+    caller->uid = (uid_t)wire_get_integer(object, "uid", legacy_uid);
+    caller->role = object ? read_role(json_object_get(object, "role")) : WIRE_ROLE_ADMIN;
+    caller->pools = json_object();
+    JSON_MEMBERS (pool, role, json_object_get(object, "pools"))
+        json_object_set_new(caller->pools, pool, json_integer(read_role(role)));
+    caller->token = g_strdup(wire_get_string(object, "token", NULL));
+    return caller;
+}

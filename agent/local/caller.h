@@ -1,0 +1,43 @@
+/* local/caller - on whose behalf a call is made.
+ *
+ * Every request has a caller, and passes it on to the task, stream or schedule that it creates.
+ * A caller holds the rights that applied when the call was made. It is reference-counted and
+ * never modified, so threads may share it.
+ */
+#pragma once
+
+#include "backend/wire/vocabulary.h"
+
+#include <glib.h>
+#include <jansson.h>
+#include <sys/types.h>
+
+#define CALLER_NO_UID ((uid_t)65534) /* nobody: the user has no account on this node */
+
+typedef struct {
+    char *user;    /* a Unix user, or a part of the agent: "ha", "schedule nightly" */
+    uid_t uid;     /* says nothing about rights by itself: see caller_is_root() */
+    WireRole role; /* in the whole cluster, limited by the token */
+    json_t *pools; /* the WireRole on each pool, by its name, limited likewise; may be NULL */
+    char *token;   /* the token's mark (api/tokens.h), or NULL; never shown to users */
+} Caller;
+
+/* Copies the fields. */
+Caller *caller_new(const Caller *fields);
+/* Both accept NULL. */
+Caller *caller_ref(const Caller *caller);
+void caller_unref(Caller *caller);
+G_DEFINE_AUTOPTR_CLEANUP_FUNC(Caller, caller_unref)
+
+/* Whether the caller may do what is reserved for root, such as naming a file of the node. A
+ * token of root with a role below admin may not, and neither may NULL. */
+gboolean caller_is_root(const Caller *caller);
+/* The user ID for records that releases before 0.3.0 read. They take 0 as root's rights. */
+uid_t caller_legacy_uid(const Caller *caller);
+/* USER@pam!NAME, to be freed; NULL without a token. */
+char *caller_token_name(const Caller *caller);
+
+/* A new object with all but the user's name, which records keep as their owner. */
+json_t *caller_to_json(const Caller *caller);
+/* object is NULL in a record from before 0.3.0, which yields an admin with legacy_uid. */
+Caller *caller_from_json(const json_t *object, const char *user, uid_t legacy_uid);
