@@ -4,7 +4,8 @@
 
 Caller *caller_new(const Caller *fields)
 {
-    Caller *caller = g_atomic_rc_box_dup(sizeof *fields, fields);
+    Caller *caller = g_atomic_rc_box_new(Caller);
+    *caller = *fields;
     caller->user = g_strdup(fields->user);
     caller->pools = json_deep_copy(fields->pools);
     caller->token = g_strdup(fields->token);
