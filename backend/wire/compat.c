@@ -1,0 +1,19 @@
+#include "backend/wire/compat.h"
+
+static gint follows_0_1;
+
+void compat_follow(const char *release)
+{
+    g_atomic_int_set(&follows_0_1, g_strcmp0(release, COMPAT_0_1) == 0);
+}
+
+const char *compat_release(void)
+{
+    return g_atomic_int_get(&follows_0_1) ? COMPAT_0_1 : COMPAT_NONE;
+}
+
+/* So far every difference is one of 0.1.0. */
+gboolean compat_keeps(CompatDifference difference)
+{
+    return g_atomic_int_get(&follows_0_1);
+}

@@ -1,0 +1,46 @@
+/* wire/compat - where releases contradict each other, and which one this process follows.
+ *
+ * The cluster setting `compat` names a release. Each difference below then behaves as it did in
+ * that release, for the scripts that were written for it. Where both releases can be served,
+ * there is no row here: the code serves both.
+ *
+ * The setting is one for the whole cluster, so a process holds it once: the agent takes it from
+ * the store, a task from its settings, Proxmox's API and the command line from the agent. Until
+ * then a process follows today's release. All functions may be called from any thread.
+ */
+#pragma once
+
+#include <glib.h>
+
+#define COMPAT_NONE "none"
+#define COMPAT_0_1  "0.1"
+
+/* The differences between 0.1.0 and later releases, each with what 0.1.0 did.
+ * docs/upgrading.md has a row for each. */
+typedef enum {
+    COMPAT_CREATE_DEFAULTS,  /* qm create and pct create had the defaults of guest create */
+    COMPAT_CONFIG_KEYS,      /* a guest's configuration showed keys that were not given */
+    COMPAT_VOLUME_IDS,       /* a disk's ID was local:images/vm-100-disk-0.qcow2 */
+    COMPAT_DISK_PATHS,       /* new disks went into images/, not images/VMID/ */
+    COMPAT_DISK_STORAGE,     /* disk-add used the default storage, not the first disk's */
+    COMPAT_BLOCK_BACKUPS,    /* backups included block disks with snapshot='no' */
+    COMPAT_RESTORE_IDENTITY, /* a restored guest got a new number, UUID and MAC addresses */
+    COMPAT_STALE_SELECTION,  /* a backup selection could name missing guests, or match none */
+    COMPAT_MISSING_BRIDGE,   /* a NIC could name a bridge that was not there yet */
+    COMPAT_OFFLINE_STORAGE,  /* a storage could be added before it worked */
+    COMPAT_UPLOAD_EXISTS,    /* an upload or download failed if its file was there */
+    COMPAT_EXEC_ENVIRONMENT, /* pct exec did not pass on the caller's environment */
+    COMPAT_MISSING_PATH,     /* pvesm path failed for a volume that was not there */
+    COMPAT_API_WORDS,        /* ipv4, not inet; gzip, not tgz; lower-case hwaddr */
+    COMPAT_CREATE_PARAMS,    /* the task of guest create had params.mac and params.address */
+    COMPAT_NOTIFY_ALARM,     /* all failed notifications raised the one warning "notify" */
+    COMPAT_TABLES,           /* some tables had other columns and headings */
+} CompatDifference;
+
+/* release: a value of the setting. NULL, and one that this version does not know, mean
+ * COMPAT_NONE. */
+void compat_follow(const char *release);
+/* COMPAT_NONE or COMPAT_0_1. */
+const char *compat_release(void);
+/* Whether the old behaviour applies. */
+gboolean compat_keeps(CompatDifference difference);
