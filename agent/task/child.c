@@ -3,6 +3,7 @@
 #include "agent/local/task_info.h"
 #include "agent/task/files.h"
 #include "agent/task/secrets.h"
+#include "backend/wire/compat.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -283,6 +284,7 @@ static gboolean read_request(Child *child, const char *id, GError **error)
         .params = json_object_get(request, "params"),
         .settings = json_object_get(request, "settings"),
     };
+    compat_follow(wire_get_string(child->view.settings, "compat", NULL));
     if (json_is_object(child->view.params) && json_is_object(child->view.settings))
         return TRUE;
     return wire_fail(error, WIRE_ERROR_INTERNAL, "the task's request has no parameters");
