@@ -554,17 +554,17 @@ static void open_stream(Request *request, GuestStreamKind kind)
         return;
     }
     const char *stream =
-        stream_new(request->agent->streams,
-                   &(StreamAsk){.driver = guest->driver,
-                                .id = guest->id,
-                                .native = guest->summary->native,
-                                .kind = kind,
-                                .take = console.take,
-                                .rows = (int)console.rows,
-                                .columns = (int)console.columns,
-                                .command = exec.command.items,
-                                .timeout = (int)WIRE_OR(exec, timeout, SECONDS_EXEC)},
-                   request->user, request->uid, &error);
+        stream_open(request,
+                    &(StreamAsk){.driver = guest->driver,
+                                 .id = guest->id,
+                                 .native = guest->summary->native,
+                                 .kind = kind,
+                                 .take = console.take,
+                                 .rows = (int)console.rows,
+                                 .columns = (int)console.columns,
+                                 .command = exec.command.items,
+                                 .timeout = (int)WIRE_OR(exec, timeout, SECONDS_EXEC)},
+                    &error);
     request_finish(request, stream ? json_pack("{s:s}", "stream", stream) : NULL, error);
 }
 

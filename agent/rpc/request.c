@@ -18,6 +18,8 @@ Request *request_new(Agent *agent, RequestClient *client, const Identity *who, u
         request->peer = g_strdup(who->peer);
         request->token = g_strdup(who->token);
     }
+    request->caller = caller_new(&(Caller){
+        .user = request->user, .uid = uid, .role = request->role, .token = request->token});
     g_ptr_array_add(client->requests, request);
     return request;
 }
@@ -29,6 +31,7 @@ void request_free(Request *request)
     json_decref(request->params);
     g_free(request->object);
     g_free(request->user);
+    caller_unref(request->caller);
     g_free(request->peer);
     g_free(request->token);
     g_free(request);
@@ -36,12 +39,12 @@ void request_free(Request *request)
 
 gboolean request_is_root(const Request *request)
 {
-    return request->uid == 0 && request->role >= WIRE_ROLE_ADMIN;
+    return caller_is_root(request->caller);
 }
 
 uid_t request_task_uid(const Request *request)
 {
-    return request->uid != 0 || request_is_root(request) ? request->uid : (uid_t)UID_UNKNOWN;
+    return caller_legacy_uid(request->caller);
 }
 
 gboolean request_is_known(const Agent *agent, const WireMethod *method, GError **error)
@@ -52,6 +55,13 @@ gboolean request_is_known(const Agent *agent, const WireMethod *method, GError *
 void request_call(Agent *agent, const char *who, const char *method, json_t *params,
                   RequestDone done, gpointer user)
 {
+    g_autoptr(Caller) agent_itself = caller_from_json(NULL, who, 0);
+    request_call_for(agent, agent_itself, method, params, done, user);
+}
+
+void request_call_for(Agent *agent, const Caller *caller, const char *method, json_t *params,
+                      RequestDone done, gpointer user)
+{
     GError *error = NULL;
     const WireMethod *row = wire_method_find(method);
     const RequestHandler handler = row ? agent->routes->find(method) : NULL;
@@ -60,7 +70,8 @@ void request_call(Agent *agent, const char *who, const char *method, json_t *par
     request->agent = agent;
     request->method = row;
     request->params = params;
-    request->user = g_strdup(who);
+    request->caller = caller_ref(caller);
+    request->user = g_strdup(caller->user);
     request->role = WIRE_ROLE_ADMIN;
     request->done = done;
     request->done_user = user;

@@ -9,6 +9,7 @@
 #pragma once
 
 #include "agent/agent.h"
+#include "agent/local/caller.h"
 #include "agent/rpc/identity.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
@@ -37,6 +38,9 @@ struct Request {
     char *object;   /* what it is about (vm/100), for the audit; NULL: nothing yet */
     char *user;     /* who asks, also after the session has ended */
     uid_t uid;
+    Caller *caller; /* never NULL */
+    /* The role for this call: the caller's, or a higher one by a role on the guest's pool or
+     * because the agent or a task has chosen the call. */
     WireRole role;
     char *peer;        /* the node whose agent asks; NULL: a person */
     char *token;       /* the API token that was shown, as in Identity; or NULL */
@@ -70,6 +74,9 @@ gboolean request_is_known(const Agent *agent, const WireMethod *method, GError *
  * its user must live until then. */
 void request_call(Agent *agent, const char *who, const char *method, json_t *params,
                   RequestDone done, gpointer user);
+/* The same for a call that has been authorized before, on behalf of that caller. */
+void request_call_for(Agent *agent, const Caller *caller, const char *method, json_t *params,
+                      RequestDone done, gpointer user);
 /* Drops it without an answer, for one whose session has ended. */
 void request_free(Request *request);
 
