@@ -47,6 +47,7 @@ static const ObjectField node_fields[] = {
      "it is not, lost_since"},
     {"console_settings", "integer", NULL,
      "the revision of what is set for all consoles, see cluster.console"},
+    {"compat", "string", NULL, "the release whose behaviour the cluster keeps, if any: 0.1"},
     {"drivers", "objects", NULL,
      "the guest drivers, each with name, state (ok, stale, absent), since and reason"},
     {NULL, NULL, NULL, NULL},
