@@ -115,6 +115,8 @@ json_t *task_info_json(const TaskInfo *info, gboolean full)
     json_object_set_new(object, "warning", wire_string(warning));
     json_object_set_new(object, "log_size", json_integer((json_int_t)info->log_size));
     if (full) {
+        json_object_set_new(object, "code",
+                            wire_string(info->error ? wire_error_name(info->code) : NULL));
         json_object_set_new(object, "field", wire_string(info->field));
         json_object_set_new(object, "params", wire_method_redact(info->method, info->params));
         json_object_set_new(object, "result",
