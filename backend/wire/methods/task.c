@@ -27,9 +27,10 @@ static const WireParameter sequence_parameters[] = {
 
 const WireMethod wire_methods_task[] = {
     READ("task.list", list_parameters, "the newest tasks", "tasks"),
-    READ("task.show", task_parameters, "a task",
-         "the task's fields, its parameters and result; code, the kind of its error, and field, "
-         "the parameter that the error is about"),
+    READ(
+        "task.show", task_parameters, "a task",
+        "the task's fields, its parameters and result; code, the kind of its error, and field, "
+        "the parameter that the error is about"),
     READ("task.log", task_log_parameters, "a piece of a task's log",
          "text, offset of the next piece, end when there will be no more"),
     {"task.cancel", OPERATOR, false, true, task_parameters,
