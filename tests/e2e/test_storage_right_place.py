@@ -13,7 +13,7 @@ MOUNT = "mount --bind /srv/local/disk /mnt/usb"
 
 
 def state(rpc, storage):
-    return next(one["state"] for one in rpc.call("storage.list")["storages"] if one["id"] == storage)
+    return next((one["state"] for one in rpc.call("storage.list")["storages"] if one["id"] == storage), None)
 
 
 def unmounted(lab, rpc):
