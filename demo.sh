@@ -42,7 +42,7 @@ trap 'exit 143' TERM HUP
 
 build() {
     [ -z "${DEMO_BUILD:-}" ] || return 0
-    [ -e "$BUILD/build.ninja" ] || meson setup "$BUILD" -Dtests=false || return
+    [ -e "$BUILD/build.ninja" ] || meson setup "$BUILD" -Dtests=false -Doptimization=0 -Ddebug=false || return
     ninja -C "$BUILD"
 }
 
