@@ -1,44 +1,51 @@
 #!/bin/bash
-# test.sh [PART...] - build and test everything; ends with "N passed, N failed".
+# test.sh [PART...] - build and test; ends with "N passed, N failed". Without arguments: unit sim quick.
 #
 #   unit      the unit tests
-#   sim       the store's protocol, simulated: a million events, and each mutant found out
-#   e2e       the end-to-end tests, in the lab; with sanitizers, but for those that say
-#             "# plain: why" in their head
-#   long      the end-to-end tests that say "# long: why" in their head, and whole Debian machines
-#             (tests/vmlab): only when it is named
+#   sim       the simulators of the cluster's store and of high availability
+#   quick     the end-to-end tests that cover each subject's main path
+#   SUBJECT   all regular end-to-end tests of one subject (tests/e2e/subjects.txt):
+#             @SUBJECTS@
+#   e2e       all regular end-to-end tests; with sanitizers, except those with "# plain: why" in their head
 #   sanitize  the unit tests, built with AddressSanitizer and UBSan
 #   fuzz      every fuzz target over its corpus, and a fixed number of runs
 #   lint      shellcheck and flake8 over the scripts; clang-format and clang-tidy over the C
-#             (tests/lib/tidy.py remembers the files that passed)
-# Without arguments: all but long, in under an hour on two cores. Builds into
-# build-test*/; needs root for the lab.
+#   server    this tree's packages on a whole, emulated Debian 13 machine
+#   long      the end-to-end tests with "# long: why" in their head, and the other whole machines
+# Installs the packages that the parts need, and builds into build-test*/. Needs root for the lab.
 set -uo pipefail
 cd "$(dirname "$(readlink -f "$0")")" || exit
 . tests/lib/packages.sh
+. tests/lib/skips.sh
 . tests/lib/steps.sh
+. tests/lib/subjects.sh
 umask 022
 
-parts=${*:-lint unit sim sanitize e2e fuzz}
+subjects=$(subjects_list | xargs)
+parts=${*:-unit sim quick}
 for part in $parts; do
-    case $part in
-    unit | sim | sanitize | e2e | long | fuzz | lint) ;;
-    *)
-        sed -n 's/^# \{0,1\}//; 2,15p' "$0"
+    if [[ " unit sim quick $subjects e2e sanitize fuzz lint server long " != *" $part "* ]]; then
+        sed -n "s/@SUBJECTS@/$subjects/; s/^# \{0,1\}//; 2,15p" "$0"
         exit 2
-        ;;
-    esac
+    fi
 done
-wanted() { [[ " $parts " = *" $1 "* ]]; }
+
+wanted() { # PART...: whether any of them is
+    local part
+    for part; do [[ " $parts " != *" $part "* ]] || return 0; done
+    return 1
+}
 
 passed=0 failed=0
 scratch=$(mktemp -d) computing=
-log=$scratch/log failures=$scratch/failures
-: >"$failures"
+log=$scratch/log report=$scratch/report
+: >"$report"
 finish() {
     [ -z "$computing" ] || kill -- -"$computing" 2>/dev/null
-    # What failed in any part, at the end of a long output.
-    cat "$failures"
+    # What was skipped or failed in any part, at the end of a long output.
+    grep '^SKIPPED ' "$report"
+    grep '^FAILED ' "$report"
+    echo "$(grep -c '^SKIPPED ' "$report") skipped"
     rm -rf "$scratch"
     echo "$passed passed, $failed failed"
     if [ "$failed" -eq 0 ] && [ "$passed" -gt 0 ]; then exit 0; else exit 1; fi
@@ -56,6 +63,7 @@ add_counts() { # FILE
 # need TITLE COMMAND...: a step without which what follows is not tried
 need() {
     step "$@" && return
+    echo "FAILED $1" >>"$report"
     failed=$((failed + 1))
     return 1
 }
@@ -89,29 +97,38 @@ count_meson() {
     [ "$counts" != "0 0" ] || failed=$((failed + 1)) # it did not come to any test
 }
 
+count_skips() { # TITLE FILE
+    failed=$((failed + $(skips_list "$1" <"$2" | tee -a "$report" | grep -c '^FAILED ')))
+}
+
 suite() { # TITLE DIRECTORY SUITE
     rm -f "$2/meson-logs/testlog.txt"
     step "$1" meson test -C "$2" --suite "$3" --no-rebuild --timeout-multiplier 10 --print-errorlogs
     count_meson "$2"
+    sed -nE "s/^ *[0-9]+\/[0-9]+ +(.*[^ ]) +(FAIL|ERROR|TIMEOUT) .*/FAILED $1: \1/p" "$log" | sort -u >>"$report"
+    count_skips "$1" "$2/meson-logs/testlog.txt"
 }
 
 # Most of these tests wait for something most of the time, so more run at once than there are
 # cores. Each has a cluster of its own, so six are enough.
-e2e() { # TEST...
-    local result=$PWD/build-test-sanitize/e2e.result
-    [ $# -gt 0 ] || return
+e2e() { # BUILD OPTION... <TESTS
+    local result=$scratch/e2e tests
+    mapfile -t tests
     rm -f "$result"
-    tests/e2e/run --build "$PWD/build-test-sanitize" --plain "$PWD/build-test" --result "$result" --jobs 6 --limit "$limit" "$@" </dev/null | tee >(grep '^FAILED ' >>"$failures")
+    tests/e2e/run --build "$PWD/$1" --plain "$PWD/build-test" --result "$result" --jobs 6 "${@:2}" "${tests[@]}" </dev/null |
+        tee "$scratch/e2e-output"
+    grep -E '^(FAILED|SKIPPED) ' "$scratch/e2e-output" >>"$report"
     add_counts "$result"
 }
 
-# The end-to-end tests of a part, as their heads say. Those that take longest come first, so that none
-# of them runs alone in the end.
-tests_of() { # e2e|long
-    local file
-    for file in $(grep -l '^# first: ' tests/e2e/test_*) $(grep -L '^# first: ' tests/e2e/test_*); do
-        if [ -x "$file" ] && [ "$1" = "$(grep -q '^# long: ' "$file" && echo long || echo e2e)" ]; then basename "$file"; fi
-    done
+server() {
+    local output=$scratch/server bad status
+    tests/vmlab/server </dev/null 2>&1 | tee "$output"
+    status=$?
+    bad=$(sed -n 's/^not ok/FAILED server: &/p' "$output" | tee -a "$report" | wc -l)
+    passed=$((passed + $(grep '^ok' "$output" | grep -cv '# SKIP')))
+    failed=$((failed + (bad ? bad : status != 0)))
+    count_skips server "$output"
 }
 
 whole_machines() {
@@ -123,7 +140,7 @@ whole_machines() {
 }
 
 check() { # TITLE COMMAND...: a step that counts as a test
-    if step "$@"; then passed=$((passed + 1)); else failed=$((failed + 1)); fi
+    if need "$@"; then passed=$((passed + 1)); fi
 }
 
 lint() {
@@ -131,6 +148,7 @@ lint() {
         tui/install/machine.sh tests/lab/lab tests/lab/lib/* tests/e2e/run tests/kernel-lab/{boot,init} \
         tests/vmlab/{readme-image.sh,readme-lines,stock.sh,template.sh}
     check "flake8" /usr/bin/python3 -m flake8
+    check "each test has a subject" subjects_check
     check "the code's shape" tests/lib/shape.sh
     check "clang-format" find agent backend conf man tests tui -name '*.[ch]' -exec clang-format --dry-run -Werror {} +
     check "clang-tidy" tests/lib/tidy.py build-test
@@ -152,14 +170,16 @@ export CCACHE_NOHASHDIR=1 # test_install.py builds the same objects once more
 export ASAN_OPTIONS=${ASAN_OPTIONS:-detect_stack_use_after_return=1:strict_string_checks=1}
 export UBSAN_OPTIONS=${UBSAN_OPTIONS:-print_stacktrace=1:halt_on_error=1}
 
+read -ra subjects <<<"$subjects"
 roles=(console agent host lab test)
+if wanted "${subjects[@]}" e2e long; then roles+=(full); fi
+if wanted lint fuzz; then roles+=(lint); fi
+if wanted server long; then roles+=(server); fi
 if wanted long; then roles+=(long); fi
 need "Installing what is missing" packages_install packages.txt "${roles[@]}" || exit
-if wanted lint || wanted unit || wanted sim || wanted e2e || wanted long; then
-    need "Building" build build-test || exit
-fi
+if wanted unit sim quick "${subjects[@]}" e2e lint server long; then need "Building" build build-test || exit; fi
 if wanted unit; then suite "Unit tests" build-test unit; fi
-if wanted sanitize || wanted e2e || wanted long; then
+if wanted sanitize e2e long; then
     need "Building with sanitizers" build build-test-sanitize "${sanitized[@]}" || exit
 fi
 if wanted sanitize; then suite "Unit tests with sanitizers" build-test-sanitize unit; fi
@@ -167,13 +187,16 @@ set -m # a process group of its own, which finish() can end
 compute </dev/null >"$scratch/computed" 2>&1 &
 computing=$!
 set +m
-for part in e2e long; do
-    wanted $part || continue
-    mapfile -t tests < <(tests_of $part)
-    if [ $part = long ]; then limit=7200; else limit=2400; fi
-    e2e "${tests[@]}"
-done
-if wanted long; then check "Whole machines" whole_machines; fi
+if wanted quick "${subjects[@]}"; then
+    # shellcheck disable=SC2086 # a list of names
+    e2e build-test --short --limit 2400 < <(subjects_regular $parts)
+fi
+if wanted e2e; then e2e build-test-sanitize --short --limit 2400 < <(subjects_regular "${subjects[@]}"); fi
+if wanted server; then server; fi
+if wanted long; then
+    e2e build-test-sanitize --limit 7200 < <(subjects_long)
+    check "Whole machines" whole_machines
+fi
 wait "$computing"
 computing=
 cat "$scratch/computed"

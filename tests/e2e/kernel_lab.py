@@ -58,6 +58,8 @@ class PatientRpc(lib.Rpc):
 
 
 class KernelLab(lib.Lab):
+    build = lib.BUILD
+
     def __init__(self):
         super().__init__()
         self.agent = None

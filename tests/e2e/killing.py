@@ -1,10 +1,9 @@
 """killing.py - a task is killed at moments of chance, again and again, and what it left is looked at."""
-import os
 import time
 
-from lib import eventually, kill_task, same
+from lib import kill_task, poll, rounds, same
 
-ROUNDS = int(os.environ.get("ROUNDS", 100))  # kills of each act
+ROUNDS = rounds(100, 2)  # kills of each act
 
 
 def kill_rounds(what, rpc, method, kills, chance, ready, wrong):
@@ -21,6 +20,6 @@ def kill_rounds(what, rpc, method, kills, chance, ready, wrong):
         if not hit:
             took = ended["ended"] - ended["started"]
         if (not hit and ended["state"] != "done") or "could not be finished or undone" in (ended.get("error") or "") \
-                or not eventually(lambda: not wrong(), 15):
+                or not poll(lambda: not wrong(), 60):
             found = [hits, moment, ended["state"], ended.get("error"), wrong()]
     return same(f"{kills} kills of {method} of {what}: all is whole", [], found)

@@ -14,6 +14,8 @@ import contextlib
 import itertools
 import json
 import os
+import random
+import re
 import select
 import signal
 import statistics
@@ -31,6 +33,19 @@ LAB_DIRECTORY = os.path.join(os.environ.get("LAB_BASE", "/var/tmp/gantry-lab"), 
 
 SLOW = 240.0  # what must happen does so within this on the busiest machine
 TASK = 600.0  # and a task, which may copy disks, within this
+SHORT = "SHORT" in os.environ  # `run --short`
+
+
+def rounds(full, short):
+    """How often a test repeats something, in its full and in its short form. $ROUNDS overrides both."""
+    return int(os.environ.get("ROUNDS", short if SHORT else full))
+
+
+def chance():
+    """Random numbers that $SEED repeats. The short form of a test has the same ones in each run."""
+    seed = int(os.environ.get("SEED", 1 if SHORT else time.time()))
+    note(f"SEED={seed}")
+    return random.Random(seed)
 
 
 # ---- results ----
@@ -68,8 +83,16 @@ def succeeds(what, ended):
     return check(what, ended.returncode == 0, ended)
 
 
-def fails(what, ended):
-    return check(what, ended.returncode != 0, ended)
+def fails(what, ended, status=1):
+    """Of a command that must refuse with that exit status, so that a crash or a missing program does not count."""
+    return check(what, ended.returncode == status and not has_crashed(ended), ended)
+
+
+def has_crashed(ended):
+    """A shell reports a signal as 128 + its number. Sanitizers end with status 1, so only their report tells."""
+    faults = (signal.SIGSEGV, signal.SIGABRT, signal.SIGBUS, signal.SIGILL, signal.SIGFPE)
+    return (any(ended.returncode in (-fault, 128 + fault) for fault in faults) or
+            bool(ended.returncode and re.search(r"ERROR: \w+Sanitizer|: runtime error: ", str(ended.stderr))))
 
 
 def skip(what, why):
@@ -77,20 +100,26 @@ def skip(what, why):
     print(f"ok {Results.count} - {what} # SKIP {why}", flush=True)
 
 
-def eventually(ask, seconds=SLOW):
-    """Asks until the answer is true; the last answer, true or not. A question that costs much is asked less often as
-    time goes by: it takes the processor from the very thing that it waits for."""
+def poll(ask, seconds):
+    """Asks until the answer is true or the time is over, which is no failure; returns the last answer. A question that
+    costs much is asked less often as time goes by: it takes the processor from the very thing that it waits for."""
     start = time.monotonic()
     while True:
         asked = time.monotonic()
         answer = ask()
         now = time.monotonic()
-        if answer:
-            return answer
-        if now > start + seconds:
-            note(f"waited {seconds} s in vain, at line {traceback.extract_stack(limit=2)[0].lineno}")
+        if answer or now > start + seconds:
             return answer
         time.sleep(max(0.05, min(4 * (now - asked), (now - start) / 3, 3)))
+
+
+def eventually(ask, seconds=SLOW):
+    """Asks until the answer is true, and returns the last answer. A timeout is a failed check, and the test goes on."""
+    answer = poll(ask, seconds)
+    if not answer:
+        caller = traceback.extract_stack(limit=2)[0]
+        check(f"the wait at {os.path.basename(caller.filename)}:{caller.lineno} ends within {seconds:g} s", False, answer)
+    return answer
 
 
 class Failed(Exception):
@@ -99,7 +128,7 @@ class Failed(Exception):
 
 def until(condition, what, patience=SLOW):
     """Asks until the condition is true, and returns what it gave."""
-    found = eventually(condition, patience)
+    found = poll(condition, patience)
     if not found:
         raise Failed(f"not within {patience:g} s: {what() if callable(what) else what}")
     return found
@@ -122,7 +151,7 @@ def becomes(what, expected, ask, seconds=SLOW):
     def look():
         found[:] = [ask()]
         return found[0] == expected
-    eventually(look, seconds)
+    poll(look, seconds)
     return same(what, expected, found[0])
 
 
@@ -131,7 +160,7 @@ def within(what, act, ask):
     machine: it is noted, and the median of all is judged in the end."""
     act()
     start = time.monotonic()
-    seen = eventually(ask)
+    seen = poll(ask, SLOW)
     took = time.monotonic() - start
     check(what, seen, f"not within {took:.2f} s")
     note(f"noticed after {took:.2f} s")
@@ -271,7 +300,8 @@ def refused(what, code, words, rpc, method, **params):
         if "task" not in answer:
             return check(what, False, f"not refused: {answer}")
         task = rpc.call("task.wait", task=answer["task"])
-        return check(what, task["state"] == "failed" and words in task["error"], task)
+        return check(what, task["state"] == "failed" and task["code"] == code and words in task["error"],
+                     f"expected {code}, {words!r}; found {task['code']}: {task['error']}\n{task}")
     except Refused as error:
         return check(what, error.code == code and words in error.message,
                      f"expected {code}, {words!r}; found {error.code}: {error.message}")
@@ -288,13 +318,18 @@ def command_line(*words):
 
 
 class Lab:
+    build = "/opt/gantry/build"  # BUILD as the nodes see it: their /tmp, /root and /home are their own
+
     def __init__(self):
         self.closing = contextlib.ExitStack()
 
     def command(self, *words, **options):
         options.setdefault("text", True)
-        return subprocess.run(command_line(*words), stdin=options.pop("stdin", subprocess.DEVNULL)
-                              if "input" not in options else None, capture_output=True, check=False, **options)
+        ended = subprocess.run(command_line(*words), stdin=options.pop("stdin", subprocess.DEVNULL)
+                               if "input" not in options else None, capture_output=True, check=False, **options)
+        if has_crashed(ended):  # here, because many tests take any status but 0 for a refusal
+            check("a command does not crash", False, ended)
+        return ended
 
     def __call__(self, *words, **options):
         """A lab command that must succeed; what it printed."""

@@ -11,7 +11,7 @@ import shutil
 import subprocess
 import tempfile
 
-from lib import BUILD, HERE, LAB_COMMAND, SLOW, Failed, eventually, until
+from lib import BUILD, HERE, LAB_COMMAND, SLOW, Failed, poll, until
 
 GANTRY = os.path.join(BUILD, "tui/gantry")
 ESC = "\033"
@@ -128,7 +128,7 @@ class Terminal:
     def wake_shell(self):
         """Presses Enter until the shell on a serial line answers, as a person does: the line may not be open yet, and
         promises no delivery."""
-        until(lambda: self.type("Enter") or eventually(lambda: "/ #" in self.screen(), 5), self.screen)
+        until(lambda: self.type("Enter") or poll(lambda: "/ #" in self.screen(), 5), self.screen)
 
     def escape(self):
         """Types Esc, and waits until it has done something: a key that comes right

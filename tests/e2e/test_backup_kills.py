@@ -15,7 +15,7 @@ from test_backup import READER, STORE, in_guest
 GUESTS = ("v1", "c1", "c2")
 HITS = []  # of each round, whether its kill found a process
 OTHERS = ("backup.restore", "backup.clean", "backup.verify", "backup.prune")
-KILLS, EVERY, KEPT, FLIPS, SEED = 100, 10, 3, 24, 17
+KILLS, EVERY, KEPT, FLIPS, SEED = lib.rounds(100, 4), 10, 3, lib.rounds(24, 4), 17
 WRITER = "while sleep 1; do dd if=/dev/urandom of=/data/new bs=64k count=32 conv=notrunc,fsync; done >/dev/null 2>&1 &"
 
 # Flips a bit of a file of that kind. An index has bytes that mean nothing: its own name, its time and the

@@ -51,7 +51,7 @@ def test(lab):
     took = time.monotonic() - begin
     check("a time limit is what it was", late["state"] == "failed" and 1.5 < took < 30, (late["state"], took))
     figures = []
-    eventually(lambda: figures.append(rpc.guest("c1")) or len(figures) > 20, 5)
+    lib.poll(lambda: figures.append(rpc.guest("c1")) or len(figures) > 20, 5)
     rates = [g[k] for g in figures for k in ("cpu", "net_in", "net_out", "disk_read") if g.get(k) is not None]
     check("figures have neither spikes nor negative rates", rates and all(0 <= r < 1e9 for r in rates), rates)
     check("the guest's age is none of the future", all(g["started"] <= time.time() + 5 for g in figures), figures[-1])

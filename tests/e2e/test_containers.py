@@ -157,7 +157,7 @@ def figures(lab, rpc):
     done("stop", rpc, "guest.stop", guest="c2")
     becomes("a stopped container has no figures", None, lambda: rpc.guest("c2").get("cpu"))
     done("start", rpc, "guest.start", guest="c2")
-    eventually(lambda: seen.append(rpc.guest("c2")) or len([g for g in seen if g.get("cpu") is not None]) > 30, 20)
+    lib.poll(lambda: seen.append(rpc.guest("c2")) or len([g for g in seen if g.get("cpu") is not None]) > 30, 20)
     cpus = [g["cpu"] for g in seen if g.get("cpu") is not None]
     check("a restart makes neither a spike nor a negative rate", cpus and all(0 <= c < 250 for c in cpus), cpus)
     done("stop", rpc, "guest.stop", guest="c2")

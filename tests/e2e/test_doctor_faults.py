@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# plain: libfaketime and AddressSanitizer do not work together
 # long: it waits for the agent's own rounds to notice some twenty faults, in a cluster
 """test_doctor_faults.py - each fault is caused, named by gantry doctor, and gone after its remedy.
 

@@ -182,7 +182,7 @@ def disk_full(lab):
         nonlocal said
         said = rpc.refusal("guest.set", guest="c1", notes="x" * 60000) or rpc.refusal("guest.pause", guest="c1")
         if not said:
-            eventually(lambda: rpc.refusal("guest.resume", guest="c1") is None or rpc.state("c1") == "running", 5)
+            lib.poll(lambda: rpc.refusal("guest.resume", guest="c1") is None or rpc.state("c1") == "running", 5)
         lab.sh("dd if=/dev/zero of=/srv/small/fill bs=4k 2>/dev/null oflag=append conv=notrunc; :")
         return said
     eventually(is_refused)

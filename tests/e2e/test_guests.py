@@ -183,7 +183,7 @@ def figures(lab, rpc):
     seen = []
     done("stop", rpc, "guest.stop", guest="v1")
     done("start", rpc, "guest.start", guest="v1")
-    eventually(lambda: seen.append(rpc.guest("v1")) or agent_answers_now(lab), 30)
+    lib.poll(lambda: seen.append(rpc.guest("v1")) or agent_answers_now(lab), 30)
     rates = [g.get(k) for g in seen for k in ("disk_read", "disk_write", "net_in", "net_out", "cpu") if g.get(k) is not None]
     check("a restart makes no negative rate", all(r >= 0 for r in rates), rates)
     cpus = [g["cpu"] for g in seen if g.get("cpu") is not None]

@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# long: it needs a cluster
 """test_import_cluster.py - imports and exports on another node than the one that is called, with files of that node and
 of the workstation."""
 import json

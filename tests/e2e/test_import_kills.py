@@ -2,8 +2,6 @@
 # long: imports are killed again and again
 """test_import_kills.py - an import that is killed leaves the whole guest, or nothing: no volume, firmware file, name or
 number."""
-import random
-
 import killing
 import lib
 from importing import container_archive, planned, vm_archive, work
@@ -42,7 +40,7 @@ def kill(lab, rpc, name, archive, count, is_whole):
         found = (len(there()), all(map(is_whole, disks)), rpc.call("guest.show", guest=name).get("tags"))
         return [] if found == (count, True, ["blue"]) else [found, there()]
     params = planned(rpc, archive)["params"]
-    killing.kill_rounds(name, rpc, "import.guest", max(killing.ROUNDS // 5, 2), random.Random(), ready, wrong)
+    killing.kill_rounds(name, rpc, "import.guest", max(killing.ROUNDS // 5, 2), lib.chance(), ready, wrong)
     ready()
 
 

@@ -1,12 +1,11 @@
 #!/usr/bin/env python3
 # long: a dozen migrations run inside the kernel lab, where every program is slow to start
+# first: even its short form takes minutes
 # plain: AddressSanitizer does not run under User-mode Linux
 """test_migration_lvm_kills.py - the task of either node is killed at a moment of chance while a VM migrates between two
 LVM thin pools. The VM is then on one node with all of its data, and the other node's pool is empty.
 
 ROUNDS says how often in each way of migrating; SEED repeats the moments of an earlier run."""
-import os
-import random
 import time
 
 import lib
@@ -16,8 +15,7 @@ from making import MIB
 from migration import NODES, Guest, Site, no_task_left, other
 from migration_lvm import STORAGES, VOLUMES
 
-ROUNDS = int(os.environ.get("ROUNDS", 5))
-SEED = int(os.environ.get("SEED", time.time()))
+ROUNDS = lib.rounds(5, 1)
 
 
 def kill_on(rpc):
@@ -52,8 +50,7 @@ def kill_rounds(site, vm, state, chance):
 
 
 def test(lab, rpc):
-    lib.note(f"SEED={SEED}")
-    site, chance = Site(lab), random.Random(SEED)
+    site, chance = Site(lab), lib.chance()
     vm = Guest.vm(lab, rpc, "db", "one", 64 * MIB)
     vm.write(1)
     vm.snapshot("first")

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# plain: libfaketime and AddressSanitizer do not work together
 # long: it takes two nodes through their own screens, and waits for the firewall
 """test_new_node_screen.py - a machine is set up, repaired and joined to a filtered cluster at its own screen: 80x25,
 TERM=linux, and outside of fields only arrows, Enter and Esc. And a machine whose clock is a year off."""

@@ -71,7 +71,7 @@ def play(lab, secret, steps):
 
 def test(lab):
     if "community.proxmox" not in lab.command("ws", f"{PROGRAMS}/ansible-galaxy", "collection", "list", "community.proxmox").stdout:
-        lib.skip("Ansible's newer modules", f"the Ansible in {PROGRAMS} has no community.proxmox")
+        lib.skip("Ansible's newer modules", "this Ansible has no community.proxmox")
         return
     media(lab)
     serve(lab)

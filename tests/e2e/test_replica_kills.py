@@ -7,7 +7,6 @@ import collections
 import contextlib
 import json
 import os
-import random
 import signal
 import subprocess
 import threading
@@ -18,7 +17,7 @@ import lib
 from lib import check, same
 from replica_site import Replicas
 
-KILLS = 100
+KILLS = lib.rounds(100, 6)
 BLOCK, BLOCKS = 256 << 10, 64
 # The byte of each block of a disk; -1 where it has several.
 READ = f"""import json, subprocess, sys
@@ -62,8 +61,9 @@ class Machine(threading.Thread):
         self.start()
 
     def run(self):
+        chance = lib.chance()
         while not self.is_ended:
-            disk, block, byte = random.choice(list(self.disks)), random.randrange(1, BLOCKS), random.randrange(1, 256)
+            disk, block, byte = chance.choice(list(self.disks)), chance.randrange(1, BLOCKS), chance.randrange(1, 256)
             self.writes[disk].append((block, byte))
             print(command(disk, block, byte), file=self.virsh.stdin, flush=True)
             time.sleep(0.1)
@@ -156,9 +156,10 @@ def test(lab):
         site.sent("node1", guest.name)
         lasts[guest.name] = time.monotonic() - began
     hits, moments, wrong, journals = collections.Counter(), set(), [], 0
+    chance = lib.chance()
     while hits.total() < KILLS:
-        guest, side = random.choice(guests), random.choice(("source", "target"))
-        delay = random.uniform(0, lasts[guest.name])
+        guest, side = chance.choice(guests), chance.choice(("source", "target"))
+        delay = chance.uniform(0, lasts[guest.name])
         if guest is machine:
             machine.stamp()
         hit = killer.strike(guest.name, side, delay)
@@ -177,7 +178,7 @@ def test(lab):
             raise lib.Failed(f"QEMU has ended after a kill of the {side} at {delay:.2f} s")
     lib.note(f"{dict(hits)}; {journals} left a journal; {len(moments)} moments")
     same(f"after each of {KILLS} kills, the replica is a moment of its guest", [], wrong)
-    check("and not always the same", len(moments) > 10, moments)
+    check("and not always the same", len(moments) > max(KILLS // 10, 1), moments)
     machine.is_ended = True
     machine.join()
     machine.virsh.communicate()

@@ -12,7 +12,7 @@ def test(lab):
     for storage, parameters in KINDS.items():
         rpc.call("storage.add", storage=storage, kind=storage, **parameters)
         lib.becomes(f"{storage} is available", True, lambda storage=storage: state(rpc, storage))
-    killed(lab, rpc, 100)
+    killed(lab, rpc, lib.rounds(100, 12))
 
 
 lib.run(test, nodes=2, cluster=True)

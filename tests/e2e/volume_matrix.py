@@ -549,7 +549,7 @@ def kills(site, kind, rounds):
 
 def pipe(site, sender, receiver, between="cat"):
     catalog = json.dumps({kind: {"kind": kind, "parameters": more} for kind, more in site.parameters.items()})
-    probe = f'{lib.BUILD}/tests/e2e/volume-probe "$1"'
+    probe = f'{site.lab.build}/tests/e2e/volume-probe "$1"'
     script = f"{probe} send {sender} | tee /tmp/stream | {between} | {probe} {receiver}"
     return site.lab.try_run("bash", "-o", "pipefail", "-c", script, "bash", catalog)
 

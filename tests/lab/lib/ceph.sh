@@ -6,7 +6,7 @@ node_ceph() {
     local other client=/etc/ceph/ceph.client.admin.keyring
     node_number "${1:?ceph needs a node}"
     for other in ceph-mon ceph-mgr ceph-osd rbd; do
-        command -v $other >/dev/null || die "$other is missing: install the packages 'test' of packages.txt"
+        command -v $other >/dev/null || die "$other is missing: install the packages 'full' of packages.txt"
     done
     in_member "node$node" /opt/gantry/src/tests/lab/lib/ceph-start "$(lab_net 0).$node" || die "node$node: Ceph does not start, see /var/log/ceph there"
     for other in "$DIR"/node[1-5]; do
