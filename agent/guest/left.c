@@ -9,6 +9,7 @@
 #include "agent/guest/tasks.h"
 #include "backend/guest/driver.h"
 #include "backend/guest/needs.h"
+#include "backend/guest/replicated.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
@@ -75,6 +76,20 @@ static gboolean is_managed(const GuestTable *table, const char *id)
     return store_get(table->agent->store, path) != NULL;
 }
 
+static gboolean is_up(const GuestTable *table, const char *node)
+{
+    return !cluster_part_has_left(table->agent->cluster, node) && !is_lost(table, node);
+}
+
+static gboolean has_replica(const char *id)
+{
+    GuestKind kind;
+    int number = 0;
+    (void)guest_id_parse(id, &kind, &number);
+    g_autofree char *claim = replica_path(REPLICA_DIRECTORY, number, "claim");
+    return g_file_test(claim, G_FILE_TEST_EXISTS);
+}
+
 static void put(char **place, const char *text)
 {
     g_free(*place);
@@ -95,7 +110,7 @@ static gboolean may_take(const TaskStart *start, const json_t *other, GError **e
                *id = wire_get_string(other, "id", "");
     const char *confirm = guest_take_params(start->params).confirm;
     const Guest *here = guest_table_find_native(table, wire_get_string(other, "native", ""));
-    if (!cluster_part_has_left(table->agent->cluster, node) && !is_lost(table, node))
+    if (is_up(table, node) && !has_replica(id))
         wire_error_set(error, WIRE_ERROR_STATE,
                        "%s is on %s, which is there: move it with gantry guest migrate %s %s",
                        id, node, id, table->agent->node);
@@ -144,8 +159,9 @@ gboolean guest_take_check(TaskStart *start, GError **error)
             "the cluster has no definition of %s, so it can't be made here: restore a "
             "backup of it",
             text);
-    json_object_update_new(
-        start->params, guest_left_params_json(&(GuestLeftParams){.definition = definition}));
+    const GuestLeftParams added = {.definition = definition,
+                                   .owner = is_up(table, node) ? node : NULL};
+    json_object_update_new(start->params, guest_left_params_json(&added));
     set_object(start, other);
     return TRUE;
 }
@@ -229,7 +245,7 @@ static gboolean may_recover(const TaskStart *start, const char *node, GError **e
                        "%s sees no majority of the cluster, so %s may be well and run its "
                        "guests: ask a node that does",
                        agent->node, node);
-    else if (!cluster_part_has_left(agent->cluster, node) && !is_lost(agent->guests, node))
+    else if (is_up(agent->guests, node))
         wire_error_set(error, WIRE_ERROR_STATE,
                        "%s is there: move its guests away with gantry node drain %s", node,
                        node);

@@ -5,6 +5,9 @@
  * it, where its disks are on storage that both have, and it keeps its number. Whether the other
  * node runs it still can't be known from here: a person says that it does not, by naming the
  * node. If it does after all, both nodes say so when they see each other (copies.h).
+ *
+ * The guest of a node that is up can be taken only from a replica, and only if that node has
+ * lost its disks and gives it up (agent/replica/loss.h).
  */
 #pragma once
 
@@ -35,7 +38,7 @@ gboolean guest_recover_check(TaskStart *start, GError **error);
 
 /* guest.delete of a guest whose node has left for good: only what the store has is deleted. */
 /* What the checks add to a task's parameters. left: the node whose guest is deleted, which has
- * left the cluster. definition: of the guest that is taken. */
-#define GUEST_LEFT_PARAMS(X) X(STRING, left) X(STRING, definition)
+ * left the cluster. definition: of the guest that is taken. owner: its node, if that is up. */
+#define GUEST_LEFT_PARAMS(X) X(STRING, left) X(STRING, definition) X(STRING, owner)
 WIRE_STRUCT(GuestLeftParams, guest_left_params, GUEST_LEFT_PARAMS)
 gboolean guest_left_check_delete(TaskStart *start, GError **error);

@@ -2,6 +2,7 @@
 
 #include "agent/core/launch.h"
 #include "agent/replica/lock.h"
+#include "agent/replica/loss.h"
 #include "agent/replica/receive.h"
 #include "agent/replica/send.h"
 #include "agent/task/board.h"
@@ -161,9 +162,11 @@ static gboolean obey(const ChildOrder *order, ReplicaRun *run, GError **error)
 {
     static const JobEvents events = {.cancelled = job_is_cancelled};
     gboolean receives = g_strcmp0(order->act, "receive") == 0;
+    gboolean releases = g_strcmp0(order->act, "release") == 0;
     int connection = receives ? accept_source(error) : -1;
     GuestKind kind = GUEST_KIND_VM;
-    if ((receives && connection < 0) || !replica_lock_run((int)order->number, receives, error))
+    if ((receives && connection < 0) ||
+        !replica_lock_run((int)order->number, receives || releases, error))
         return FALSE;
     g_auto(ReplicaSite) site = replica_site_open((int)order->number, order->settings,
                                                  order->document, &(Job){&events});
@@ -178,6 +181,9 @@ static gboolean obey(const ChildOrder *order, ReplicaRun *run, GError **error)
         return replica_forget(&site, error);
     if (!order->node || !order->native || !guest_kind_from_name(order->kind, &kind))
         return wire_fail(error, WIRE_ERROR_PARAMS, "gantryd replica is for the agent");
+    if (releases)
+        return replica_release(&site, kind, order->native, order->node,
+                               replica_release_params(order->params), error);
     run->node = order->node;
     run->bandwidth = (guint)replica_document_copy(order->document, order->node).bandwidth;
     return replica_send_run(&site, kind, order->native, run, error);

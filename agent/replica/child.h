@@ -10,11 +10,11 @@
 #include "backend/wire/struct.h"
 
 /* act: "send" to node; "receive" at descriptor 3, a socket that listens; "retire", "forget":
- * see receive.h. */
+ * see receive.h; "release" to node, with the params of replica.release: see loss.h. */
 /* clang-format off */
 #define CHILD_ORDER(X)                                                                       \
     X(STRING, act) X(INTEGER, number) X(STRING, kind) X(STRING, native) X(STRING, node)        \
-    X(JSON, document) X(JSON, settings)
+    X(JSON, document) X(JSON, settings) X(JSON, params)
 /* Also a row of a task's result. busy: the failure is worth another try in a moment. */
 #define RUN_REPORT(X)                                                                     \
     X(STRING, node) X(STRING, error) X(BOOLEAN, busy) X(INTEGER, bytes) X(INTEGER, ms)

@@ -37,6 +37,38 @@ gboolean replica_copy_is(ReplicaCopy copy, const char *state)
     return g_strcmp0(copy.state, state) == 0;
 }
 
+gboolean replica_copy_is_last(ReplicaCopy copy)
+{
+    return copy.last_copy && replica_copy_is(copy, REPLICA_KEPT);
+}
+
+char *replica_describe_last_copy(const json_t *document, const char *node)
+{
+    const ReplicaDocument replicated = replica_document(document);
+    if (!replica_copy_is_last(replica_document_copy(document, node)))
+        return NULL;
+    return g_strdup_printf(
+        "%s is not replicated to %s, which has the only copy of a lost disk. To "
+        "use that copy: gantry -H %s guest take %s --confirm %s. To discard "
+        "it: gantry replica drop %s %s",
+        replicated.guest, node, node, replicated.guest, replicated.source, replicated.guest,
+        node);
+}
+
+char *replica_describe_loss(const char *guest, const char *disk, const char *source,
+                            const char *reason)
+{
+    return g_strdup_printf(
+        "disk %s of %s is missing on %s (%s). To continue from its replica, run "
+        "'gantry guest take %s --confirm %s' on the replica's node",
+        disk, guest, source, reason, guest, source);
+}
+
+const char *replica_document_fault(const json_t *document, const char *node)
+{
+    return node ? wire_get_string(replica_document(document).faults, node, NULL) : NULL;
+}
+
 void replica_document_update(json_t *document, const char *node, ReplicaCopy change)
 {
     g_autoptr(json_t) part = json_pack("{s:{s:o}}", "copies", node, replica_copy_json(&change));
@@ -48,6 +80,7 @@ void replica_document_turn(json_t *document, const char *node, const char *state
     json_t *copies = json_object_get(document, "copies");
     const char *source = replica_document(document).source;
     if (source && json_object_set(copies, source, json_object_get(copies, node)) == 0) {
+        (void)json_object_del(json_object_get(copies, node), "last_copy");
         (void)json_object_del(copies, node);
         replica_document_update(
             document, source,
@@ -120,6 +153,8 @@ const char *replica_gap(const Agent *agent, const json_t *document, const char *
         return NULL;
     if (!copy.state)
         return replica_document_has_runs(document) ? "a replica" : seen;
+    if (replica_document_fault(document, node))
+        return "a readable replica";
     if (replica_copy_is(copy, REPLICA_READY))
         return shared;
     if (!replica_copy_is(copy, REPLICA_LATE))

@@ -3,8 +3,8 @@
 #include "agent/cluster/cluster.h"
 #include "agent/peer/session.h"
 #include "agent/replica/child.h"
-#include "agent/replica/document.h"
 #include "agent/replica/manager.h"
+#include "agent/replica/site.h"
 #include "agent/store/document.h"
 #include "agent/store/paths.h"
 
@@ -97,9 +97,12 @@ static const json_t *find_part(const Round *round, const char *node, const char 
                            number);
 }
 
-static char *explain(const Round *round, const ReplicaRow *row, const char *error)
+static char *explain(const Round *round, const json_t *document, const ReplicaRow *row,
+                     const char *error)
 {
     GHashTable *lost = cluster_part_lost(round->request->agent->cluster);
+    if (replica_copy_is_last(replica_document_copy(document, row->node)))
+        return replica_describe_last_copy(document, row->node);
     if (g_str_equal(row->state, REPLICA_KEPT))
         return g_strdup_printf("%s keeps what the guest wrote there after its last run, until "
                                "'gantry replica drop %s %s'",
@@ -110,7 +113,10 @@ static char *explain(const Round *round, const ReplicaRow *row, const char *erro
             return g_strdup_printf(g_hash_table_contains(lost, nodes[i]) ? "%s is not seen"
                                                                          : "%s does not answer",
                                    nodes[i]);
-    return g_strdup(error);
+    const char *fault = replica_document_fault(document, row->node);
+    if (!fault)
+        fault = replica_document_fault(document, row->source);
+    return g_strdup(fault ? fault : error);
 }
 
 static json_t *make_row(const Round *round, const char *number, const char *node)
@@ -125,7 +131,8 @@ static json_t *make_row(const Round *round, const char *number, const char *node
     g_autofree char *path = g_strconcat(GUEST_DOCUMENTS_FOLDER "/", number, NULL);
     g_autoptr(json_t) owner = document_read(round->request->agent->store, path, NULL);
     gboolean is_kept = replica_copy_is(copy, REPLICA_KEPT);
-    gboolean is_whole = holding.given.age && g_strcmp0(holding.id, document.id) == 0;
+    gboolean is_whole = holding.given.age && g_strcmp0(holding.id, document.id) == 0 &&
+                        !replica_document_fault(stored, node);
     gboolean has_answered = json_is_object(json_object_get(round->statuses, node));
     ReplicaRow row = {.guest = document.guest,
                       .name = wire_get_string(owner, "name", ""),
@@ -146,7 +153,7 @@ static json_t *make_row(const Round *round, const char *number, const char *node
                       .job = copy.job,
                       .given.job = copy.given.job,
                       .given.age = is_whole};
-    g_autofree char *reason = explain(round, &row, run.busy ? NULL : run.error);
+    g_autofree char *reason = explain(round, stored, &row, run.busy ? NULL : run.error);
     row.reason = reason;
     return replica_row_json(&row);
 }

@@ -6,6 +6,7 @@
 #include "agent/guest/guests.h"
 #include "agent/peer/purpose.h"
 #include "agent/replica/child.h"
+#include "agent/replica/probe.h"
 #include "agent/replica/site.h"
 #include "agent/replica/survey.h"
 #include "agent/store/document.h"
@@ -45,7 +46,8 @@ typedef struct {
 struct ReplicaManager {
     Agent *agent;
     GHashTable *entries;  /* number -> Entry */
-    GPtrArray *receivers; /* of ReplicaChild */
+    GPtrArray *receivers; /* of ReplicaChild: those that serve another node's request */
+    ReplicaProbe *probe;
     guint watches[2], timer;
     guint changes, scanned; /* the holdings are as they were after so many */
     gboolean is_scanning;
@@ -238,7 +240,10 @@ static void judge(Entry *entry, const Guest *guest, const char *node)
     }
     if (!runs->alarm)
         runs->alarm = g_strdup_printf("replica/%d/%s", entry->number, node);
-    if (replica_copy_is(copy, REPLICA_KEPT))
+    g_autofree char *last = replica_describe_last_copy(entry->document, node);
+    if (last)
+        alarms_raise(alarms, EVENT_WARNING, runs->alarm, guest->id, "%s", last);
+    else if (replica_copy_is(copy, REPLICA_KEPT))
         alarms_raise(alarms, EVENT_WARNING, runs->alarm, guest->id,
                      "%s %s is not replicated to %s, which keeps what the guest wrote there "
                      "after its last run. When nobody needs that: gantry replica drop %s %s",
@@ -411,33 +416,6 @@ static void review_holding(Entry *entry, gboolean owns_guest)
         entry->child = replica_child_start(
             agent, (ChildOrder){is_over ? "forget" : "retire", entry->number}, NULL, on_tidied,
             entry, NULL);
-}
-
-json_t *replica_holdings_read(void)
-{
-    json_t *holdings = json_object();
-    g_autoptr(GDir) listing = g_dir_open(REPLICA_DIRECTORY, 0, NULL);
-    for (const char *name; listing && (name = g_dir_read_name(listing));) {
-        if (!g_str_has_suffix(name, ".claim"))
-            continue;
-        int number = (int)strtol(name, NULL, 10);
-        g_autofree char *key = g_strdup_printf("%d", number);
-        g_autoptr(json_t) stored = replica_record_read(number), volumes = json_array();
-        const ReplicaRecord record = replica_record(stored);
-        for (size_t i = 0; i < json_array_size(record.volumes); i++) {
-            const ReplicatedDisk disk = replicated_disk(json_array_get(record.volumes, i));
-            json_array_append_new(volumes, json_sprintf("%s:%s", disk.storage, disk.volume));
-        }
-        double age = (double)g_get_real_time() / G_USEC_PER_SEC - record.time;
-        const ReplicaHolding holding = {record.id,
-                                        replica_moment(record.moment).native,
-                                        record.source,
-                                        record.whole ? MAX(age, 0) : 0,
-                                        wire_strings(volumes),
-                                        .given.age = record.whole};
-        json_object_set_new(holdings, key, replica_holding_json(&holding));
-    }
-    return holdings;
 }
 
 static gpointer run_scan(gpointer data, GError **error)
@@ -652,6 +630,42 @@ void replica_manager_receive(ReplicaManager *manager, Request *request)
     request_finish(request, error ? NULL : json_object(), error);
 }
 
+static void on_released(ReplicaChild *child, const RunReport *outcome, gpointer user)
+{
+    Request *request = user;
+    g_ptr_array_remove_fast(request->agent->replicas->receivers, child);
+    if (outcome->error)
+        request_refuse(request, outcome->busy ? WIRE_ERROR_BUSY : WIRE_ERROR_STATE, NULL, "%s",
+                       outcome->error);
+    else
+        request_answer(request, json_object());
+}
+
+void replica_manager_release(ReplicaManager *manager, Request *request)
+{
+    const int number = (int)replica_release_params(request->params).number;
+    g_autoptr(json_t) document = replica_document_read(manager->agent->store, number);
+    GuestKind kind;
+    const char *native = guest_table_native(manager->agent->guests, number, &kind);
+    if (!native || !request->peer) {
+        request_refuse(request, WIRE_ERROR_NOT_FOUND, NULL, "%s has no guest %d",
+                       manager->agent->node, number);
+        return;
+    }
+    const ChildOrder order = {"release",     number,   guest_kind_name(kind),    native,
+                              request->peer, document, .params = request->params};
+    g_ptr_array_add(manager->receivers, replica_child_start(manager->agent, order, NULL,
+                                                            on_released, request, NULL));
+}
+
+static void on_suspect(int number, gpointer user)
+{
+    const Entry *entry = entry_of(user, number);
+    g_autoptr(GList) all = g_hash_table_get_values(entry->runs);
+    for (const GList *item = all; item; item = item->next)
+        ((Runs *)item->data)->is_behind = TRUE;
+}
+
 json_t *replica_manager_runs(const ReplicaManager *manager)
 {
     json_t *all = json_object();
@@ -689,6 +703,10 @@ static void on_changed(const char *path, const StoreDocument *document, guint64 
             clear_alarm(entry, item->data);
         g_hash_table_remove_all(entry->runs);
     }
+    const char *own = manager->agent->node;
+    if (g_strcmp0(replica_document(before).source, own) == 0 &&
+        replica_copy_is(replica_document_copy(entry->document, own), REPLICA_KEPT))
+        replica_set_open(number, FALSE);
     g_hash_table_foreach_remove(entry->runs, is_obsolete, entry);
     JSON_MEMBERS (node, copy, replica_document(entry->document).copies) {
         Runs *runs = g_hash_table_lookup(entry->runs, node);
@@ -739,6 +757,7 @@ ReplicaManager *replica_manager_new(Agent *agent)
     manager->watches[0] = store_watch(agent->store, REPLICA_FOLDER, on_changed, manager, NULL);
     manager->watches[1] =
         store_watch(agent->store, GUEST_DOCUMENTS_FOLDER, on_guest_changed, manager, NULL);
+    manager->probe = replica_probe_new(agent, on_suspect, manager);
     scan(manager);
     return manager;
 }
@@ -748,6 +767,7 @@ void replica_manager_free(ReplicaManager *manager)
     if (!manager)
         return;
     g_clear_handle_id(&manager->timer, g_source_remove);
+    replica_probe_free(manager->probe);
     for (guint i = 0; i < G_N_ELEMENTS(manager->watches); i++)
         store_unwatch(manager->agent->store, manager->watches[i]);
     for (guint i = 0; i < manager->receivers->len; i++)

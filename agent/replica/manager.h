@@ -9,7 +9,6 @@
 
 #include "agent/local/task_info.h"
 #include "agent/rpc/request.h"
-#include "backend/wire/struct.h"
 
 typedef struct ReplicaManager ReplicaManager;
 
@@ -23,13 +22,8 @@ void replica_manager_note_task(ReplicaManager *manager, const TaskInfo *info);
 void replica_set_steady(const Agent *agent, const char *id, gboolean steady);
 /* Answers replica.receive. */
 void replica_manager_receive(ReplicaManager *manager, Request *request);
+/* Answers replica.release. */
+void replica_manager_release(ReplicaManager *manager, Request *request);
 /* What only the source knows: NUMBER -> NODE -> the last run, as RunReport; a new object.
  */
 json_t *replica_manager_runs(const ReplicaManager *manager);
-/* NUMBER -> what this node has, a ReplicaHolding; a new object. Blocks. */
-json_t *replica_holdings_read(void);
-
-/* age: seconds since its moment, of a copy that is whole. volumes: STORAGE:VOLUME. */
-#define REPLICA_HOLDING(X)                                                                     \
-    X(STRING, id) X(STRING, native) X(BOOLEAN, source) X(NUMBER, age) X(STRINGS, volumes)
-WIRE_STRUCT(ReplicaHolding, replica_holding, REPLICA_HOLDING)

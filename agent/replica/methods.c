@@ -122,6 +122,12 @@ static gboolean edit_remove(json_t *document, gpointer user, GError **error)
     const char *source = replica_document(document).source;
     if (!has_copy(document, request, node, error))
         return FALSE;
+    g_autofree char *last = replica_describe_last_copy(document, node);
+    if (last)
+        return wire_fail(error, WIRE_ERROR_STATE, "%s", last);
+    if (replica_document_fault(document, source))
+        return wire_fail(error, WIRE_ERROR_STATE, "the replica may be the only copy of %s: %s",
+                         request->object, replica_document_fault(document, source));
     if (replica_copy_is(replica_document_copy(document, node), REPLICA_KEPT))
         return wire_fail(error, WIRE_ERROR_STATE,
                          "%s keeps what %s wrote there after its last run: when nobody needs "
@@ -155,7 +161,8 @@ static gboolean edit_drop(json_t *document, gpointer user, GError **error)
     if (g_strcmp0(replica_drop_params(request->params).confirm, name) != 0)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "confirm",
                                "to be sure, repeat the guest's name: --confirm %s", name);
-    replica_document_update(document, node, (ReplicaCopy){REPLICA_NEW});
+    replica_document_update(document, node,
+                            (ReplicaCopy){REPLICA_NEW, .given.last_copy = true});
     return TRUE;
 }
 
@@ -201,32 +208,46 @@ static gboolean note_add(json_t *document, const Note *note, GError **error)
     return apply_settings(document, replica_set_params(note->request->params), error);
 }
 
+/* With a node, this one is the source and gives the guest up to that one. */
 static gboolean note_take(json_t *document, const Note *note, GError **error)
 {
     const ReplicaNoteParams *params = &note->params;
     const Agent *agent = note->request->agent;
     const ReplicaDocument replicated = replica_document(document);
-    const ReplicaCopy copy = replica_document_copy(document, agent->node);
-    if (g_strcmp0(replicated.source, agent->node) == 0 || (!replicated.id && params->source))
+    const char *node = params->node ? params->node : agent->node;
+    const ReplicaCopy copy = replica_document_copy(document, node);
+    if (g_strcmp0(replicated.source, node) == 0 || (!replicated.id && params->source))
         return TRUE;
-    if (params->source || replica_copy_is(copy, REPLICA_KEPT))
+    if (params->node && g_strcmp0(replicated.source, agent->node) != 0)
+        return wire_fail(error, WIRE_ERROR_STATE, "%s no longer has the guest", agent->node);
+    if (params->source || (replica_copy_is(copy, REPLICA_KEPT) && !copy.last_copy))
         return wire_fail(error, WIRE_ERROR_STATE,
-                         "%s has only what the guest wrote before it was started on %s",
-                         agent->node, replicated.source);
+                         "%s has only what the guest wrote before it was started on %s", node,
+                         replicated.source);
     if (!copy.state || !params->given.age || g_strcmp0(params->id, replicated.id) != 0)
-        return wire_fail(error, WIRE_ERROR_STATE, "%s has no whole replica of it", agent->node);
+        return wire_fail(error, WIRE_ERROR_STATE, "%s has no whole replica of it", node);
     gint64 lost = replica_loss(agent, document, params->age);
     if (replicated.max_loss && lost > replicated.max_loss)
         return wire_fail(error, WIRE_ERROR_STATE,
                          "its replica on %s would lose up to %d s, and at most %d s may be "
                          "lost. Bring %s back, or allow it: gantry replica set %s --max-loss 0",
-                         agent->node, (int)lost, (int)replicated.max_loss, replicated.source,
+                         node, (int)lost, (int)replicated.max_loss, replicated.source,
                          replicated.guest);
     json_object_set_new(note->answer, "lost", json_integer(lost));
     json_object_set_new(note->answer, "from", wire_string(replicated.source));
-    replica_document_turn(document, agent->node, REPLICA_KEPT,
+    replica_document_turn(document, node, REPLICA_KEPT,
                           g_get_real_time() / G_USEC_PER_SEC - params->age);
     return TRUE;
+}
+
+static void keep_last_copies(json_t *document)
+{
+    g_autoptr(json_t) copies = json_copy(json_object_get(document, "copies"));
+    JSON_MEMBERS (node, copy, copies)
+        if (!replica_copy_is(replica_copy(copy), REPLICA_KEPT))
+            replica_document_update(
+                document, node,
+                (ReplicaCopy){REPLICA_KEPT, .moment = wire_now(), .last_copy = true});
 }
 
 /* A source that was lost meanwhile may have let the guest run on. */
@@ -251,6 +272,9 @@ static gboolean edit_note(json_t *document, gpointer user, GError **error)
         good = note_add(document, note, error);
     else if (g_str_equal(what, "take"))
         good = note_take(document, note, error);
+    else if (g_str_equal(what, "keep") &&
+             g_strcmp0(replica_document(document).source, own) == 0)
+        keep_last_copies(document);
     else if (g_str_equal(what, "arrive") && replica_document_copy(document, own).state)
         turn_after_migration(document, note->request->agent);
     else if (g_str_equal(what, "withdraw") &&
@@ -289,9 +313,19 @@ static void serve_receive(Request *request)
     replica_manager_receive(request->agent->replicas, request);
 }
 
+static void serve_release(Request *request)
+{
+    replica_manager_release(request->agent->replicas, request);
+}
+
 const HandlerRow handlers_replica[] = {
-    {"replica.list", replica_serve_list},     {"replica.set", serve_set},
-    {"replica.remove", serve_remove},         {"replica.drop", serve_drop},
-    {"replica.status", replica_serve_status}, {"replica.note", serve_note},
-    {"replica.receive", serve_receive},       {NULL, NULL},
+    {"replica.list", replica_serve_list},
+    {"replica.set", serve_set},
+    {"replica.remove", serve_remove},
+    {"replica.drop", serve_drop},
+    {"replica.status", replica_serve_status},
+    {"replica.note", serve_note},
+    {"replica.receive", serve_receive},
+    {"replica.release", serve_release},
+    {NULL, NULL},
 };

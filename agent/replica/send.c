@@ -1,4 +1,5 @@
 #include "agent/peer/purpose.h"
+#include "agent/replica/loss.h"
 #include "agent/replica/send_private.h"
 #include "backend/guest/backup.h"
 #include "backend/guest/spec.h"
@@ -388,14 +389,24 @@ static gboolean write_record(const Sender *sender, GError **error)
                               error);
 }
 
+/* A lost disk is reviewed before the record forgets it, and explains a failed survey best. */
+static gboolean survey_guest(Sender *sender, GuestKind kind, const char *native, GError **error)
+{
+    ReplicaSite *site = sender->site;
+    g_autoptr(GError) failure = NULL;
+    if (replica_record(site->record).lost && !replica_require_disks(site, kind, native, error))
+        return FALSE;
+    return replica_survey(site, kind, native, &sender->survey, &failure) ||
+           (replica_require_disks(site, kind, native, error) && wire_pass(error, &failure));
+}
+
 static gboolean prepare(Sender *sender, GuestKind kind, const char *native, GError **error)
 {
     g_autofree char *id = peer_id_new();
     sender->family = g_strconcat(REPLICA_BITMAP, sender->run->node, ":", NULL);
     sender->mark = g_strconcat(sender->family, id, NULL);
     sender->rest = read_rest(sender->site);
-    return replica_repair(sender->site, error) &&
-           replica_survey(sender->site, kind, native, &sender->survey, error) &&
+    return replica_repair(sender->site, error) && survey_guest(sender, kind, native, error) &&
            write_record(sender, error);
 }
 

@@ -9,6 +9,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -103,6 +104,33 @@ void replica_set_open(int number, gboolean open)
         (void)unlink(path);
     else if (access(path, F_OK) != 0 && g_mkdir_with_parents(REPLICA_RUN, 0700) == 0)
         (void)g_file_set_contents_full(path, "", 0, G_FILE_SET_CONTENTS_NONE, 0600, NULL);
+}
+
+json_t *replica_holdings_read(void)
+{
+    json_t *holdings = json_object();
+    g_autoptr(GDir) listing = g_dir_open(REPLICA_DIRECTORY, 0, NULL);
+    for (const char *name; listing && (name = g_dir_read_name(listing));) {
+        if (!g_str_has_suffix(name, ".claim"))
+            continue;
+        int number = (int)strtol(name, NULL, 10);
+        g_autofree char *key = g_strdup_printf("%d", number);
+        g_autoptr(json_t) stored = replica_record_read(number), volumes = json_array();
+        const ReplicaRecord record = replica_record(stored);
+        for (size_t i = 0; i < json_array_size(record.volumes); i++) {
+            const ReplicatedDisk disk = replicated_disk(json_array_get(record.volumes, i));
+            json_array_append_new(volumes, json_sprintf("%s:%s", disk.storage, disk.volume));
+        }
+        double age = (double)g_get_real_time() / G_USEC_PER_SEC - record.time;
+        const ReplicaHolding holding = {record.id,
+                                        replica_moment(record.moment).native,
+                                        record.source,
+                                        record.whole ? MAX(age, 0) : 0,
+                                        wire_strings(volumes),
+                                        .given.age = record.whole};
+        json_object_set_new(holdings, key, replica_holding_json(&holding));
+    }
+    return holdings;
 }
 
 /* ---- what a moment names ---- */

@@ -31,11 +31,12 @@
  * yet. whole: they are as of `moment`, which was at `time` by this node's clock, once the
  * journal (a path) has been applied. marks: the source's bitmaps that have all changes since.
  * volumes (of ReplicatedDisk) and files (paths): all that may have been made here.
- * stamps: path -> replica_file_stamp() of a volume, as the last run has left it. */
+ * stamps: path -> replica_file_stamp() of a volume, as the last run has left it.
+ * lost: path -> when the source first missed that volume, in seconds since 1970 (loss.h). */
 #define REPLICA_RECORD(X)                                                                      \
     X(STRING, id) X(BOOLEAN, source) X(BOOLEAN, arriving) X(BOOLEAN, whole) X(JSON, moment)    \
     X(NUMBER, time) X(STRING, journal) X(STRINGS, marks) X(JSON, volumes) X(STRINGS, files) \
-    X(JSON, stamps)
+    X(JSON, stamps) X(JSON, lost)
 /* clang-format on */
 WIRE_STRUCT(ReplicaMoment, replica_moment, REPLICA_MOMENT)
 WIRE_STRUCT(ReplicatedDisk, replicated_disk, REPLICATED_DISK)
@@ -68,6 +69,14 @@ gboolean replica_site_write(ReplicaSite *site, const ReplicaRecord *record, GErr
 void replica_site_erase(ReplicaSite *site);
 /* The guest may start here: see replicated.h. Does not block. */
 void replica_set_open(int number, gboolean open);
+
+/* NUMBER -> what this node has, a ReplicaHolding; a new object. Blocks. */
+json_t *replica_holdings_read(void);
+
+/* age: seconds since its moment, of a copy that is whole. volumes: STORAGE:VOLUME. */
+#define REPLICA_HOLDING(X)                                                                     \
+    X(STRING, id) X(STRING, native) X(BOOLEAN, source) X(NUMBER, age) X(STRINGS, volumes)
+WIRE_STRUCT(ReplicaHolding, replica_holding, REPLICA_HOLDING)
 
 GuestKind replica_moment_kind(const json_t *moment);
 /* The one of these ReplicatedDisks that is on the same volume; borrowed, or NULL. */

@@ -2,9 +2,11 @@
 
 #include "agent/cluster/cluster.h"
 #include "agent/cluster/nodes.h"
+#include "agent/guest/left.h"
 #include "agent/guest/subject.h"
 #include "agent/replica/child.h"
 #include "agent/replica/lock.h"
+#include "agent/replica/loss.h"
 #include "agent/replica/manager.h"
 #include "agent/replica/receive.h"
 #include "agent/replica/send.h"
@@ -59,13 +61,29 @@ static void tell_loss(const ReplicaSite *site, NoteAnswer taken)
                  time);
 }
 
+/* A node that is up gives the guest up itself, so that it cannot start it meanwhile. */
+static gboolean ask_owner(const ReplicaSite *site, const char *owner, gint64 age,
+                          GError **error)
+{
+    const ReplicaRecord record = replica_record(site->record);
+    const ReplicaReleaseParams params = {.number = site->number, .id = record.id, .age = age};
+    if (record.arriving)
+        return TRUE;
+    if (!record.whole)
+        return wire_fail(error, WIRE_ERROR_STATE, "%s has no whole replica of it", site->own);
+    g_autoptr(json_t) answer = replica_site_call(site, owner, "replica.release",
+                                                 replica_release_params_json(&params), error);
+    return answer != NULL;
+}
+
 /* The cluster knows first, so that the old node never takes the guest for its own. */
 static gboolean take(const TaskRequest *request, const Job *job, GError **error)
 {
     g_auto(ReplicaSite) site = replica_task_site(request, NULL, job);
     const ReplicaRecord record = replica_record(site.record);
     GuestPresence here = {0};
-    if (!record.id)
+    const char *owner = guest_left_params(request->params).owner;
+    if (!record.id && !owner)
         return TRUE;
     double age = (double)g_get_real_time() / G_USEC_PER_SEC - record.time;
     const ReplicaNoteParams params = {.guest = request->object,
@@ -73,6 +91,9 @@ static gboolean take(const TaskRequest *request, const Job *job, GError **error)
                                       .id = record.id,
                                       .source = record.source,
                                       .age = record.whole ? (gint64)MAX(age, 0) + 1 : 0};
+    if ((record.whole && !replica_check_copy(&site, error)) ||
+        (owner && !ask_owner(&site, owner, params.age, error)))
+        return FALSE;
     g_autoptr(json_t) answer = replica_task_note(&site, params, error);
     if (!answer)
         return FALSE;
@@ -128,6 +149,22 @@ static gboolean make_way(const TaskKind *kind, const TaskRequest *request, const
     return good;
 }
 
+gboolean replica_task_review(const TaskRequest *request, gboolean replaces, const Job *job,
+                             GError **error)
+{
+    GuestKind kind;
+    int number;
+    if (!request->object || !guest_id_parse(request->object, &kind, &number))
+        return TRUE;
+    g_auto(ReplicaSite) site = replica_task_site(request, NULL, job);
+    g_autofree char *problem = NULL;
+    if (!replica_review_disks(&site, kind, request->native, replaces, &problem, error))
+        return FALSE;
+    if (problem)
+        job_warn(job, "%s", problem);
+    return TRUE;
+}
+
 gboolean replica_task_begin(const TaskKind *kind, const TaskRequest *request, const Job *job,
                             GError **error)
 {
@@ -142,7 +179,10 @@ gboolean replica_task_begin(const TaskKind *kind, const TaskRequest *request, co
     for (guint i = 0; i < objects->len; i++)
         if (!make_way(kind, request, objects->pdata[i], job, error))
             return FALSE;
-    return !kind->takes_over || take(request, job, error);
+    if (kind->takes_over)
+        return take(request, job, error);
+    /* Afterwards, a lost disk could not be told from one that the task has deleted. */
+    return kind->power || kind->lets_power || replica_task_review(request, FALSE, job, error);
 }
 
 /* ---- replica.add and replica.run ---- */
@@ -283,13 +323,18 @@ static gboolean run_run(const TaskRequest *request, const Job *job, json_t **res
     g_autoptr(json_t) runs = json_array();
     gboolean good = TRUE;
     json_t *copy;
-    if (!begin_work(&site, error))
+    if (!begin_work(&site, error) ||
+        !replica_require_disks(&site, guest_driver_of_id(request->object)->kind,
+                               request->native, error))
         return FALSE;
     json_object_foreach(json_object_get(document, "copies"), node, copy)
     {
         if (only && !g_str_equal(only, node))
             continue;
-        if (replica_copy_is(replica_copy(copy), REPLICA_KEPT))
+        g_autofree char *last = replica_describe_last_copy(document, node);
+        if (last)
+            good = wire_fail(good ? error : NULL, WIRE_ERROR_STATE, "%s", last);
+        else if (replica_copy_is(replica_copy(copy), REPLICA_KEPT))
             good = wire_fail(good ? error : NULL, WIRE_ERROR_STATE,
                              "%s keeps what the guest wrote there after its last run: when "
                              "nobody needs that, run 'gantry replica drop %s %s'",

@@ -158,6 +158,7 @@
 {"replica.drop", "Drop what {node|a node} keeps of {@}", "Dropped what {node|a node} kept of {@}"},
 {"replica.status", "List the replicas of the node"},
 {"replica.receive", "Receive a run of a replication"},
+{"replica.release", "Give a guest up to its replica"},
 {"replica.note", "Record a change of the replication of {@}"},
 
 {"ha.list", "List the guests under high availability"},

@@ -32,7 +32,7 @@ static const WireParameter copy_parameters[] = {GUEST, NODE(true, "the replica's
 
 static const WireParameter drop_parameters[] = {
     GUEST,
-    NODE(true, "the node that had the guest"),
+    NODE(true, "the node with the kept copy"),
     {"confirm", WIRE_TYPE_STRING, true, 1, 255, .help = "the guest's name, to be sure"},
     END_OF_PARAMETERS};
 
@@ -42,9 +42,18 @@ static const WireParameter receive_parameters[] = {
     {"id", WIRE_TYPE_STRING, true, 1, 64, .help = "the run's identifier"},
     END_OF_PARAMETERS};
 
+static const WireParameter release_parameters[] = {
+    {"number", WIRE_TYPE_INTEGER, true, GUEST_NUMBER_MIN, GUEST_NUMBER_MAX,
+     .help = "the guest's number"},
+    {"id", WIRE_TYPE_STRING, true, 1, 64,
+     .help = "the replication that the caller's copy is of"},
+    {"age", WIRE_TYPE_INTEGER, true, 0, G_MAXINT64, .unit = "s",
+     .help = "the age of that copy"},
+    END_OF_PARAMETERS};
+
 static const WireParameter note_parameters[] = {
     GUEST,
-    {"what", WIRE_TYPE_STRING, true, .choices = "read|add|withdraw|take|arrive",
+    {"what", WIRE_TYPE_STRING, true, .choices = "read|add|withdraw|take|arrive|keep",
      .help = "what the task does: with a replica on that node, or with this node's"},
     NODE(false, "the replica's node"),
     SETTINGS("", "; 0: no limit"),
@@ -74,17 +83,20 @@ const WireMethod wire_methods_replica[] = {
     STORED_COMMAND("replica.remove", ADMIN, copy_parameters,
                    "ends a guest's replication to a node, and deletes the replica there",
                    "an empty object"),
-    STORED_COMMAND(
-        "replica.drop", ADMIN, drop_parameters,
-        "discards what a guest wrote on a lost node after its last run, so that it is "
-        "replicated to that node",
-        "an empty object",
-        .loses = "what the guest wrote on that node after its last run is lost"),
+    STORED_COMMAND("replica.drop", ADMIN, drop_parameters,
+                   "discards a kept copy, such as what a guest wrote on a lost node after its "
+                   "last run, so "
+                   "that it is replicated to that node",
+                   "an empty object",
+                   .loses = "the guest's data that only this node has is lost"),
     {"replica.status", PEER, false, false, NULL,
      "tells the age of this node's replicas, and the last runs of its guests",
      "holdings and runs"},
     {"replica.receive", PEER, false, false, receive_parameters,
      "makes this node ready for one run of a guest's replication", "an empty object"},
+    {"replica.release", PEER, false, false, release_parameters,
+     "gives a guest whose disks are lost here up to the caller, which has its replica",
+     "an empty object", .stored = true},
     {"replica.note", PEER, false, false, note_parameters,
      "records a change of a guest's replication; called by this node's task",
      "document; lost and from, when a replica has become the guest", .stored = true},
