@@ -9,6 +9,7 @@
 #include "agent/guest/pools.h"
 #include "agent/guest/protection.h"
 #include "agent/guest/vnets.h"
+#include "agent/replica/tasks.h"
 #include "agent/task/start.h"
 #include "backend/guest/backup.h"
 #include "backend/guest/restore.h"
@@ -344,15 +345,15 @@ static gboolean run(const TaskRequest *request, const Job *job, json_t **result,
     gboolean has_macs = FALSE;
     for (const GuestNicSpec *nic = restore.source->spec->nics; nic; nic = nic->next)
         has_macs |= nic->mac != NULL;
-    if ((!restore.over && !backup_bring_rules(request, source, job, error)) ||
+    if (!(restore.over ? replica_task_review(request, TRUE, job, error)
+                       : backup_bring_rules(request, source, job, error)) ||
         !guest_restore(&restore, error) || !job_note(job, NULL, error))
         return FALSE;
     gboolean replaced = restore.over && !guest_restore_is_partial(&restore);
     if (replaced && restore.old_network && !backup_bring_rules(request, source, job, error))
         return wire_fail_prefix(error, "%s is restored, but ", request->name);
-    if (replaced && !restore.old_network && source->firewall)
-        json_array_append_new(remarks, json_string("it keeps its current firewall rules; "
-                                                   "--old-network restores the backup's"));
+    if (replaced && !restore.old_network)
+        backup_report_kept_rules(request, source, remarks, job);
     reserve_addresses(&creation);
     if (!restore.over && has_macs)
         json_array_append_new(

@@ -6,6 +6,8 @@
 #include "backend/wire/message.h"
 #include "backend/wire/params/firewall.h"
 
+#include <string.h>
+
 gboolean backup_bring_rules(const TaskRequest *request, const GuestSource *source,
                             const Job *job, GError **error)
 {
@@ -21,4 +23,23 @@ gboolean backup_bring_rules(const TaskRequest *request, const GuestSource *sourc
     JSON_EACH (warning, json_object_get(answer, "warnings"))
         job_warn(job, "%s", json_string_value(warning));
     return TRUE;
+}
+
+void backup_report_kept_rules(const TaskRequest *request, const GuestSource *source,
+                              json_t *remarks, const Job *job)
+{
+    if (!source->firewall)
+        return;
+    const FirewallListParams params = {.target = request->object};
+    g_autoptr(json_t) current =
+        task_ask(request, "firewall.list", firewall_list_params_json(&params), NULL);
+    if (current && json_array_size(json_object_get(current, "rules")) == 0 &&
+        strcasestr(source->firewall, "[RULES]"))
+        job_warn(
+            job,
+            "%s has no firewall rules, but its backup has: add them before you start it, or "
+            "restore it with --old-network",
+            request->name);
+    json_array_append_new(remarks, json_string("it keeps its current firewall rules; "
+                                               "--old-network restores the backup's"));
 }

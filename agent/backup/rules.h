@@ -13,3 +13,8 @@
  * be taken. */
 gboolean backup_bring_rules(const TaskRequest *request, const GuestSource *source,
                             const Job *job, GError **error);
+
+/* For a guest that was restored in place and keeps its own rules: says so in remarks, and warns
+ * the job if it has none although the source has. */
+void backup_report_kept_rules(const TaskRequest *request, const GuestSource *source,
+                              json_t *remarks, const Job *job);

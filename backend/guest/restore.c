@@ -150,6 +150,40 @@ static gboolean is_connected_alike(const GuestNicSpec *one, const GuestNicSpec *
            one->no_firewall == other->no_firewall;
 }
 
+static char *describe_connection(const GuestNicSpec *nic)
+{
+    if (!nic)
+        return g_strdup("absent");
+    GString *text = g_string_new(NULL);
+    g_string_printf(text, "on %s", nic->source ? nic->source : "no network");
+    if (nic->vlan)
+        g_string_append_printf(text, ", VLAN %d", (int)nic->vlan);
+    if (nic->trunks)
+        g_string_append_printf(text, ", trunks %s", nic->trunks);
+    if (nic->disconnect)
+        g_string_append(text, ", disconnected");
+    if (nic->no_firewall)
+        g_string_append(text, ", without firewall");
+    return g_string_free(text, FALSE);
+}
+
+void guest_warn_reconnected(const GuestDriver *driver, const GuestSettings *settings,
+                            const char *native, const GuestSpec *before, const Job *job)
+{
+    g_autoptr(GuestSpec) after = before ? driver->spec(settings, native, TRUE, NULL) : NULL;
+    for (const GuestNicSpec *nic = after ? after->nics : NULL; nic; nic = nic->next) {
+        const GuestNicSpec *old = guest_spec_nic(before, nic->index);
+        if (old && is_connected_alike(nic, old))
+            continue;
+        g_autofree char *now = describe_connection(nic), *was = describe_connection(old);
+        job_warn(
+            job,
+            "net%d of %s is %s again, as in the snapshot; it was %s. Change it with 'gantry "
+            "guest nic-set'",
+            (int)nic->index, after->name, now, was);
+    }
+}
+
 /* Restoring data must not move a guest out of its tenant's network or past its firewall. The
  * NIC's model and addresses stay the backup's, since the restored system is set up for them. */
 static void keep_connection(const GuestRestore *restore, GuestNicSpec *nic,

@@ -56,6 +56,11 @@ gboolean guest_restore_describe(const GuestRestore *restore, GError **error);
 /* Whether only some disks of a guest that is there are replaced. */
 gboolean guest_restore_is_partial(const GuestRestore *restore);
 
+/* After a rollback, which brings back a snapshot's NICs: warns the job of each that is not
+ * connected as in `before`, the guest's spec until then. NULL: there was no rollback. */
+void guest_warn_reconnected(const GuestDriver *driver, const GuestSettings *settings,
+                            const char *native, const GuestSpec *before, const Job *job);
+
 /* A driver's part: GuestSaver.restorer. */
 typedef struct GuestRestorer {
     /* Whether the guest can be made, or replaced; then *present is the spec that it has. */

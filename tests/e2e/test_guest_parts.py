@@ -41,6 +41,9 @@ def restore_over(lab, rpc, guest):
     done("--old-network restores those too", rpc, "backup.restore", backup=backup, over=guest, old_network=True)
     check("the later rule is gone", "HTTP" in rules(lab, guest) and "SMTP" not in rules(lab, guest), rules(lab, guest))
     same("the bridge is the backup's", "vmbr0", bridge())
+    lab.run("gantry", "firewall", "rm", guest, "0")
+    holds("a guest without rules is warned that its backup has some", "has no firewall rules",
+          done("it is restored again", rpc, "backup.restore", backup=backup, over=guest)["result"].get("warnings"))
 
 
 def stable_disk_name(lab, rpc):
