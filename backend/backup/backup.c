@@ -94,6 +94,13 @@ gboolean backup_writer_add_secret(BackupWriter *writer, const char *name, const 
     return add_blob(writer, name, text, strlen(text), TRUE, error);
 }
 
+void backup_writer_begin_index(BackupWriter *writer, const char *name)
+{
+    BackupSession *session = writer->session;
+    if (session->store->ops->begin_index)
+        session->store->ops->begin_index(session, name);
+}
+
 gboolean backup_writer_add_index(BackupWriter *writer, const char *name,
                                  const BackupIndex *index, GError **error)
 {

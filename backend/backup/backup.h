@@ -112,6 +112,9 @@ gboolean backup_writer_add_blob(BackupWriter *writer, const char *name, const vo
 /* The same, readable by the store's owner alone. */
 gboolean backup_writer_add_secret(BackupWriter *writer, const char *name, const char *text,
                                   GError **error);
+/* Call it before the chunks of an index are stored. Of several dynamic indexes that are written
+ * together, name one. */
+void backup_writer_begin_index(BackupWriter *writer, const char *name);
 /* name ends in ".fidx" or ".didx". All of its chunks have been stored. */
 gboolean backup_writer_add_index(BackupWriter *writer, const char *name,
                                  const BackupIndex *index, GError **error);

@@ -96,7 +96,8 @@ static gboolean send_chunk(Copying *copying, ChunkDigest *digest, size_t length,
 {
     BackupSession *session = copying->writer.session;
     g_autofree guint8 *data = session->key ? g_malloc(length) : NULL;
-    BackupChunk chunk = {*digest, length, data, copying->reader->session};
+    BackupChunk chunk = {*digest, length, data, copying->reader->session,
+                         .index = copying->index};
     ChunkPut put = {0};
     if (data && !backup_chunk_read(chunk.from, digest, data, length, error))
         return FALSE;
@@ -157,6 +158,7 @@ static gboolean copy_index(Copying *copying, const char *file, GError **error)
     g_autoptr(BackupIndex) index = backup_reader_index(copying->reader, file, error);
     if (!index || !backup_store_takes(copying->copy->to, index, error))
         return FALSE;
+    backup_writer_begin_index(&copying->writer, file);
     copying->index = index;
     copying->next = 0;
     for (size_t i = 0; i < G_N_ELEMENTS(threads); i++)

@@ -46,7 +46,8 @@ static gboolean store_piece(const Packer *packer, const Piece *piece, ChunkDiges
     if (piece->has_before && chunk_digest_equal(digest, &piece->before) &&
         packer->ops->has_chunk(packer->session, digest))
         return TRUE;
-    const BackupChunk chunk = {*digest, piece->length, piece->buffer, .reread = piece->reread};
+    const BackupChunk chunk = {*digest, piece->length, piece->buffer, .reread = piece->reread,
+                               .index = piece->index};
     return packer->ops->put_chunk(packer->session, &chunk, put, error);
 }
 
@@ -240,8 +241,8 @@ gboolean packer_put_zeros(Packer *packer, BackupIndex *index, guint place, GErro
         ChunkPut put = {0};
         g_autofree guint8 *data = g_malloc0(length);
         backup_key_digest(packer->session->key, data, length, &digest);
-        if (!packer->ops->put_chunk(packer->session, &(BackupChunk){digest, length, data}, &put,
-                                    error))
+        const BackupChunk chunk = {digest, length, data, .index = index};
+        if (!packer->ops->put_chunk(packer->session, &chunk, &put, error))
             return FALSE;
         g_mutex_lock(&packer->mutex);
         packer->stats.stored += put.stored;

@@ -32,6 +32,7 @@ void server_close_session(BackupSession *session);
 GBytes *server_get_file(BackupSession *session, const char *file, size_t max, GError **error);
 GBytes *server_get_chunk(BackupSession *session, const ChunkDigest *digest, GError **error);
 gboolean server_has_chunk(BackupSession *session, const ChunkDigest *digest);
+void server_begin_index(BackupSession *session, const char *file);
 gboolean server_put_chunk(BackupSession *session, const BackupChunk *chunk, ChunkPut *put,
                           GError **error);
 gboolean server_put_blob(BackupSession *session, const char *file, GBytes *blob,

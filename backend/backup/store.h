@@ -56,10 +56,11 @@ typedef struct {
 /* A chunk to store. Its blob is made only if the store needs it: backup_chunk_blob(). */
 typedef struct {
     ChunkDigest digest;
-    size_t length;       /* of its data */
-    const void *data;    /* NULL: it is copied as it is, */
-    BackupSession *from; /* from this reader */
-    gboolean reread;     /* the writer's get_chunk() will be asked for it */
+    size_t length;            /* of its data */
+    const void *data;         /* NULL: it is copied as it is, */
+    BackupSession *from;      /* from this reader */
+    gboolean reread;          /* the writer's get_chunk() will be asked for it */
+    const BackupIndex *index; /* that it is for; only its kind and fixed size may be read */
 } BackupChunk;
 
 typedef struct {
@@ -136,6 +137,10 @@ typedef struct BackupStoreOps {
     /* Writers: whether an index may name the chunk without put_chunk(). It is asked only for
      * chunks of this backup and of the group's last one, and FALSE is always safe. */
     gboolean (*has_chunk)(BackupSession *session, const ChunkDigest *digest);
+    /* Chunks that are put from now on belong to this index, or to dynamic ones like it. No
+     * chunk may be on its way, and put_index() of that file comes before the next call. May be
+     * NULL. */
+    void (*begin_index)(BackupSession *session, const char *file);
     /* Stores it, unless it is there and whole. */
     gboolean (*put_chunk)(BackupSession *session, const BackupChunk *chunk, ChunkPut *put,
                           GError **error);

@@ -72,9 +72,14 @@ static void try_reader(BackupStore *store)
 static void try_writer(BackupStore *store)
 {
     ChunkPut put;
-    BackupChunk chunk = {.length = 3, .data = "abc"};
+    g_autoptr(BackupIndex) index = backup_index_new_fixed(3, CHUNK_SIZE);
+    BackupChunk chunk = {.length = 3, .data = "abc", .index = index};
     g_autoptr(BackupWriter) writer = backup_writer_new(store, "vm/100", NULL, NULL);
-    if (writer && store->ops->put_chunk(writer->session, &chunk, &put, NULL))
+    if (!writer)
+        return;
+    backup_writer_begin_index(writer, "a.fidx");
+    if (store->ops->put_chunk(writer->session, &chunk, &put, NULL) &&
+        backup_writer_add_index(writer, "a.fidx", index, NULL))
         (void)backup_writer_finish(writer, NULL, NULL);
 }
 

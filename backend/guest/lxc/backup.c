@@ -406,6 +406,7 @@ static gboolean lxc_backup(const GuestSettings *settings, const char *native,
     backup->info.uuid = uuid;
     backup->info.limits = saving.limits;
     backup->definition = config;
+    backup_writer_begin_index(backup->writer, PAYLOAD);
     gboolean good = backup_writer_add_blob(backup->writer, guest_saver_lxc.definition, config,
                                            strlen(config), error) &&
                     open_volumes(&saving, mounts, error) && read_all(&saving, error) &&
