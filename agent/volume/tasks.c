@@ -105,6 +105,8 @@ static gboolean run_copy(const TaskRequest *request, const Job *job, json_t **re
            storage_driver_permits(volume.driver, volume.address.format, STORAGE_CAN_CLONE,
                                   FALSE, error) &&
            guest_volumes_allow(request, &volume.address, error) &&
+           (volume.address.format != STORAGE_TREE ||
+            storage_activate_tree(catalog_of(request), volume.address.path, error)) &&
            make(request, &copy, &volume, job, result, error);
 }
 

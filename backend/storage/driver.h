@@ -161,7 +161,7 @@ typedef struct StorageDriver {
     gboolean (*locate)(const StoragePlace *place, const char *volume, StorageAddress *address,
                        GError **error);
     /* Makes sure that a tree's files are at its address, and not just an empty mount point.
-     * locate() does so too. NULL: they always are while the storage is active. */
+     * Only this mounts one. NULL: they always are while the storage is active. */
     gboolean (*activate_tree)(const StoragePlace *place, const char *volume, GError **error);
     /* One volume's size as list() has it; 0: not known. NULL: listing all is about as quick. */
     guint64 (*size)(const StoragePlace *place, const char *volume);

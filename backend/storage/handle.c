@@ -185,8 +185,8 @@ static gboolean probe(const json_t *catalog, const Candidate *candidate,
     return TRUE;
 }
 
-gboolean storage_handle_at(const json_t *catalog, const StorageAddress *address,
-                           StorageHandle *handle, GError **error)
+gboolean storage_handle_find(const json_t *catalog, const StorageAddress *address,
+                             StorageHandle *handle, GError **error)
 {
     g_autoptr(GArray) candidates = find_candidates(catalog, storage_address_where(address));
     StorageHandle found = {0};
@@ -196,6 +196,19 @@ gboolean storage_handle_at(const json_t *catalog, const StorageAddress *address,
     if (!found.driver)
         storage_handle_adhoc(address, &found);
     *handle = found;
+    return TRUE;
+}
+
+gboolean storage_handle_at(const json_t *catalog, const StorageAddress *address,
+                           StorageHandle *handle, GError **error)
+{
+    g_auto(StorageHandle) found = {0};
+    if (!storage_handle_find(catalog, address, &found, error) ||
+        (address->format == STORAGE_TREE && found.driver->activate_tree &&
+         !found.driver->activate_tree(&found.place, found.volume, error)))
+        return FALSE;
+    *handle = found;
+    memset(&found, 0, sizeof found); /* it is the caller's now */
     return TRUE;
 }
 

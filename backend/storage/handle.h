@@ -12,7 +12,12 @@
 #include "backend/storage/driver.h"
 
 /* The volume at an address, which is copied. Blocks. It fails only when a storage that may have
- * the volume does not answer; a disk that is not there is one outside of every storage. */
+ * the volume does not answer; a disk that is not there is one outside of every storage. It
+ * mounts no volume, so it is for callers that describe or delete one, and do not use its files.
+ */
+gboolean storage_handle_find(const json_t *catalog, const StorageAddress *address,
+                             StorageHandle *handle, GError **error);
+/* The same for a task that uses the volume's files: a tree is mounted, or it fails. */
 gboolean storage_handle_at(const json_t *catalog, const StorageAddress *address,
                            StorageHandle *handle, GError **error);
 /* The same for the directory tree at a path. */
@@ -20,7 +25,8 @@ gboolean storage_handle_at_tree(const json_t *catalog, const char *path, Storage
                                 GError **error);
 /* The same without asking any storage: as if the address were outside of all. */
 void storage_handle_adhoc(const StorageAddress *address, StorageHandle *handle);
-/* A volume by its name; `size` stays 0. Blocks. WIRE_ERROR_NOT_FOUND. */
+/* A volume by its name; `size` stays 0, and a tree is not mounted. Blocks.
+ * WIRE_ERROR_NOT_FOUND. */
 gboolean storage_handle_open(const json_t *catalog, const char *storage, const char *volume,
                              StorageHandle *handle, GError **error);
 
@@ -48,5 +54,6 @@ char *storage_address_needed(const StorageAddress *address);
 StorageAddress storage_address_copy(const StorageAddress *address);
 
 /* Makes sure that the volume at path, if there is one, is mounted: see
- * StorageDriver.activate_tree. Quicker than getting a handle, which does the same. Blocks. */
+ * StorageDriver.activate_tree. Quicker than storage_handle_at(), which does the same. Blocks.
+ */
 gboolean storage_activate_tree(const json_t *catalog, const char *path, GError **error);

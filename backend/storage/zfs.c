@@ -183,10 +183,8 @@ static gboolean zfs_locate(const StoragePlace *place, const char *volume,
     if (!storage_tool_check_name(place, volume, error) ||
         !RUN(place, LOOK, &output, error, "get", "-H", "-o", "value", "type", full))
         return FALSE;
-    gboolean is_disk = g_str_equal(output, "volume");
-    if (!is_disk && !zfs_activate_tree(place, volume, error))
-        return FALSE;
-    *address = address_of(place, volume, is_disk ? STORAGE_RAW : STORAGE_TREE);
+    *address =
+        address_of(place, volume, g_str_equal(output, "volume") ? STORAGE_RAW : STORAGE_TREE);
     return TRUE;
 }
 

@@ -39,6 +39,18 @@ static void test_is_mounted_first(void)
     g_assert_true(storage_activate_tree(catalog, "/tank/plain", NULL));
 }
 
+static void test_lookup_does_not_mount(void)
+{
+    g_autoptr(json_t) catalog = make_catalog();
+    g_auto(StorageHandle) found = {0};
+    g_auto(StorageHandle) opened = {0};
+    g_assert_true(storage_handle_open(catalog, "tank", "ct-100-disk-0", &opened, NULL));
+    g_assert_true(storage_handle_find(catalog, &opened.address, &found, NULL));
+    g_assert_cmpstr(found.volume, ==, "ct-100-disk-0");
+    g_assert_false(storage_name_is_free(found.driver, &found.place, found.volume, NULL));
+    g_assert_false(g_file_test("mounted", G_FILE_TEST_EXISTS));
+}
+
 static void test_is_refused_without_key(void)
 {
     g_autoptr(json_t) catalog = make_catalog();
@@ -48,8 +60,9 @@ static void test_is_refused_without_key(void)
     g_assert_false(storage_handle_at_tree(catalog, TREE, &handle, &error));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_UNAVAILABLE);
     g_assert_nonnull(g_strrstr(error->message, "key not loaded"));
-    g_assert_false(storage_handle_open(catalog, "tank", "ct-100-disk-0", &handle, NULL));
     g_assert_false(storage_activate_tree(catalog, TREE, NULL));
+    /* This is how a deletion finds it. */
+    g_assert_true(storage_handle_open(catalog, "tank", "ct-100-disk-0", &handle, NULL));
     g_assert_cmpint(g_unlink("locked"), ==, 0);
 }
 
@@ -63,6 +76,7 @@ int main(int argc, char **argv)
         g_file_set_contents_full("zfs", script, -1, G_FILE_SET_CONTENTS_NONE, 0755, NULL));
     g_assert_true(g_setenv("PATH", path, TRUE));
     g_test_add_func("/storage-zfs/mounted-first", test_is_mounted_first);
+    g_test_add_func("/storage-zfs/lookup", test_lookup_does_not_mount);
     g_test_add_func("/storage-zfs/no-key", test_is_refused_without_key);
     int status = g_test_run();
     (void)g_unlink("zfs");

@@ -237,6 +237,16 @@ static gboolean prepare_hardware(const GuestSettings *settings, const char *nati
     return wire_fail_prefix(error, "container '%s' can't be started: ", spec->name);
 }
 
+/* A running container keeps its own mounts of volumes that the node has unmounted since, but
+ * mounts them from the node again when it reboots. */
+static gboolean prepare_reboot(const GuestSettings *settings, const char *native,
+                               GError **error)
+{
+    g_autoptr(GuestSpec) spec = guest_driver_lxc.spec(settings, native, TRUE, NULL);
+    return !spec || activate_volumes(settings, spec, error) ||
+           wire_fail_prefix(error, "container '%s' can't be rebooted: ", spec->name);
+}
+
 /* What a hook says is not in liblxc's log. */
 static gboolean can_limit(const char *path, const char *name, GError **error)
 {
@@ -438,7 +448,8 @@ gboolean lxc_act(const GuestSettings *settings, const char *native, GuestAct act
     case GUEST_ACT_STOP:
         return stop(path, name, job, error);
     case GUEST_ACT_REBOOT:
-        return reboot(path, name, params, job, error);
+        return prepare_reboot(settings, native, error) &&
+               reboot(path, name, params, job, error);
     case GUEST_ACT_PAUSE:
     case GUEST_ACT_RESUME:
         return freeze(path, name, act, error);

@@ -166,7 +166,8 @@ static gboolean part_plan(const Work *work, const char *path, Part *part, GError
 {
     StorageAddress copy = {0};
     const StorageHandle *volume = &part->volume;
-    if (!storage_handle_at_tree(work->settings->storages, path, &part->volume, error) ||
+    const StorageAddress address = {STORAGE_AT_FILE, (char *)(gintptr)path, NULL, STORAGE_TREE};
+    if (!storage_handle_find(work->settings->storages, &address, &part->volume, error) ||
         (volume->driver->snapshot_locate &&
          !volume->driver->snapshot_locate(volume, work->snapshot, &copy, error)))
         return FALSE;
@@ -287,7 +288,8 @@ static gboolean check_taking(const Work *work, gboolean runs, GArray *parts, GEr
         const char *path = ((const LxcMount *)mounts->pdata[i])->source;
         g_autofree char *beside = g_strconcat(path, ".", work->snapshot, NULL);
         Part *part = part_add(parts);
-        if (!part_plan(work, path, part, error))
+        if (!storage_activate_tree(work->settings->storages, path, error) ||
+            !part_plan(work, path, part, error))
             return FALSE;
         taken = taken || access(beside, F_OK) == 0 ||
                 storage_snapshot_find(&part->volume, part->name, NULL);
