@@ -8,6 +8,7 @@
 #include "backend/import/backup.h"
 #include "backend/import/vzdump.h"
 #include "backend/storage/files.h"
+#include "backend/storage/mount_record.h"
 #include "backend/storage/pbs.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
@@ -79,6 +80,25 @@ static gboolean never_was(const Site *site, const char *folder)
     return directory != NULL;
 }
 
+/* A store's folder may be on a disk of its own, which the check of the storage's mount misses.
+ * Call it before a task writes there. */
+static gboolean check_folder_mount(const Site *site, const char *folder, GError **error)
+{
+    g_autofree char *path = g_build_filename(site->top, folder, NULL);
+    g_autoptr(json_t) parameters = json_pack("{s:o}", "path", wire_string(path));
+    const StoragePlace place = {site->place.name, parameters};
+    /* A record of a store that was never seen is that of an earlier storage of this name. */
+    const gboolean is_off =
+        json_is_false(json_object_get(site->place.parameters, "mountpoint"));
+    if (is_off || !was_seen(site, folder))
+        storage_mount_forget(&place);
+    if (!storage_mount_check(&place, path, error))
+        return FALSE;
+    if (!is_off)
+        storage_mount_record(&place);
+    return TRUE;
+}
+
 /* ---- opening ---- */
 
 static BackupStore *open_datastore(const Site *site, gboolean create, GError **error)
@@ -87,6 +107,8 @@ static BackupStore *open_datastore(const Site *site, gboolean create, GError **e
         PbsClient *client = storage_pbs_client(&site->place, error);
         return client ? backup_server_open(client) : NULL;
     }
+    if (create && !check_folder_mount(site, DATASTORE, error))
+        return NULL;
     g_autofree char *below = g_build_filename(site->top, DATASTORE, NULL);
     BackupStore *store =
         datastore_open(datastore_is_at(site->top) ? site->top : below, create, error);
@@ -354,6 +376,8 @@ char *backup_place_dumps(const json_t *storages, const char *storage, GError **e
                               "storage %s encrypts its backups, and a vzdump archive can't be "
                               "encrypted: choose another storage",
                               site.place.name);
+    if (site.top && !check_folder_mount(&site, DUMPS, error))
+        return NULL;
     char *directory = find_dumps(&site, error);
     /* Writing to it tells what is wrong. */
     if (directory && g_mkdir_with_parents(directory, 0755) == 0)
