@@ -264,6 +264,27 @@ static void serve_restore_settings(Request *request)
 
 /* ---- pruning ---- */
 
+/* The rules still apply: a confirmed backup that they now keep stays too. */
+static json_t *delete_victims(BackupStore *store, json_t *rows, const BackupPruneParams *params,
+                              GError **error)
+{
+    g_autoptr(json_t) victims = json_array();
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        json_t *row = json_array_get(rows, i);
+        const char *id = wire_get_string(row, "id", "");
+        if (wire_get_boolean(row, "kept", TRUE))
+            continue;
+        if (params->given.only && !wire_strings_contain(params->only, id))
+            json_object_update_new(
+                row, json_pack("{s:b,s:s}", "kept", TRUE, "why", "not confirmed"));
+        else if (params->preview || store->ops->remove(store, id, error))
+            json_array_append_new(victims, json_string(id));
+        else
+            return NULL;
+    }
+    return g_steal_pointer(&victims);
+}
+
 static gpointer run_prune(gpointer data, GError **error)
 {
     const Work *work = data;
@@ -278,11 +299,12 @@ static gpointer run_prune(gpointer data, GError **error)
     if (!backup_place_open_whole(work->storages, params.storage,
                                  backup_dump_is_asked(params.format), &store, error))
         return NULL;
-    json_t *rows = store ? backup_prune(store, &keep, params.of, NULL, params.preview, error)
-                         : json_array();
-    return rows ? json_pack("{s:o,s:s*}", "backups", rows, "storage",
-                            backup_place_choose(work->storages, params.storage, NULL))
-                : NULL;
+    g_autoptr(json_t) rows =
+        store ? backup_prune(store, &keep, params.of, NULL, TRUE, error) : json_array();
+    json_t *victims = rows ? delete_victims(store, rows, &params, error) : NULL;
+    return victims ? json_pack("{s:O,s:o,s:s*}", "backups", rows, "only", victims, "storage",
+                               backup_place_choose(work->storages, params.storage, NULL))
+                   : NULL;
 }
 
 static void serve_prune(Request *request)

@@ -4,10 +4,10 @@ storage that it shows."""
 import json
 
 import lib
-from console_steps import fill, search
+from console_steps import fill, form, search
 from lib import becomes, done, holds, proves, refused, same
 from making import IMAGES, MIB, media
-from terminal import Terminal
+from terminal import GANTRY, Terminal
 
 MOUNT = "mount --bind /srv/local/disk /mnt/usb"
 
@@ -39,6 +39,28 @@ def unmounted(lab, rpc):
     return rpc
 
 
+def folder_unmounted(lab, rpc):
+    lab.sh("mkdir -p /srv/local/own /mnt/top/backup && mount --bind /srv/local/own /mnt/top/backup")
+    lab.run("pvesh", "create", "/storage", "--storage", "top", "--type", "dir", "--path", "/mnt/top",
+            "--is_mountpoint", "0")
+    with Terminal("node1") as console, proves("the console's form adds a storage"):
+        console.shows(r"\[1 Home\]")
+        console.go("4", r"\[Storages\]", "local +node1")
+        form(console, "+", "Add a storage")
+        fill(console, "Name", "typed")
+        fill(console, "Directory", "/srv/local/typed")
+        console.type("F10")
+        lib.until(lambda: "typed" in lab.run("gantry", "storage", "ls"), "the storage is there")
+    same("neither it nor Proxmox's API turns the mount check off", [False, False],
+         ["mountpoint" in rpc.call("storage.settings", storage=name) for name in ("typed", "top")])
+    done("a backup goes to a disk on the storage's folder", rpc, "backup.run", guest="web", storage="top")
+    lab.run("umount", "-l", "/mnt/top/backup")
+    refused("without that disk, no new datastore is made", "unavailable", "nothing is mounted on /mnt/top/backup", rpc,
+            "backup.run", guest="web", storage="top")
+    for name in ("top", "typed"):
+        rpc.call("storage.remove", storage=name, confirm=name)
+
+
 def pruning(rpc):
     def ids(storage):
         return sorted(one["id"] for one in rpc.call("backup.list", storage=storage)["backups"])
@@ -46,6 +68,9 @@ def pruning(rpc):
     for _ in range(2):
         done("a backup goes to another storage", rpc, "backup.run", guest="web", storage="local")
     hidden, (old, new) = ids("usb"), ids("local")
+
+    def another():
+        return done("a backup arrives meanwhile", rpc, "backup.run", guest="web", storage="local")["result"]["backup"]
     with Terminal("node1") as console, proves("the console lists what it will prune, on the selected row's storage"):
         console.shows(r"\[1 Home\]")
         console.go(["b", "Tab"], r"\[Backups\]", "web +vm/")
@@ -54,8 +79,17 @@ def pruning(rpc):
         console.go("Enter", "F10/Ctrl-S")
         fill(console, "Last", "1")
         console.go("F10", "deletes 1 of 2 backups on storage local", old, "Type local to prune")
+        third = another()
         console.go(["local", "Enter"], "What the rules keep")
-    same("only that backup is gone", (hidden, [new]), (ids("usb"), ids("local")))
+    same("only that backup is gone", (hidden, [new, third]), (ids("usb"), ids("local")))
+    prune = [GANTRY, "-H", "node1", "backup", "prune", "--last", "1", "--storage", "local"]
+    with Terminal(command=[lib.LAB_COMMAND, "ws", "setsid", "--ctty", "--wait", *prune]) as shell, proves(
+            "the command asks too"):
+        shell.shows("1 of these backups will be deleted")
+        fourth = another()
+        shell.type("y", "Enter")
+        assert shell.ends() == 0, shell.screen()
+    same("and deletes only what it has listed", [third, fourth], ids("local"))
 
 
 def image_size(lab):
@@ -69,7 +103,9 @@ def test(lab):
     media(lab)
     rpc = lab.rpc()
     done("there is a VM", rpc, "guest.create", type="vm", name="web", disk=8 * MIB, memory=64 * MIB, bridge="none")
-    pruning(unmounted(lab, rpc))
+    rpc = unmounted(lab, rpc)
+    folder_unmounted(lab, rpc)
+    pruning(rpc)
     image_size(lab)
 
 

@@ -216,6 +216,9 @@ static void on_preview(const json_t *preview, const GError *error, gpointer user
     /* The agent may have chosen a default, which must not change between the two calls. */
     if (confirms && json_object_get(preview, confirms))
         json_object_set(asking->params, confirms, json_object_get(preview, confirms));
+    /* The rules are applied again, and may then choose what nobody has seen. */
+    if (json_object_get(preview, "only"))
+        json_object_set(asking->params, "only", json_object_get(preview, "only"));
     if (asking->action->victims(preview, victims) == 0) {
         console_say(asking->console, ROLE_TEXT, "%s: there is nothing to delete on %s",
                     asking->action->label, word_of(asking));

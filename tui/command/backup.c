@@ -5,8 +5,20 @@
 #include "tui/command/steps.h"
 
 #include <stdio.h>
+#include <string.h>
 
-/* A person sees the list first. */
+/* Whether all agents know the parameter `only` of backup.prune. */
+static gboolean can_restrict(Client *client)
+{
+    for (guint i = 0; i < client_count(client); i++) {
+        const ClientNode *node = client_node(client, i);
+        if (!node->error && strverscmp(connection_peer(node->connection)->agent, "0.3.0") < 0)
+            return FALSE;
+    }
+    return TRUE;
+}
+
+/* A person sees the list first, and nothing else is deleted. */
 gboolean act_backup_prune(const Act *act, GError **error)
 {
     BackupPruneParams params = backup_prune_params(act->params);
@@ -22,13 +34,17 @@ gboolean act_backup_prune(const Act *act, GError **error)
     if (!act_list(&preview, error))
         return FALSE;
     const json_t *rows = json_array_get(results, 0);
-    size_t going = 0;
+    g_autoptr(json_t) victims = json_array();
     for (size_t i = 0; i < json_array_size(rows); i++)
-        going += !wire_get_boolean(json_array_get(rows, i), "kept", FALSE);
+        if (!wire_get_boolean(json_array_get(rows, i), "kept", FALSE))
+            json_array_append(victims, json_object_get(json_array_get(rows, i), "id"));
+    const size_t going = json_array_size(victims);
     if (going == 0)
         return !rows || act_print(act, rows);
     g_autofree char *table = output_table(act->command->columns, rows);
     fprintf(stderr, "%s%zu of these backups will be deleted for good.\n", table, going);
+    if (can_restrict(act->client))
+        json_object_set(act->params, "only", victims);
     return steps_confirm(act, "deleted", error) && act_list(act, error);
 }
 

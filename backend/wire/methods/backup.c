@@ -238,6 +238,9 @@ static const WireParameter prune_parameters[] = {
     {"of", WIRE_TYPE_STRING, false, 1, 256, .names = WIRE_NAMES_GUEST,
      .help = "only this guest's backups: vm/100, 100 or its name"},
     {"preview", WIRE_TYPE_BOOLEAN, false, .help = "only show what would be deleted"},
+    {"only", WIRE_TYPE_STRINGS, false, 0, 100000, .since = "0.3.0",
+     .label = "Only these backups",
+     .help = "delete no backup but these, such as those that a preview has listed"},
     FORMAT("vzdump prunes the archives of backups in that format; default: datastore"),
     STORAGE,
     END_OF_PARAMETERS};
@@ -302,7 +305,7 @@ const WireMethod wire_methods_backup[] = {
                    "sets a backup's protection or notes", "nothing"),
     CHANGE("backup.prune", ADMIN, prune_parameters,
            "deletes the backups that the retention rules do not keep",
-           "storage; backups, each with kept and why",
+           "storage; backups, each with kept and why; only, the ids of those that are not kept",
            .loses = "the backups that the rules do not keep are deleted for good"),
     TASK_COMMAND("backup.clean", ADMIN, clean_parameters,
                  "reclaims the space that no backup uses any more"),
