@@ -6,6 +6,7 @@
 #include "backend/guest/lxc/mounts.h"
 #include "backend/guest/lxc/needs.h"
 #include "backend/guest/lxc/root.h"
+#include "backend/proc/program.h"
 #include "backend/storage/handle.h"
 #include "backend/wire/error.h"
 #include "backend/wire/struct.h"
@@ -44,15 +45,18 @@ static char *locate_snapshot(const GuestSettings *settings, const char *path, co
 /* ---- at the source ---- */
 
 /* Bytes that the file system of a directory has in use: what a copy moves at the most. */
-static guint64 tree_bytes(const char *path)
+static guint64 tree_bytes(const char *path, MigrationVerdict *verdict)
 {
-    g_autofree char *said = NULL;
-    const char *const words[] = {"du", "-sB1", "--", path, NULL};
-    if (!g_spawn_sync("/", (char **)(gintptr)words, NULL,
-                      G_SPAWN_SEARCH_PATH | G_SPAWN_STDERR_TO_DEV_NULL, NULL, NULL, &said, NULL,
-                      NULL, NULL))
-        return 0;
-    return said ? g_ascii_strtoull(said, NULL, 10) : 0;
+    const guint seconds = 3600;
+    const char *const argv[] = {"du", "-sB1", "--", path, NULL};
+    g_autofree char *output = NULL;
+    g_autoptr(GError) error = NULL;
+    /* Not by its exit status: du also fails when a running container deletes a file. */
+    if (program_read(argv, seconds, &output, &error) && g_ascii_isdigit(*output))
+        return g_ascii_strtoull(output, NULL, 10);
+    migration_verdict_add(verdict, "check its storage", "the size of %s cannot be measured: %s",
+                          path, error ? error->message : "it is missing or unreadable");
+    return 0;
 }
 
 static void offer_trees(LxcHandle *handle, MigrationOffer *offer, MigrationVerdict *verdict)
@@ -78,7 +82,7 @@ static void offer_trees(LxcHandle *handle, MigrationOffer *offer, MigrationVerdi
         tree->format = g_strdup("tree");
         tree->address = (StorageAddress){.path = g_strdup(tree->path), .format = STORAGE_TREE};
         tree->owner = root.st_uid;
-        tree->allocation = tree->size = tree_bytes(tree->path);
+        tree->allocation = tree->size = tree_bytes(tree->path, verdict);
     }
 }
 
