@@ -141,9 +141,12 @@ static void check_cpu(const KvmMoveCheck *check)
         kvm_xml_attribute(root, "type"), (const char *)xmlBufferContent(buffer),
         VIR_CONNECT_COMPARE_CPU_FAIL_INCOMPATIBLE);
     if (result < 0 && virGetLastErrorCode() == VIR_ERR_CPU_INCOMPATIBLE)
-        migration_verdict_add(check->verdict,
-                              "give it a CPU model that both nodes have, or move it by restart",
-                              "the CPU there lacks what it uses: %s", virGetLastErrorMessage());
+        migration_verdict_add(
+            check->verdict,
+            check->offer->mode == MIGRATION_LIVE
+                ? "give it a CPU model that both nodes have, or move it by restart"
+                : "give it a CPU model that both nodes have",
+            "the CPU there lacks what it uses: %s", virGetLastErrorMessage());
     xmlBufferFree(buffer);
 }
 
