@@ -144,7 +144,8 @@ static void assert_next(const char *event, gint64 after, gint64 expected)
                 event, after, next, expected, error ? error->message : "");
 }
 
-/* The times that Proxmox VE gives, counted from a Thursday's midnight. */
+/* The times that Proxmox VE gives, counted from a Thursday's midnight. The cases follow those
+ * of test/calendar_event_test.pl in Proxmox's pve-common. */
 static void test_proxmox_events(void)
 {
     static const struct {
