@@ -15,6 +15,7 @@
 #include "backend/guest/restore.h"
 #include "backend/import/backup.h"
 #include "backend/storage/handle.h"
+#include "backend/wire/compat.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
@@ -164,7 +165,8 @@ void backup_restore_begin(Request *request, const SavedGuest *saved)
     const Agent *agent = request->agent;
     const GuestSpec *spec = saved->spec;
     const BackupRestoreParams asked = backup_restore_params(request->params);
-    const gboolean unique = asked.unique || !WIRE_OR(asked, same_macs, TRUE);
+    const gboolean as_copy = compat_keeps(COMPAT_RESTORE_IDENTITY);
+    const gboolean unique = asked.unique || !WIRE_OR(asked, same_macs, !as_copy);
     g_autoptr(json_t) guests = guest_table_all(agent->guests, NULL),
                       document = document_of(spec);
     g_autofree char *uuid = g_ascii_strdown(spec->uuid ? spec->uuid : "", -1);
@@ -191,7 +193,7 @@ void backup_restore_begin(Request *request, const SavedGuest *saved)
         return;
     }
     RestoreExtras extras = {.type = guest_kind_name(spec->kind),
-                            .preferred_number = choose_number(agent, saved),
+                            .preferred_number = as_copy ? 0 : choose_number(agent, saved),
                             .document = document};
     /* A VM's native identifier is its UUID, and a container's its directory. */
     if (!search.uuid_taken)
