@@ -107,6 +107,8 @@ static gboolean choose(All *all, GError **error)
     size_t index;
     const json_t *guest;
     all->list = task_ask(all->request, "guest.list", json_object(), error);
+    JSON_EACH (warning, json_object_get(all->list, "warnings"))
+        job_warn(all->job, "%s", json_string_value(warning));
     if (!all->list || !check_selection(all, error))
         return FALSE;
     json_array_foreach(json_object_get(all->list, "guests"), index, guest)

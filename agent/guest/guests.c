@@ -176,6 +176,37 @@ gboolean guest_table_is_complete(const GuestTable *table)
     return TRUE;
 }
 
+/* Whether the store has a guest of that kind on this node which the table lacks. */
+static gboolean lacks_recorded_guest(const GuestTable *table, const GuestDriver *driver)
+{
+    g_autoptr(json_t) recorded = guest_table_all(table, table->agent->node);
+    JSON_EACH (guest, recorded) {
+        const char *id = wire_get_string(guest, "id", "");
+        if (guest_driver_of_id(id) == driver && !guest_table_find(table, id))
+            return TRUE;
+    }
+    return FALSE;
+}
+
+json_t *guest_table_warnings(const GuestTable *table)
+{
+    json_t *warnings = json_array();
+    for (guint i = 0; i < table->drivers->len; i++) {
+        const GuestTableDriver *driver = table->drivers->pdata[i];
+        if (driver->health == GUEST_DRIVER_OK ||
+            (driver->known && driver->health == GUEST_DRIVER_ABSENT &&
+             !lacks_recorded_guest(table, driver->driver)))
+            continue;
+        g_autofree char *text = g_strdup_printf(
+            "the list of %s on %s may be incomplete: %s", driver->driver->label,
+            table->agent->node,
+            driver->reason ? driver->reason
+                           : "they are still being read; try again in a moment");
+        json_array_append_new(warnings, wire_string(text));
+    }
+    return warnings;
+}
+
 gboolean guest_is_settled(const Guest *guest)
 {
     return !guest->stale_since && !guest_was_just_acted_on(guest);
@@ -183,7 +214,7 @@ gboolean guest_is_settled(const Guest *guest)
 
 gboolean guest_answers(const Guest *guest, GError **error)
 {
-    if (!guest->stale_since)
+    if (!guest->unreachable)
         return TRUE;
     return wire_fail(
         error, WIRE_ERROR_UNAVAILABLE,

@@ -8,7 +8,8 @@
  * are described in documents.h.
  *
  * When a driver falls silent its guests stay as they were last seen, with
- * stale_since; nothing of them is guessed.
+ * stale_since; nothing of them is guessed. So does a single guest that its driver is
+ * busy with, but tasks on that one are accepted and wait for it.
  */
 #pragma once
 
@@ -31,7 +32,8 @@ typedef struct {
     HistoryPlace history; /* of its figures */
     gboolean shown;       /* the inventory has these figures */
     gboolean template;    /* see marks.h */
-    gint64 stale_since;   /* 0: its driver answers */
+    gint64 stale_since;   /* 0: its summary is current */
+    gboolean unreachable; /* its whole driver is silent */
     gint64 acted;         /* when a task on it ended, monotonic microseconds; 0: none did */
     gint64 steady;        /* until then a brief pause is its replication's, and is not told */
     GuestSummary *paused; /* such a one, which is told when `pause` has passed; or NULL */
@@ -58,6 +60,8 @@ Guest *guest_table_find_native(const GuestTable *table, const char *native);
 const char *guest_table_native(const GuestTable *table, int number, GuestKind *kind);
 /* Whether all drivers have told of their guests since the agent began. */
 gboolean guest_table_is_complete(const GuestTable *table);
+/* Why the table may lack guests or be out of date: a new array of texts, usually empty. */
+json_t *guest_table_warnings(const GuestTable *table);
 /* Whether another node has the guest, while this node has it too or does not know yet. */
 gboolean guest_table_may_have_copy(const GuestTable *table, const char *native);
 

@@ -63,9 +63,14 @@ static void serve_list(Request *request)
         return;
     }
     guest_table_publish_figures(request->agent->guests);
-    request_answer_list(request, "guests",
-                        inventory_list(request->agent->inventory, OBJECT_GUEST, fields,
-                                       guest_list_params(request->params).rows));
+    GString *list = inventory_list(request->agent->inventory, OBJECT_GUEST, fields,
+                                   guest_list_params(request->params).rows);
+    g_autoptr(json_t) warnings = guest_table_warnings(request->agent->guests);
+    if (json_array_size(warnings) > 0) {
+        g_autofree char *text = json_dumps(warnings, WIRE_DUMP);
+        g_string_append_printf(list, ",\"warnings\":%s", text);
+    }
+    request_answer_list(request, "guests", list);
 }
 
 static void serve_cluster_guests(Request *request)

@@ -94,7 +94,8 @@ static void take_summary(GuestTableDriver *driver, const GuestSummary *summary)
         guest->summary = guest_summary_copy(summary);
         tell_change(table, guest, before);
     }
-    guest->stale_since = 0;
+    guest->unreachable = FALSE;
+    guest->stale_since = summary->busy_since;
     guest_documents_note(table->documents, guest->number, summary->name,
                          guest_state_name(summary->state));
     guest_definitions_note(table->definitions, driver->driver, summary, guest->number,
@@ -227,9 +228,10 @@ static void set_stale(GuestTable *table, const GuestTableDriver *driver, gint64 
     g_hash_table_iter_init(&iterator, table->by_native);
     while (g_hash_table_iter_next(&iterator, NULL, &value)) {
         Guest *guest = value;
-        if (guest->driver != driver->driver || guest->stale_since == since)
+        if (guest->driver != driver->driver || (!since && !guest->unreachable))
             continue;
-        guest->stale_since = since;
+        guest->unreachable = since != 0;
+        guest->stale_since = since ? since : guest->summary->busy_since;
         if (since)
             drop_figures(guest);
         guest_publish(table, guest);

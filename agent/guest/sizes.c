@@ -45,7 +45,7 @@ static Guest *find_due(const Round *round)
     g_hash_table_iter_init(&iterator, table->by_native);
     while (g_hash_table_iter_next(&iterator, NULL, &value)) {
         Guest *guest = value;
-        if (is_asked(round, guest) && guest_answers(guest, NULL) &&
+        if (is_asked(round, guest) && !guest->stale_since &&
             !guest_table_is_busy(table, guest->id) &&
             (!oldest || measured_at(guest) < measured_at(oldest)))
             oldest = guest;

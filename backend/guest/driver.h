@@ -58,8 +58,12 @@ typedef struct {
     gboolean pending;
     gboolean agent;
     gboolean privileged;
+    gboolean nesting;
     guint64 definition; /* guest_definition_hash() of the saved one; 0: none, or not known */
     GStrv addresses;    /* may be NULL */
+    /* Seconds since 1970 from which on the library has not answered about this guest, while it
+     * answers about others; the members above are from before. 0: they are current. */
+    gint64 busy_since;
 } GuestSummary;
 
 /* Another text has another hash, but for chance; never 0. */

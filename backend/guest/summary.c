@@ -43,7 +43,8 @@ gboolean guest_summary_equal(const GuestSummary *a, const GuestSummary *b)
            a->pid == b->pid && a->vcpus == b->vcpus && a->memory_max == b->memory_max &&
            a->autostart == b->autostart && a->persistent == b->persistent &&
            a->pending == b->pending && a->definition == b->definition && a->agent == b->agent &&
-           a->privileged == b->privileged && g_strcmp0(a->native, b->native) == 0 &&
+           a->privileged == b->privileged && a->nesting == b->nesting &&
+           a->busy_since == b->busy_since && g_strcmp0(a->native, b->native) == 0 &&
            g_strcmp0(a->name, b->name) == 0 && g_strcmp0(a->reason, b->reason) == 0 &&
            strings_equal(a->addresses, b->addresses);
 }

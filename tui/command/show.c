@@ -95,6 +95,9 @@ static json_t *ask_all(const Act *act)
             json_array_extend(all, json_object_get(result, act->command->key));
         else
             json_array_append(all, result);
+        JSON_EACH (warning, act->command->key ? json_object_get(result, "warnings") : NULL)
+            if (json_is_string(warning))
+                act_remark("warning: %s", json_string_value(warning));
         answered |= result != NULL;
     }
     for (guint i = 0; !answered && i < lacking->len; i++)

@@ -13,7 +13,8 @@ enum {
 };
 
 typedef struct {
-    virDomainPtr domain;
+    virConnectPtr connection;
+    guint64 serial; /* tells it from an earlier entry of the domain */
     gboolean running, agent;
     gint64 due, pause; /* due: G_MAXINT64 for never */
 } Entry;
@@ -25,13 +26,14 @@ struct KvmFinder {
     GMutex lock;
     GCond wake;
     gboolean stop;
+    guint64 serial;
     GHashTable *entries; /* of Entry by native */
 };
 
 static void entry_free(gpointer pointer)
 {
     Entry *entry = pointer;
-    (void)virDomainFree(entry->domain);
+    (void)virConnectClose(entry->connection);
     g_free(entry);
 }
 
@@ -77,21 +79,25 @@ static Entry *first_due(const KvmFinder *finder, const char **native)
 static void look(KvmFinder *finder, Entry *entry, const char *key)
 {
     g_autofree char *native = g_strdup(key);
-    virDomainPtr domain = entry->domain;
+    virConnectPtr connection = entry->connection;
+    guint64 serial = entry->serial;
     gboolean agent = entry->agent, running = entry->running;
-    (void)virDomainRef(domain);
+    (void)virConnectRef(connection);
     entry->due = entry->running ? g_get_monotonic_time() + entry->pause : G_MAXINT64;
     entry->pause = MIN(entry->pause * 2, PAUSE_MAX);
     g_mutex_unlock(&finder->lock);
-    g_autoptr(json_t) all = kvm_addresses_read(domain, agent, PATIENCE);
-    (void)virDomainFree(domain);
+    virDomainPtr domain = virDomainLookupByUUIDString(connection, native);
+    g_autoptr(json_t) all =
+        domain ? kvm_addresses_read(domain, agent, PATIENCE) : json_object();
+    if (domain)
+        (void)virDomainFree(domain);
+    (void)virConnectClose(connection);
     GStrv addresses = plain_addresses(all);
     gboolean some = addresses[0] != NULL;
     g_mutex_lock(&finder->lock);
     /* Forgotten or begun anew in the meantime: then the answer is an old one. */
     entry = g_hash_table_lookup(finder->entries, native);
-    if (!entry || entry->domain != domain || entry->agent != agent ||
-        entry->running != running || finder->stop) {
+    if (!entry || entry->serial != serial || finder->stop) {
         g_strfreev(addresses);
         return;
     }
@@ -136,14 +142,15 @@ KvmFinder *kvm_finder_new(KvmFound found, gpointer user, GDestroyNotify release)
     return finder;
 }
 
-void kvm_finder_look(KvmFinder *finder, virDomainPtr domain, const char *native,
+void kvm_finder_look(KvmFinder *finder, virConnectPtr connection, const char *native,
                      gboolean running, gboolean agent)
 {
-    if (virDomainRef(domain) < 0)
+    if (virConnectRef(connection) < 0)
         return;
     Entry *entry = g_new0(Entry, 1);
-    *entry = (Entry){domain, running, agent, g_get_monotonic_time(), PAUSE_FIRST};
     g_mutex_lock(&finder->lock);
+    *entry = (Entry){connection, ++finder->serial,       running,
+                     agent,      g_get_monotonic_time(), PAUSE_FIRST};
     g_hash_table_replace(finder->entries, g_strdup(native), entry);
     g_cond_signal(&finder->wake);
     g_mutex_unlock(&finder->lock);

@@ -20,9 +20,8 @@ typedef void (*KvmFound)(const char *native, GStrv addresses, gpointer user);
 KvmFinder *kvm_finder_new(KvmFound found, gpointer user, GDestroyNotify release);
 
 /* Looks at once; running: and then again and again; agent: a guest agent is
- * connected. Keeps a reference to the domain, hence to its connection, until it is
- * forgotten. */
-void kvm_finder_look(KvmFinder *finder, virDomainPtr domain, const char *native,
+ * connected. Keeps a reference to the connection until the domain is forgotten. */
+void kvm_finder_look(KvmFinder *finder, virConnectPtr connection, const char *native,
                      gboolean running, gboolean agent);
 void kvm_finder_forget(KvmFinder *finder, const char *native); /* NULL: all */
 

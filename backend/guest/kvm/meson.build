@@ -40,6 +40,7 @@ guest_sources += files(
   'observe.c',
   'observe_figures.c',
   'observe_known.c',
+  'observe_queries.c',
   'observe_reader.c',
   'overlay.c',
   'power.c',

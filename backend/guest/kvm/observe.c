@@ -4,9 +4,10 @@
 
 enum {
     SECOND = G_USEC_PER_SEC,
-    STALE_AFTER = 4 * SECOND, /* of silence */
+    STALE_AFTER = 10 * SECOND,   /* of silence */
+    ABSENT_AFTER = 120 * SECOND, /* the same before the first answer: it is slow at boot */
     STOP_PATIENCE = SECOND,
-    FIGURES_THREADS_MAX = 3, /* libvirtd serves 5 requests of a client at once */
+    FIGURES_THREADS_MAX = 3, /* each may block one of libvirtd's workers */
 };
 
 GuestObserver *kvm_observer_ref(GuestObserver *observer)
@@ -20,6 +21,7 @@ static void observer_clear(gpointer pointer)
     g_free(observer->uri);
     guest_report_unref(observer->report);
     g_async_queue_unref(observer->inbox);
+    g_ptr_array_unref(observer->running);
     g_hash_table_unref(observer->known);
     g_hash_table_unref(observer->edited);
     g_mutex_clear(&observer->lock);
@@ -68,7 +70,7 @@ void kvm_observer_note_answer(GuestObserver *observer, gboolean statistics)
     observer->pinged = FALSE;
     if (observer->connection && observer->versions)
         kvm_observer_set_health(observer, GUEST_DRIVER_OK, NULL);
-    if (was_silent)
+    if (was_silent && !observer->stop)
         kvm_observer_arm_watchdog(observer, observer->pong ? 0 : KVM_PING_AFTER);
     g_mutex_unlock(&observer->lock);
 }
@@ -81,6 +83,7 @@ void kvm_note_free(gpointer pointer)
     if (note) {
         g_strfreev(note->addresses);
         g_free(note->name);
+        kvm_query_free(note->query);
     }
     g_free(note);
 }
@@ -96,26 +99,40 @@ void kvm_observer_push(GuestObserver *observer, KvmNoteKind kind, const char *na
 
 /* ---- the watchdog, in the main context ---- */
 
+/* In a thread. Other connections may be full of calls that wait for one domain. */
+static gpointer ping(gpointer pointer)
+{
+    GuestObserver *observer = pointer;
+    unsigned long version;
+    KvmConnection *connection = kvm_connect(observer->uri, NULL);
+    if (connection && virConnectGetLibVersion(connection, &version) == 0)
+        kvm_observer_note_answer(observer, FALSE);
+    kvm_disconnect(connection);
+    kvm_observer_unref(observer);
+    return NULL;
+}
+
 static gboolean watch(GSource *source, GSourceFunc callback, gpointer user)
 {
     GuestObserver *observer = *(GuestObserver **)(source + 1);
     g_mutex_lock(&observer->lock);
     g_source_set_ready_time(source, -1);
     gint64 silence = g_get_monotonic_time() - observer->answered;
+    gint64 limit = observer->answered_real ? STALE_AFTER : ABSENT_AFTER;
     if (observer->stop) {
         /* nothing more */
     } else if (observer->pong) {
         observer->pong = FALSE;
-        if (observer->figures_threads < FIGURES_THREADS_MAX)
+        if (observer->connection && observer->figures_threads < FIGURES_THREADS_MAX)
             kvm_observer_start_figures(observer);
         kvm_observer_arm_watchdog(observer, KVM_PING_AFTER);
     } else if (silence < KVM_PING_AFTER) {
         kvm_observer_arm_watchdog(observer, KVM_PING_AFTER);
-    } else if (silence < STALE_AFTER) {
-        if (!observer->pinged && observer->connection)
-            kvm_observer_push(observer, KVM_NOTE_PING, NULL);
+    } else if (silence < limit) {
+        if (!observer->pinged)
+            g_thread_unref(g_thread_new("kvm-ping", ping, kvm_observer_ref(observer)));
         observer->pinged = TRUE;
-        kvm_observer_arm_watchdog(observer, STALE_AFTER);
+        kvm_observer_arm_watchdog(observer, limit);
     } else if (observer->answered_real) {
         kvm_observer_set_health(
             observer, GUEST_DRIVER_STALE,
@@ -145,6 +162,7 @@ GuestObserver *kvm_observe(const GuestSettings *settings, GMainContext *context,
     observer->inbox = g_async_queue_new_full(kvm_note_free);
     observer->known = g_hash_table_new_full(g_str_hash, g_str_equal, NULL,
                                             (GDestroyNotify)guest_summary_free);
+    observer->running = g_ptr_array_new();
     observer->edited = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
     g_mutex_init(&observer->lock);
     g_cond_init(&observer->wake);

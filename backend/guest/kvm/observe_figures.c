@@ -13,6 +13,7 @@ enum {
 /* What a figures thread keeps from turn to turn. */
 typedef struct {
     KvmFigures *figures;
+    KvmConnection *connection; /* its own, since its calls wait for any locked domain */
     guint generation, turns;
     GHashTable *uuids; /* of domains, by name */
     guint happened;    /* of the observer, when the first of them was asked for */
@@ -66,12 +67,15 @@ static void release_batch(gpointer batch)
     kvm_batch_free(batch);
 }
 
-static void ask_figures(GuestObserver *observer, virConnectPtr connection, Figures *own,
-                        guint statistics)
+static void ask_figures(GuestObserver *observer, Figures *own, guint statistics)
 {
+    if (own->connection && virConnectIsAlive(own->connection) != 1)
+        kvm_disconnect(g_steal_pointer(&own->connection));
+    if (!own->connection && !(own->connection = kvm_connect(observer->uri, NULL)))
+        return;
     virDomainStatsRecordPtr *records = NULL;
     gint64 before = g_get_monotonic_time();
-    int count = virConnectGetAllDomainStats(connection, statistics, &records,
+    int count = virConnectGetAllDomainStats(own->connection, statistics, &records,
                                             VIR_CONNECT_GET_ALL_DOMAINS_STATS_ACTIVE |
                                                 VIR_CONNECT_GET_ALL_DOMAINS_STATS_NOWAIT);
     if (count < 0)
@@ -111,16 +115,16 @@ static gpointer run_figures(gpointer pointer)
             (void)g_cond_wait_until(&observer->wake, &observer->lock, next);
             continue;
         }
-        virConnectPtr connection = observer->connection;
-        (void)virConnectRef(connection);
         guint statistics = choose_statistics(observer, &own);
         g_mutex_unlock(&observer->lock);
-        ask_figures(observer, connection, &own, statistics);
-        (void)virConnectClose(connection);
+        ask_figures(observer, &own, statistics);
         g_mutex_lock(&observer->lock);
         /* A late turn does not shorten the next one. */
         next = MAX(next + SECOND, g_get_monotonic_time() + SECOND / 2);
     }
+    g_mutex_unlock(&observer->lock);
+    kvm_disconnect(own.connection);
+    g_mutex_lock(&observer->lock);
     observer->figures_threads--;
     observer->threads--;
     g_cond_broadcast(&observer->wake);

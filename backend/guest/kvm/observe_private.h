@@ -1,11 +1,14 @@
 /* guest/kvm/observe_private - finding domains and noticing what happens to them.
  *
- * Four threads, so that none can hold another up:
- *   reader   (observe_reader.c) owns the connection: opens it, lists, and reads a domain
- *            again whenever an event names it. Sleeps on its inbox. What has no event
- *            (autostart, a changed saved definition) is told by libvirt's files; where they
- *            can't be watched it lists again after a quiet minute. What it knows of domains,
- *            and what it reports of them, is in observe_known.c.
+ * libvirt can keep a domain locked for a long time, for example while a hook runs. Every call
+ * that touches that domain then blocks, including those that list all domains, and libvirtd
+ * serves only five calls per connection at once. So the work is split among threads:
+ *   reader   (observe_reader.c) owns the main connection, and sleeps on its inbox. It queues
+ *            a query whenever an event names a domain, and never waits for one. What has no
+ *            event (autostart, a changed saved definition) is told by libvirt's files; where
+ *            they can't be watched it lists again after a quiet minute. What it knows of
+ *            domains, and what it reports of them, is in observe_known.c.
+ *   queries  (observe_queries.c) each read one domain, or the list of domains.
  *   figures  (observe_figures.c) asks for the statistics of all domains once a second.
  *            Those of virtual processors, which only who looks at a guest sees, it leaves out
  *            of four turns of five while nobody does.
@@ -16,11 +19,11 @@
  * found.
  *
  * Silence is noticed by a timer in the main context (observe.c) that is set to a while
- * after the last answer, so it hardly ever fires while answers come. It first makes the
- * reader ask the daemon something small. If that is answered, not libvirt hangs but one
- * guest's QEMU, which the statistics wait for: then another figures thread takes over, which
- * passes by a guest that has a question pending, and the old one ends when it is answered. If
- * not, the driver is reported as stale.
+ * after the last answer, so it hardly ever fires while answers come. It first pings the daemon
+ * on a new connection. If that is answered, the statistics are only waiting for one guest:
+ * another figures thread takes over, which skips a guest whose QEMU has a request pending, and
+ * the old one ends when it is answered. If not, the driver is reported as stale. A domain
+ * whose query is pending while the daemon answers other calls is reported as busy.
  *
  * The connection is dropped only when it breaks. A daemon that was stopped and goes on
  * delivers the events of the time between; one that was killed is connected to again with
@@ -45,9 +48,11 @@ typedef enum {
     KVM_NOTE_ADDRESSES, /* the finder found its addresses */
     KVM_NOTE_FILE,      /* a file of the domain `name` changed */
     KVM_NOTE_CLOSED,    /* the connection broke */
-    KVM_NOTE_PING,      /* the daemon is to be asked something small */
+    KVM_NOTE_QUERY,     /* `query` has finished */
     KVM_NOTE_STOP
 } KvmNoteKind;
+
+typedef struct KvmQuery KvmQuery;
 
 /* What stands in the reader's inbox. */
 typedef struct {
@@ -55,6 +60,7 @@ typedef struct {
     char native[VIR_UUID_STRING_BUFLEN];
     GStrv addresses;
     char *name; /* NULL: any domain's */
+    KvmQuery *query;
 } KvmNote;
 
 struct GuestObserver {
@@ -66,9 +72,11 @@ struct GuestObserver {
     KvmSubscription *subscription; /* reader's: while there is a connection */
     GHashTable *edited;            /* reader's: natives whose files changed */
     gint64 edited_due;             /* reader's: when to read them; 0: there are none */
-    gboolean connecting;           /* reader's: the list of a new connection is being read */
-    GHashTable *known;             /* reader's: GuestSummary by native */
-    guint happened;                /* atomic: what libvirt told of domains so far */
+    gboolean connecting; /* reader's: the domains of a new connection are being read */
+    GQueue queued;       /* reader's: KvmQuery that have not started */
+    GPtrArray *running;  /* reader's: KvmQuery, borrowed from their threads */
+    GHashTable *known;   /* reader's: GuestSummary by native */
+    guint happened;      /* atomic: what libvirt told of domains so far */
 
     GMutex lock; /* for what follows */
     GCond wake;  /* stop, a connection, the end of a thread */
@@ -116,11 +124,29 @@ void kvm_observer_start_figures(GuestObserver *observer);
 /* The reader's thread; takes a reference to the observer. */
 gpointer kvm_observer_read(gpointer observer);
 
-/* ---- observe_known.c: in the reader's thread ---- */
+/* ---- observe_queries.c: in the reader's thread ---- */
 
-/* Reads one domain again, and reports what is new of it. */
-void kvm_known_look(GuestObserver *observer, virConnectPtr connection, const char *native);
-/* Reads all that there are; FALSE when libvirt does not list them. */
-gboolean kvm_known_list(GuestObserver *observer, virConnectPtr connection);
+/* Queues a query for one domain, or for the list and then all domains (NULL). With `look`,
+ * GuestEvents.looked follows its result. */
+void kvm_queries_add(GuestObserver *observer, const char *native, gboolean look);
+/* Starts the queries whose turn it is, and reports busy domains. Returns the monotonic time at
+ * which to call it again; 0: no query is pending. */
+gint64 kvm_queries_run(GuestObserver *observer, virConnectPtr connection);
+/* Reports the result of a KVM_NOTE_QUERY. FALSE when libvirt failed to list the domains. */
+gboolean kvm_queries_finish(GuestObserver *observer, virConnectPtr connection, KvmQuery *query);
+/* Whether every domain has been reported since the connection was opened, if only as busy. */
+gboolean kvm_queries_have_listed(const GuestObserver *observer);
+/* Drops the queued queries; the results of running ones will be ignored. */
+void kvm_queries_cancel(GuestObserver *observer);
+void kvm_query_free(gpointer query); /* in any thread; accepts NULL */
+
+/* ---- observe_known.c: in the reader's thread. Each reports what is new. ---- */
+
+/* Takes the summary. reconnected: it is the first one on this connection. */
+void kvm_known_update(GuestObserver *observer, virConnectPtr connection, GuestSummary *summary,
+                      gboolean reconnected);
+void kvm_known_remove(GuestObserver *observer, const char *native);
+/* since: seconds since 1970; 0: it is not busy. Ignores an unknown domain. */
+void kvm_known_set_busy(GuestObserver *observer, const char *native, gint64 since);
 /* What the finder found; may take the note's addresses. */
 void kvm_known_take_addresses(GuestObserver *observer, KvmNote *note);

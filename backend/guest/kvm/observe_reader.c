@@ -97,36 +97,38 @@ static virConnectPtr reader_connect(GuestObserver *observer)
         kvm_subscribe(connection, &news, kvm_observer_ref(observer), kvm_observer_unref);
     g_atomic_int_inc(&observer->happened); /* for those of the time without connection */
     json_t *versions = versions_read(connection);
-    observer->connecting = TRUE;
-    gboolean listed = kvm_known_list(observer, connection);
-    observer->connecting = FALSE;
-    if (!listed) {
-        kvm_finder_forget(observer->finder, NULL);
-        json_decref(versions);
-        kvm_unsubscribe(g_steal_pointer(&observer->subscription));
-        (void)virConnectClose(connection);
-        return NULL;
-    }
     g_mutex_lock(&observer->lock);
     json_decref(observer->versions);
     observer->versions = versions;
+    g_mutex_unlock(&observer->lock);
+    observer->connecting = TRUE;
+    kvm_queries_add(observer, NULL, FALSE);
+    return connection;
+}
+
+/* The driver is healthy only after all domains: the agent concludes that there are no others.
+ */
+static void finish_connecting(GuestObserver *observer, virConnectPtr connection)
+{
+    observer->connecting = FALSE;
+    g_mutex_lock(&observer->lock);
     observer->connection = connection;
     g_cond_broadcast(&observer->wake);
     g_mutex_unlock(&observer->lock);
     kvm_observer_note_answer(observer, FALSE);
-    return connection;
 }
 
 static void reader_disconnect(GuestObserver *observer, virConnectPtr connection)
 {
     g_mutex_lock(&observer->lock);
     observer->connection = NULL;
-    if (!observer->stop)
+    if (!observer->stop && !observer->connecting)
         kvm_observer_set_health(
             observer, GUEST_DRIVER_STALE,
             "libvirt's daemon has gone; connecting again. If this lasts, start it with "
             "systemctl start libvirtd");
     g_mutex_unlock(&observer->lock);
+    kvm_queries_cancel(observer);
     kvm_finder_forget(observer->finder, NULL);
     kvm_unsubscribe(g_steal_pointer(&observer->subscription));
     (void)virConnectClose(connection);
@@ -148,49 +150,27 @@ static void add_named(GuestObserver *observer, const char *name)
         observer->edited_due = g_get_monotonic_time() + FILES_PAUSE;
 }
 
-static void look_at_all(GuestObserver *observer, virConnectPtr connection, GHashTable *natives)
+static void query_edited(GuestObserver *observer)
 {
     GHashTableIter iterator;
     gpointer native;
-    g_hash_table_iter_init(&iterator, natives);
+    g_hash_table_iter_init(&iterator, observer->edited);
     while (g_hash_table_iter_next(&iterator, &native, NULL))
-        kvm_known_look(observer, connection, native);
-}
-
-/* All that was reported goes out before this does. */
-static void report_looked(GuestObserver *observer, GHashTable *natives)
-{
-    GHashTableIter iterator;
-    gpointer native;
-    g_hash_table_iter_init(&iterator, natives);
-    while (g_hash_table_iter_next(&iterator, &native, NULL))
-        guest_report_looked(observer->report, native);
-}
-
-static gboolean look_at_edited(GuestObserver *observer, virConnectPtr connection)
-{
-    look_at_all(observer, connection, observer->edited);
+        kvm_queries_add(observer, native, FALSE);
     g_hash_table_remove_all(observer->edited);
     observer->edited_due = 0;
-    return virConnectIsAlive(connection) == 1;
 }
 
 /* Handles one note and all that are there already; a domain that several of them
  * name is read once. FALSE when the connection is to be given up. */
 static gboolean handle_notes(GuestObserver *observer, virConnectPtr connection, KvmNote *note)
 {
-    gboolean go_on = TRUE, ping = FALSE;
-    g_autoptr(GHashTable) domains =
-        g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
-    g_autoptr(GHashTable) looks = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+    gboolean go_on = TRUE;
     for (; note; note = g_async_queue_try_pop(observer->inbox)) {
         switch (note->kind) {
         case KVM_NOTE_LOOK:
-            g_hash_table_add(looks, g_strdup(note->native));
-            g_hash_table_add(domains, g_strdup(note->native));
-            break;
         case KVM_NOTE_DOMAIN:
-            g_hash_table_add(domains, g_strdup(note->native));
+            kvm_queries_add(observer, note->native, note->kind == KVM_NOTE_LOOK);
             break;
         case KVM_NOTE_FILE:
             add_named(observer, note->name);
@@ -198,8 +178,8 @@ static gboolean handle_notes(GuestObserver *observer, virConnectPtr connection, 
         case KVM_NOTE_ADDRESSES:
             kvm_known_take_addresses(observer, note);
             break;
-        case KVM_NOTE_PING:
-            ping = TRUE;
+        case KVM_NOTE_QUERY:
+            go_on &= kvm_queries_finish(observer, connection, note->query);
             break;
         case KVM_NOTE_CLOSED:
         case KVM_NOTE_STOP:
@@ -208,15 +188,7 @@ static gboolean handle_notes(GuestObserver *observer, virConnectPtr connection, 
         }
         kvm_note_free(note);
     }
-    if (go_on)
-        look_at_all(observer, connection, domains);
-    gboolean alive = go_on && virConnectIsAlive(connection) == 1;
-    if (alive)
-        report_looked(observer, looks);
-    unsigned long version;
-    if (go_on && ping && virConnectGetLibVersion(connection, &version) == 0)
-        kvm_observer_note_answer(observer, FALSE);
-    return alive;
+    return go_on && virConnectIsAlive(connection) == 1;
 }
 
 /* Waits before the next try; the notes of a time without connection say nothing. */
@@ -238,14 +210,18 @@ static gboolean serve_inbox(GuestObserver *observer, virConnectPtr connection)
     KvmNote *note;
     gint64 now = g_get_monotonic_time();
     if (observer->edited_due && observer->edited_due <= now)
-        return look_at_edited(observer, connection);
+        query_edited(observer);
+    gint64 due = kvm_queries_run(observer, connection);
+    if (observer->connecting && kvm_queries_have_listed(observer))
+        finish_connecting(observer, connection);
     if (observer->edited_due)
-        note =
-            g_async_queue_timeout_pop(observer->inbox, (guint64)(observer->edited_due - now));
+        due = observer->edited_due;
+    if (due)
+        note = g_async_queue_timeout_pop(observer->inbox, (guint64)(due - now));
     else if (kvm_subscription_hears_files(observer->subscription))
         note = g_async_queue_pop(observer->inbox);
     else if (!(note = g_async_queue_timeout_pop(observer->inbox, LIST_AGAIN)))
-        return kvm_known_list(observer, connection);
+        kvm_queries_add(observer, NULL, FALSE);
     return !note || handle_notes(observer, connection, note);
 }
 
@@ -258,9 +234,10 @@ gpointer kvm_observer_read(gpointer pointer)
     while (!kvm_observer_is_stopped(observer)) {
         virConnectPtr connection = reader_connect(observer);
         if (connection) {
-            pause = PAUSE_FIRST;
             while (!kvm_observer_is_stopped(observer) && serve_inbox(observer, connection))
                 ;
+            if (!observer->connecting)
+                pause = PAUSE_FIRST;
             reader_disconnect(observer, connection);
         }
         pause_reader(observer, pause);

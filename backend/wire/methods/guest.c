@@ -211,7 +211,8 @@ static const WireParameter stream_relay_parameters[] = {
     END_OF_PARAMETERS};
 
 const WireMethod wire_methods_guest[] = {
-    READ("guest.list", guest_list_parameters, "all guests", "guests"),
+    READ("guest.list", guest_list_parameters, "all guests",
+         "guests; warnings, only if the list may be incomplete"),
     READ("guest.sizes", sizes_parameters,
          "the size of each guest's boot disk, as last measured",
          "sizes: for each guest size, used (a running container's) and pid (a VM's), if known; "
