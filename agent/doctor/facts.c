@@ -5,6 +5,7 @@
 #include "agent/core/inventory.h"
 #include "agent/rpc/request.h"
 #include "agent/schedule/schedules.h"
+#include "backend/disk/mount.h"
 #include "backend/net/config.h"
 #include "backend/net/files.h"
 #include "backend/node/facts.h"
@@ -66,6 +67,11 @@ static gpointer probe_programs(gpointer unused, GError **error)
 static gpointer probe_units(gpointer unused, GError **error)
 {
     return node_has_systemd() ? node_units_failed(error) : NULL;
+}
+
+static gpointer probe_unmounted(gpointer unused, GError **error)
+{
+    return disk_mount_list_unmounted(error);
 }
 
 /* Opening the device would arm it. */
@@ -203,6 +209,7 @@ static const struct Source {
     {"clock", .probe = probe_clock},
     {"programs", .probe = probe_programs},
     {"units", .probe = probe_units},
+    {"unmounted", .probe = probe_unmounted},
     {"watchdog", .probe = probe_watchdog},
     {"address", .probe = probe_address},
     {"ports", .probe = probe_ports},

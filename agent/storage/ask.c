@@ -3,6 +3,7 @@
 #include "agent/core/figure.h"
 #include "agent/core/launch.h"
 #include "agent/storage/media.h"
+#include "backend/disk/mount.h"
 #include "backend/disk/smart.h"
 #include "backend/disk/usage.h"
 #include "backend/storage/driver.h"
@@ -289,7 +290,8 @@ static json_t *measure(const json_t *catalog, const char *name, GError **error)
     StoragePlace place = {0};
     StorageRoom room = {0};
     const StorageDriver *driver = storage_place_find(catalog, name, &place, error);
-    if (!driver || !driver->measure(&place, &room, error))
+    if (!driver || !disk_mount_ensure(wire_get_string(place.parameters, "path", ""), error) ||
+        !driver->measure(&place, &room, error))
         return NULL;
     storage_mount_record(&place);
     offer_snippets(json_object_get(catalog, name), driver, &place);

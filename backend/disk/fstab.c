@@ -1,6 +1,7 @@
 #include "backend/disk/fstab.h"
 
 #include "backend/disk/devices.h"
+#include "backend/proc/program.h"
 #include "backend/wire/error.h"
 #include "backend/wire/io.h"
 #include "backend/wire/message.h"
@@ -96,6 +97,20 @@ char *disk_crypttab_find(const char *text, const json_t *device)
     return NULL;
 }
 
+json_t *disk_fstab_list_own(const char *text)
+{
+    json_t *own = json_object();
+    g_auto(GStrv) lines = g_strsplit(text, "\n", -1);
+    for (char **line = lines; *line; line++) {
+        g_autofree char *source = field_of(*line, 0), *place = field_of(*line, 1),
+                        *options = field_of(*line, 3);
+        if (g_str_has_prefix(source, "UUID=") &&
+            g_uuid_string_is_valid(source + strlen("UUID=")) && g_str_equal(options, OPTIONS))
+            json_object_set_new(own, place, json_string(source + strlen("UUID=")));
+    }
+    return own;
+}
+
 gboolean disk_fstab_has_place(const char *text, const char *place)
 {
     g_auto(GStrv) lines = g_strsplit(text, "\n", -1);
@@ -159,7 +174,7 @@ static gboolean replace(const char *path, const char *text, GError **error)
     g_autofree char *above = g_path_get_dirname(real ? real : path);
     g_autofree char *name = g_path_get_basename(real ? real : path);
     int directory = open(above, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    mode_t mask = umask(0022);
+    mode_t mask = program_reset_umask();
     gboolean good =
         (directory >= 0 && io_replace_file(directory, name, text, strlen(text), 0644, TRUE)) ||
         wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be written: %s", path,

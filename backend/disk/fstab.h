@@ -19,6 +19,8 @@ char *disk_fstab_find(const char *text, const json_t *device);
 /* The encrypted volume of a crypttab that needs the device, for its data, its key or its
  * header; or NULL. Pure. The caller frees it. */
 char *disk_crypttab_find(const char *text, const json_t *device);
+/* The lines that disk_fstab_add() has written, as a new object: mount point -> UUID. Pure. */
+json_t *disk_fstab_list_own(const char *text);
 /* Whether it mounts anything at that place. Pure. */
 gboolean disk_fstab_has_place(const char *text, const char *place);
 /* The target of the first line that needs what is mounted at the place, or NULL. The line that

@@ -386,7 +386,7 @@ static gboolean zfs_make(const DiskLayout *layout, const Job *job, GError **erro
                      "%s'",
                      text_of(disk, "path"), layout->name);
     /* Guests must get through the directory that zpool makes. */
-    mode_t mask = umask(0022);
+    mode_t mask = program_reset_umask();
     gboolean made = program_work((const char *const *)argv, job, "making the pool", error);
     (void)umask(mask);
     return made;

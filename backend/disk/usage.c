@@ -431,37 +431,6 @@ static char *find_outsider(const json_t *facts, const json_t *disk, const json_t
 
 /* ---- rows ---- */
 
-static gboolean shares_number(const json_t *facts, const json_t *disk, const char *key)
-{
-    JSON_EACH (other, json_object_get(facts, "devices"))
-        if (other != disk && *text_of(disk, key) &&
-            g_str_equal(text_of(disk, key), text_of(other, key)))
-            return TRUE;
-    return FALSE;
-}
-
-/* A name with the model says more than a WWN, and both outlast a move to another port. But of
- * disks with one number, udev gives the name to whichever it has seen last. */
-static const char *find_stable_path(const json_t *facts, const json_t *disk,
-                                    const json_t *device)
-{
-#define BY_WWN "wwn-|nvme-(eui|nvme|uuid)\\.|scsi-\\d"
-    static const struct {
-        const char *pattern, *number;
-    } ranks[] = {{"/by-id/(?!" BY_WWN "|lvm-pv-)", "serial"},
-                 {"/by-id/(" BY_WWN ")", "wwn"},
-                 {"/by-partuuid/"},
-                 {"/by-path/"}};
-    for (size_t i = 0; i < G_N_ELEMENTS(ranks); i++) {
-        if (ranks[i].number && shares_number(facts, disk, ranks[i].number))
-            continue;
-        JSON_EACH (link, json_object_get(device, "links"))
-            if (g_regex_match_simple(ranks[i].pattern, json_string_value(link), 0, 0))
-                return json_string_value(link);
-    }
-    return NULL;
-}
-
 /* Cheap enclosures give all their disks one serial number. */
 static gboolean has_own_number(const json_t *facts, const json_t *disk)
 {
@@ -515,7 +484,8 @@ static json_t *make_row(const json_t *facts, const json_t *disk, const json_t *d
     for (size_t i = 0; device == disk && i < G_N_ELEMENTS(copied); i++)
         wire_set_text(row, copied[i][0], text_of(disk, copied[i][1]));
     wire_set_text(row, "parent", device == disk ? NULL : disk_device_name(disk));
-    wire_set_text(row, "stable_path", find_stable_path(facts, disk, device));
+    wire_set_text(row, "stable_path",
+                  disk_device_stable_path(json_object_get(facts, "devices"), disk, device));
     wire_set_text(row, "content", text_of(device, "fstype"));
     wire_set_text(row, "label", text_of(device, "label"));
     wire_set_text(row, "uuid", text_of(device, "uuid"));

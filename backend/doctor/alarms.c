@@ -34,7 +34,7 @@ const Check doctor_checks_alarms[] = {
     {"storage-full", .alarms = "full/", ABOUT_NODE_OBJECT,
      .command = "gantry volume ls --unused"},
     {"storage-offline", .alarms = "storage/ silent/", ABOUT_NODE_OBJECT,
-     .remedy = "bring its disk or server back, or remove the storage"},
+     .remedy = "connect and mount its disk, bring its server back, or remove the storage"},
     {"libvirt-pools", .alarms = "pools libvirt-secrets", ABOUT_NODE,
      .causes = "libvirt@{node}"},
 
@@ -103,6 +103,19 @@ static void relate_to_file_system(const Exam *exam, json_t *finding, const json_
                             wire_get_string(mount, "path", ""));
 }
 
+static void advise_mount(const Exam *exam, json_t *finding, const json_t *storage)
+{
+    g_autofree char *path = g_strconcat(wire_get_string(storage, "path", ""), "/", NULL);
+    JSON_EACH (place, exam_fact(exam, "unmounted", NULL)) {
+        g_autofree char *top = g_strconcat(json_string_value(place), "/", NULL);
+        if (!top || !g_str_has_prefix(path, top))
+            continue;
+        json_object_set_new(finding, "remedy", json_string("its disk is connected: mount it"));
+        json_object_set_new(finding, "run_on", wire_string(exam->node));
+        exam_set_command(exam, finding, "mount {object}", json_string_value(place));
+    }
+}
+
 static void relate(const Exam *exam, json_t *finding, const char *key, const char *object)
 {
     const json_t *storage = wire_array_find(exam_fact(exam, "storages", NULL), "id", object);
@@ -113,6 +126,8 @@ static void relate(const Exam *exam, json_t *finding, const char *key, const cha
                             wire_get_string(node, "name", ""));
     if (g_str_has_prefix(key, "full/"))
         relate_to_file_system(exam, finding, storage);
+    if (g_str_has_prefix(key, "storage/"))
+        advise_mount(exam, finding, storage);
     if (member_is(finding, "check", "storage-offline") && package)
         exam_add_causes(exam, finding, "package:{object}@{node}", package);
 }
