@@ -1,6 +1,7 @@
 #include "agent/storage/hook.h"
 
 #include "backend/guest/driver.h"
+#include "backend/guest/host_lvm.h"
 #include "backend/guest/spec.h"
 #include "backend/storage/device.h"
 #include "backend/wire/io.h"
@@ -18,6 +19,8 @@ int storage_hook_main(int argc, char **argv)
     g_autoptr(GString) xml = io_read_rest(STDIN_FILENO, XML_MAX);
     g_autoptr(GuestSpec) spec =
         xml ? guest_driver_of(GUEST_KIND_VM)->read_spec(xml->str, NULL) : NULL;
+    if (spec && prepares)
+        host_lvm_release(spec, NULL, NULL);
     for (const GuestDiskSpec *disk = spec ? spec->disks : NULL; disk; disk = disk->next) {
         if (!prepares) {
             storage_device_release(disk->address.path);

@@ -208,6 +208,53 @@ static json_t *index_paths(const char *pattern, gboolean read)
     return index;
 }
 
+static gboolean shares_number(const json_t *devices, const json_t *disk, const char *key)
+{
+    const char *number = wire_get_string(disk, key, "");
+    JSON_EACH (other, devices)
+        if (other != disk && *number && g_str_equal(number, wire_get_string(other, key, "")))
+            return TRUE;
+    return FALSE;
+}
+
+/* A name with the model says more than a WWN, and both outlast a move to another port. But of
+ * disks with one number, udev gives the name to whichever it has seen last. */
+const char *disk_device_stable_path(const json_t *devices, const json_t *disk,
+                                    const json_t *device)
+{
+#define BY_WWN "wwn-|nvme-(eui|nvme|uuid)\\.|scsi-\\d"
+    static const struct {
+        const char *pattern, *number;
+    } ranks[] = {{"/by-id/(?!" BY_WWN "|lvm-pv-)", "serial"},
+                 {"/by-id/(" BY_WWN ")", "wwn"},
+                 {"/by-partuuid/"},
+                 {"/by-path/"}};
+    for (size_t i = 0; i < G_N_ELEMENTS(ranks); i++) {
+        if (ranks[i].number && shares_number(devices, disk, ranks[i].number))
+            continue;
+        JSON_EACH (link, json_object_get(device, "links"))
+            if (g_regex_match_simple(ranks[i].pattern, json_string_value(link), 0, 0))
+                return json_string_value(link);
+    }
+    return NULL;
+}
+
+char *disk_stable_path(const json_t *devices, const char *path)
+{
+    g_autofree char *real = realpath(path, NULL);
+    g_autofree char *name = g_path_get_basename(real ? real : path);
+    g_autoptr(json_t) links = index_paths("/dev/disk/by-*/*", FALSE);
+    g_autoptr(json_t) device = json_pack("{s:O*}", "links", json_object_get(links, name));
+    const json_t *disk = NULL; /* stays so for a drive, or a device made of several disks */
+    JSON_EACH (one, devices) {
+        const json_t *part = wire_array_find(json_object_get(one, "children"), "kname", name);
+        if (g_str_equal(disk_device_name(one), name) || disk_device_is(part, "part"))
+            disk = one;
+    }
+    const char *stable = disk_device_stable_path(devices, disk, device);
+    return g_strdup(stable ? stable : path);
+}
+
 static void add_names(const GPtrArray *all)
 {
     g_autoptr(json_t) links = index_paths("/dev/disk/by-*/*", FALSE);

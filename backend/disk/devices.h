@@ -33,5 +33,13 @@ gboolean disk_device_is(const json_t *device, const char *type); /* "part", "lvm
 /* Whether it is called so: sdb, /dev/sdb, one of its links, or a name in /dev/disk/by-id. */
 gboolean disk_device_is_named(const json_t *device, const char *name);
 
+/* The link of a device on `disk` (or of the disk itself) that survives a reboot and does not
+ * depend on its contents. devices: all disks. Borrowed; NULL: it has none. Pure. */
+const char *disk_device_stable_path(const json_t *devices, const json_t *disk,
+                                    const json_t *device);
+/* The same for any block device of this machine, by its path; that path if there is no better
+ * one. devices: of disk_devices_read(), or NULL. The caller frees it. Blocks. */
+char *disk_stable_path(const json_t *devices, const char *path);
+
 /* Reads the device's signatures: a new array of {type, label, uuid}, partition tables too. */
 json_t *disk_signatures(const char *path, GError **error);

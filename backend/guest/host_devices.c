@@ -1,5 +1,6 @@
 #include "backend/guest/host_devices.h"
 
+#include "backend/disk/devices.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
@@ -16,7 +17,6 @@
 #define USB      "/sys/bus/usb/devices"
 #define BLOCK    "/sys/class/block"
 #define NET      "/sys/class/net"
-#define BY_ID    "/dev/disk/by-id"
 #define PCI_FORM "([[:xdigit:]]{4}:)?[[:xdigit:]]{2}:[[:xdigit:]]{2}(\\.[0-7])?"
 #define USB_FORM "(0x)?[[:xdigit:]]{4}:(0x)?[[:xdigit:]]{4}"
 
@@ -306,21 +306,13 @@ static gboolean check_usb(const char *root, const char *id, GError **error)
 
 /* ---- disks, device files and directories ---- */
 
-/* sdb may be another disk after the next boot. A name with the model says more than a WWN. */
+/* sdb may be another disk after the next boot. A link that a person has chosen is kept. */
 static char *name_disk(const char *root, const char *path)
 {
-    g_autofree char *file = g_strconcat(root, path, NULL);
-    g_auto(GStrv) names = g_str_has_prefix(path, "/dev/disk/") ? NULL : list_names(root, BY_ID);
-    const char *best = NULL;
-    for (char **name = names; name && *name; name++) {
-        g_autofree char *link = path_of(root, BY_ID, *name);
-        /* This name comes from the disk's contents, and goes when the guest formats it. */
-        if (g_str_has_prefix(*name, "lvm-pv-"))
-            continue;
-        if (is_within(link, file) && (!best || strstr(best, "nvme-eui.")))
-            best = *name;
-    }
-    return best ? path_of("", BY_ID, best) : g_strdup(path);
+    if (*root || g_str_has_prefix(path, "/dev/disk/"))
+        return g_strdup(path);
+    g_autoptr(json_t) devices = disk_devices_read(NULL, TRUE, NULL);
+    return disk_stable_path(devices, path);
 }
 
 static char *find_block_entry(const char *root, const char *source)
@@ -362,7 +354,8 @@ static gboolean check_disk(const char *root, const char *source, GError **error)
     return !is_claimed(file, entry) ||
            wire_fail(error, WIRE_ERROR_STATE,
                      "the node uses the disk %s: it is mounted, swap, or part of LVM, RAID or "
-                     "ZFS; 'lsblk' shows which",
+                     "ZFS; 'lsblk' shows which. If LVM has activated a guest's volume group, "
+                     "run 'vgchange -an GROUP'",
                      source);
 }
 
@@ -473,6 +466,7 @@ static void list_usb(const char *root, json_t *list)
 static void list_disks(const char *root, json_t *list)
 {
     g_auto(GStrv) names = list_names(root, BLOCK);
+    g_autoptr(json_t) devices = *root ? NULL : disk_devices_read(NULL, TRUE, NULL);
     for (char **name = names; *name; name++) {
         g_autofree char *entry = path_of(root, BLOCK, *name);
         g_autofree char *hardware = read_link(entry, "device");
@@ -480,7 +474,8 @@ static void list_disks(const char *root, json_t *list)
         guint64 size = g_ascii_strtoull(sectors, NULL, 10) * 512;
         if (!hardware || !size || read_hex(entry, "hidden"))
             continue;
-        g_autofree char *path = path_of("", "/dev", *name), *source = name_disk(root, path);
+        g_autofree char *path = path_of("", "/dev", *name);
+        g_autofree char *source = *root ? g_strdup(path) : disk_stable_path(devices, path);
         g_autofree char *model = read_value(entry, "device/model");
         g_autofree char *bytes = g_format_size_full(size, G_FORMAT_SIZE_IEC_UNITS);
         g_autofree char *description = g_strjoin(" ", bytes, model, NULL);

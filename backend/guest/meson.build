@@ -14,6 +14,7 @@ guest_sources = files(
   'guard.c',
   'hookscript.c',
   'host_devices.c',
+  'host_lvm.c',
   'lacks.c',
   'migration.c',
   'nameservers.c',
@@ -29,7 +30,7 @@ guest_sources = files(
 )
 subdir('kvm')
 subdir('lxc')
-guest_deps = [wire, spec, job, keeper, proc, storage, backup, threads, libm, dependency('lxc'),
+guest_deps = [wire, spec, job, keeper, proc, storage, disk, backup, threads, libm, dependency('lxc'),
   dependency('libvirt'), dependency('libvirt-qemu'), dependency('libxml-2.0')]
 guest_lib = static_library('guest', guest_sources, include_directories: root_inc,
   dependencies: guest_deps)

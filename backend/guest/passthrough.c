@@ -1,5 +1,6 @@
 #include "backend/guest/passthrough.h"
 
+#include "backend/guest/host_lvm.h"
 #include "backend/guest/kvm/kvm.h"
 #include "backend/guest/lxc/mounts.h"
 #include "backend/guest/migration.h"
@@ -7,6 +8,7 @@
 #include "backend/storage/handle.h"
 #include "backend/wire/message.h"
 
+#include <glob.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -180,12 +182,32 @@ static GStrv list_functions(const GuestSpec *spec)
     return g_strsplit(all->str, ";", -1);
 }
 
+/* libvirt finds the program by its description: QEMU's docs/interop/vhost-user.json. */
+static gboolean check_virtiofsd(GError **error)
+{
+    glob_t files = {0};
+    gboolean found = FALSE;
+    (void)glob("/{usr/share,etc}/qemu/vhost-user/*.json", GLOB_BRACE, NULL, &files);
+    for (size_t i = 0; i < files.gl_pathc; i++) {
+        g_autoptr(json_t) backend = json_load_file(files.gl_pathv[i], 0, NULL);
+        found |= is(wire_get_string(backend, "type", NULL), "fs") &&
+                 g_file_test(wire_get_string(backend, "binary", ""), G_FILE_TEST_IS_EXECUTABLE);
+    }
+    globfree(&files);
+    return found || wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                              "a VM needs virtiofsd to share a directory, and it is not "
+                              "installed on %s: run 'apt install virtiofsd' there",
+                              g_get_host_name());
+}
+
 /* Containers share what they get with the node, and so do VMs a directory. */
 static gboolean check_free(const GuestSettings *settings, const GuestSpec *spec,
                            const Item *item, GError **error)
 {
-    if (spec->kind != GUEST_KIND_VM || is(item->kind, "directory"))
+    if (spec->kind != GUEST_KIND_VM)
         return TRUE;
+    if (is(item->kind, "directory"))
+        return check_virtiofsd(error);
     g_auto(GStrv) together = list_functions(spec);
     g_autofree char *source = g_strdup(item->source);
     g_autoptr(GPtrArray) running = read_specs(settings, FALSE);
@@ -248,6 +270,12 @@ static void warn_of_owner(const GuestSpec *spec, const Item *item, const Job *jo
             item->readonly ? "read" : "write to", item->source);
 }
 
+/* With nesting, a container may mount a fresh /proc and /sys, which LXC does not protect. */
+static gboolean reaches_kernel_settings(const GuestSpec *spec)
+{
+    return spec && spec->nesting && !spec->unprivileged;
+}
+
 static void choose_target(const Item *item)
 {
     GuestDeviceSpec *device = item->device;
@@ -282,6 +310,11 @@ gboolean guest_passthrough_provide(const GuestSettings *settings, GuestSpec *spe
             return FALSE;
         warn_of_owner(spec, item, job);
     }
+    if (reaches_kernel_settings(spec) && !reaches_kernel_settings(old))
+        job_warn(job,
+                 "%s is privileged and has nesting, so its root can change this node's kernel "
+                 "settings: unless you trust it, run 'gantry guest set %s nesting=no'",
+                 spec->name, spec->name);
     return TRUE;
 }
 
@@ -364,6 +397,8 @@ gboolean guest_passthrough_follow(const GuestSettings *settings, const char *nat
             !follow_item(settings, spec, item, &changed, needed ? error : NULL) && needed)
             return FALSE;
     }
+    if (starts)
+        host_lvm_release(spec, settings->storages, job);
     return (!starts || check_start(settings, spec, error)) &&
            (!changed ||
             guest_driver_of(spec->kind)->change(settings, native, saved, spec, job, error));

@@ -23,13 +23,15 @@ gboolean guest_passthrough_find(const GuestSettings *settings, const char *text,
                                 gboolean by_root, HostDevice *found, GError **error);
 
 /* Gives each device and passed-through disk that old (may be NULL) does not have its source,
- * and refuses one that the node or a running VM uses. */
+ * and refuses one that the node or a running VM uses. Warns if a container gains access to
+ * the node's kernel settings. */
 gboolean guest_passthrough_provide(const GuestSettings *settings, GuestSpec *spec,
                                    const GuestSpec *old, gboolean by_root, const Job *job,
                                    GError **error);
 
 /* Brings the sources in the guest's definition up to date. saved is GuestDriver.spec's. With
- * `starts`, it also refuses what would fail the start, or harm the node. job may be NULL. */
+ * `starts`, it also releases its disks (host_lvm.h), and refuses what would fail the start, or
+ * harm the node. job may be NULL. */
 gboolean guest_passthrough_follow(const GuestSettings *settings, const char *native,
                                   const GuestSpec *saved, gboolean starts, const Job *job,
                                   GError **error);

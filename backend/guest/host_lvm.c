@@ -1,0 +1,74 @@
+#include "backend/guest/host_lvm.h"
+
+#include "backend/guest/host_devices.h"
+#include "backend/storage/lvm_tool.h"
+#include "backend/wire/message.h"
+
+static gboolean is_passed_through(const GuestDiskSpec *disk)
+{
+    return disk->passthrough && !disk->readonly && disk->source;
+}
+
+static gboolean has_disk_in_use(const GuestSpec *spec)
+{
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        g_autofree char *source = g_strdup(disk->source);
+        if (is_passed_through(disk) &&
+            !host_device_check("", &(HostDevice){"disk", source, NULL}, NULL, NULL))
+            return TRUE;
+    }
+    return FALSE;
+}
+
+static gboolean owns_device(const GuestSpec *spec, const char *device)
+{
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        if (is_passed_through(disk) && host_devices_collide("", "disk", device, disk->source))
+            return TRUE;
+    return FALSE;
+}
+
+/* members: the rows of pvs. A guest's group may have the name of another group, so they are
+ * told apart by UUID. */
+static gboolean owns_group(const GuestSpec *spec, const json_t *members, const char *uuid)
+{
+    gboolean found = FALSE;
+    JSON_EACH (row, members) {
+        if (!g_str_equal(lvm_text(row, "vg_uuid"), uuid))
+            continue;
+        if (!owns_device(spec, lvm_text(row, "pv_name")))
+            return FALSE;
+        found = TRUE;
+    }
+    return found;
+}
+
+static gboolean is_storage(const json_t *storages, const char *group)
+{
+    JSON_MEMBERS (name, storage, storages)
+        if (g_str_equal(wire_get_string(json_object_get(storage, "parameters"), "group", ""),
+                        group))
+            return TRUE;
+    return FALSE;
+}
+
+void host_lvm_release(const GuestSpec *spec, const json_t *storages, const Job *job)
+{
+    if (spec->kind != GUEST_KIND_VM || !has_disk_in_use(spec))
+        return;
+    g_autoptr(GError) error = NULL;
+    g_autoptr(json_t) parameters = json_object();
+    const StoragePlace place = {.name = "LVM", .parameters = parameters};
+    g_autoptr(json_t) members = lvm_report(&place, "pvs", "pv_name,vg_uuid", NULL, &error);
+    g_autoptr(json_t) groups =
+        members ? lvm_report(&place, "vgs", "vg_name,vg_uuid", NULL, &error) : NULL;
+    JSON_EACH (group, groups) {
+        const char *name = lvm_text(group, "vg_name"), *uuid = lvm_text(group, "vg_uuid");
+        g_autofree char *selection = g_strconcat("vg_uuid=", uuid, NULL);
+        if (!error && owns_group(spec, members, uuid) && !is_storage(storages, name) &&
+            LVM_CHANGE(&place, &error, "vgchange", "--activate", "n", "--select", selection))
+            job_log(job, "deactivated the guest's volume group %s on this node", name);
+    }
+    if (error)
+        job_log(job, "cannot release the disks from the node's LVM: %s", error->message);
+}

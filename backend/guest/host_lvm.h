@@ -1,0 +1,15 @@
+/* guest/host_lvm - takes a VM's passed-through disks back from the node's LVM.
+ *
+ * udev activates every volume group that it finds, also one that a guest has made on its own
+ * disk. The node then holds the disk, and would write to the metadata of a thin pool on it.
+ */
+#pragma once
+
+#include "backend/guest/spec.h"
+#include "backend/job/job.h"
+
+/* Deactivates each volume group that lies entirely on the VM's writable passed-through disks
+ * and is not one of `storages`; LVM leaves open volumes active. Call it only for a VM that is
+ * about to start. Failures are only logged: the check for disks in use reports what remains.
+ * storages (the catalog) and job may be NULL. Blocks. */
+void host_lvm_release(const GuestSpec *spec, const json_t *storages, const Job *job);
