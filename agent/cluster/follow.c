@@ -47,7 +47,8 @@ static void say(const ClusterFollow *self, ChangeMessage message)
         message.version = self->version;
     }
     char *line = change_message_write(&message);
-    if (!membership_send(self->membership, CLUSTER_GROUP_CONFIG, line, strlen(line), &error))
+    if (!membership_send(self->membership, CLUSTER_GROUP_CONFIG, line, strlen(line), &error) &&
+        wire_error_code(error) != WIRE_ERROR_UNAVAILABLE) /* in a cluster, that is an alarm */
         g_info("corosync.conf: %s", error->message);
     free(line);
 }

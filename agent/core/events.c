@@ -71,10 +71,11 @@ void event_log_add(EventLog *log, EventSeverity severity, const char *object, co
     va_end(arguments);
     gint64 now = g_get_real_time();
     log->last = MAX(log->last + 1, now);
+    const char *prefix = object ? object : "", *colon = *prefix ? ": " : "";
     if (severity == EVENT_INFO)
-        g_info("%s%s%s", object ? object : "", object ? ": " : "", text);
+        g_info("%s%s%s", prefix, colon, text);
     else
-        g_warning("%s%s%s", object ? object : "", object ? ": " : "", text);
+        g_warning("%s%s%s", prefix, colon, text);
     local_event_add(log->agent->local, &(LocalEvent){severities[severity], object, text, who},
                     NULL, NULL);
     show(log, g_strdup_printf("%016" G_GINT64_MODIFIER "x-%s", log->last, log->agent->node),

@@ -23,8 +23,10 @@ static json_t *summary_json(const GuestTable *table, Guest *guest)
         figure_known((gint64)summary->memory_max), "autostart", summary->autostart || turn,
         "persistent", summary->persistent, "pending", summary->pending, "addresses",
         wire_array_of(summary->addresses), "stale_since", figure_known(guest->stale_since));
-    if (guest->driver->root_user)
+    if (guest->driver->root_user) {
         json_object_set_new(fields, "privileged", json_boolean(summary->privileged));
+        json_object_set_new(fields, "nesting", json_boolean(summary->nesting));
+    }
     if (guest->driver->ask_agent)
         json_object_set_new(fields, "agent", json_boolean(summary->agent));
     const GuestWork *work = g_hash_table_lookup(table->works, guest->id);

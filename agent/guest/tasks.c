@@ -13,6 +13,7 @@
 #include "agent/guest/vnets.h"
 #include "agent/storage/catalog.h"
 #include "backend/guest/driver.h"
+#include "backend/guest/pending.h"
 #include "backend/ha/keeper_client.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
@@ -112,6 +113,23 @@ gboolean guest_start(const GuestDriver *driver, const GuestSettings *settings,
            guest_hookscript_act(&guest, GUEST_ACT_START, params, job, result, error);
 }
 
+/* A reboot keeps QEMU, or the container's monitor, and with it the old configuration. */
+static void warn_of_pending(const GuestTask *task, const TaskRequest *request, const Job *job)
+{
+    g_autoptr(GuestSpec) running =
+        task->driver->spec(&task->settings, request->native, FALSE, NULL);
+    g_autoptr(GuestSpec) saved =
+        task->driver->spec(&task->settings, request->native, TRUE, NULL);
+    g_autoptr(json_t) pending = running && saved ? guest_pending(running, saved) : NULL;
+    g_autoptr(GString) items = g_string_new(NULL);
+    JSON_EACH (one, pending)
+        g_string_append_printf(items, "%s%s", items->len ? ", " : "",
+                               wire_get_string(one, "item", ""));
+    if (items->len > 0)
+        job_warn(job, "still pending until %s is shut down and started again: %s",
+                 request->name, items->str);
+}
+
 gboolean guest_task_run(const GuestDriver *const *drivers, const TaskRequest *request,
                         const Job *job, json_t **result, GError **error)
 {
@@ -129,8 +147,11 @@ gboolean guest_task_run(const GuestDriver *const *drivers, const TaskRequest *re
     gboolean starts = task.act == GUEST_ACT_START || task.act == GUEST_ACT_ROLLBACK;
     const GuestHooked guest = guest_task_hooked(request, task.driver, &task.settings);
     if ((!starts || keeper_lets_start(request->native, &failure)) &&
-        guest_hookscript_act(&guest, task.act, request->params, job, result, &failure))
+        guest_hookscript_act(&guest, task.act, request->params, job, result, &failure)) {
+        if (task.act == GUEST_ACT_REBOOT)
+            warn_of_pending(&task, request, job);
         return TRUE;
+    }
     /* The driver knows it by its native identifier only, which tells people little. */
     if (g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND) &&
         g_strcmp0(wire_error_field(failure), "snapshot") != 0)

@@ -1,6 +1,7 @@
 #include "agent/vnet/child.h"
 
 #include "agent/core/launch.h"
+#include "backend/proc/program.h"
 #include "backend/vnet/apply.h"
 #include "backend/wire/error.h"
 #include "backend/wire/io.h"
@@ -170,7 +171,7 @@ static int apply_kept(void)
 
 int vnet_child_main(int argc, char **argv)
 {
-    (void)umask(022);
+    (void)program_reset_umask();
     (void)alarm(VNET_CHILD_SECONDS);
     if (argc < 2)
         return apply_kept();

@@ -102,6 +102,17 @@ static void judge_crashes(Exam *exam)
                 "ha-guest:{object}", wire_get_string(guest, "id", ""));
 }
 
+static void judge_nesting(Exam *exam)
+{
+    JSON_EACH (guest, exam_fact(exam, "guests", NULL))
+        if (wire_get_boolean(guest, "privileged", FALSE) &&
+            wire_get_boolean(guest, "nesting", FALSE))
+            find_of_guest(exam, WARNING, guest,
+                          "is privileged and has nesting, so its root can change the node's "
+                          "kernel settings",
+                          "gantry guest set {object} nesting=no");
+}
+
 /* A container's limit is no promise, and one without a limit has all: only VMs count. */
 static void judge_memory(Exam *exam)
 {
@@ -134,6 +145,8 @@ const Check doctor_checks_guests[] = {
     {"old-backup", "guests jobs backups", judge_age, .about = ABOUT_OBJECT,
      .remedy = "back it up now; 'gantry backup jobs' tells how its job went"},
     {"crashed", "guests", judge_crashes, .about = ABOUT_OBJECT, .remedy = "start it again"},
+    {"privileged-nesting", "guests", judge_nesting, .about = ABOUT_OBJECT,
+     .remedy = "turn nesting off, then shut the container down and start it again"},
     {"overcommitted", "node guests", judge_memory, .about = ABOUT_NODE,
      .remedy = "migrate a VM, or give it less with 'gantry guest set GUEST memory=SIZE'"},
     {NULL}};

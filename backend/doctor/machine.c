@@ -20,9 +20,11 @@ static void judge_clock(Exam *exam)
     json_t *finding =
         exam_find(exam, WARNING, NULL, "the clock of %s is not synchronised with a time server",
                   exam->node);
-    if (!member_is(exam_fact(exam, "clock", NULL), "source", "chrony"))
+    const char *service = wire_get_string(exam_fact(exam, "clock", NULL), "source", "kernel");
+    if (g_str_equal(service, "kernel"))
         return;
-    json_object_set_new(finding, "remedy", json_string("give chrony a server that it reaches"));
+    json_object_set_new(finding, "remedy",
+                        json_sprintf("give %s a server that it reaches", service));
     json_object_set_new(finding, "run_on", json_null());
     exam_set_command(exam, finding, "gantry node time {node} --servers pool.ntp.org", NULL);
 }

@@ -296,7 +296,9 @@ json_t *guest_fields_of(const GuestSpec *spec, gboolean all)
     json_t *fields = json_object();
     add_part(fields, spec, &guest_spec_part_guest, spec, "", all ? NULL : "guest.configure");
     if (!all && (spec->given.millicpus || spec->millicpus))
-        json_object_set_new(fields, "cpulimit", json_integer(spec->millicpus / 1000));
+        json_object_set_new(fields, "cpulimit",
+                            spec->millicpus % 1000 ? json_real((double)spec->millicpus / 1000)
+                                                   : json_integer(spec->millicpus / 1000));
     if (spec->kind == GUEST_KIND_CT && spec->given.onboot)
         json_object_set_new(fields, "onboot", json_boolean(spec->onboot));
     if (!guest_spec_nic(spec, 0))
@@ -349,7 +351,8 @@ static gboolean set_field(GuestSpec *spec, const char *name, json_t *value, GErr
     const GuestSpecPart *part = &guest_spec_part_disk;
     void *object = guest_spec_disk(spec, device);
     if (strcmp(name, "cpulimit") == 0) {
-        GUEST_SET(spec, millicpus, CLAMP(json_integer_value(value), 0, G_MAXINT32) * 1000);
+        double cpus = CLAMP(json_number_value(value), 0, G_MAXINT32);
+        GUEST_SET(spec, millicpus, (gint64)(cpus * 1000 + 0.5));
         return TRUE;
     }
     if (!device && guest_spec_field(&guest_spec_part_guest, base)) {

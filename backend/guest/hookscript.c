@@ -82,7 +82,7 @@ char *guest_hookscript_find(const json_t *catalog, const char *volume, GError **
 static void set_up_child(gpointer unused)
 {
     (void)setsid();
-    (void)umask(022);
+    (void)program_reset_umask();
     (void)signal(SIGPIPE, SIG_IGN);
 }
 

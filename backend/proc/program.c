@@ -37,6 +37,11 @@ static void set_up(gpointer parent)
         _exit(1); /* the parent has died just before */
 }
 
+mode_t program_reset_umask(void)
+{
+    return umask(022);
+}
+
 /* A file in memory, so that nobody has to wait until it is read. -1: nothing. */
 static int open_input(const Program *program)
 {

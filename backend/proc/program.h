@@ -9,6 +9,7 @@
 #include "backend/job/job.h"
 
 #include <glib.h>
+#include <sys/types.h>
 
 #define PROGRAM_OUTPUT_MAX (16u << 20) /* bytes on its standard output */
 
@@ -38,6 +39,11 @@ gboolean program_read(const char *const *words, guint seconds, char **said, GErr
  * its progress ("(12.50/100%)", " 12%") is the job's, with what it is doing in words. */
 gboolean program_work(const char *const *words, const Job *job, const char *doing,
                       GError **error);
+
+/* The agent's processes run with umask 077, which keeps disks, seeds and backups private. This
+ * sets the usual one, for whatever runs in a guest, for a user, or changes the node's own
+ * configuration. Returns the previous mask. Async-signal-safe. */
+mode_t program_reset_umask(void);
 
 /* For a caller of g_spawn: FALSE, and its problem as WIRE_ERROR_UNAVAILABLE. If the program is
  * missing, the message names the package to install (packages.inc). */

@@ -137,7 +137,7 @@ static GStrv make_environment(void)
 static void set_up(gpointer unused)
 {
     (void)setsid();
-    (void)umask(022);
+    (void)program_reset_umask();
     (void)signal(SIGPIPE, SIG_DFL);
     (void)signal(SIGHUP, SIG_DFL);
 }

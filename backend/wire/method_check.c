@@ -7,6 +7,8 @@
 #include <arpa/inet.h>
 #include <string.h>
 
+#define FRACTION_MIN 0.01 /* of a CPU: the kernel's shortest quota */
+
 enum { STRINGS_MAX = 1024, LINE_MAX_BYTES = 1024, MIB = 1 << 20 };
 
 static void limits(const WireParameter *parameter, gint64 *min, gint64 *max)
@@ -34,6 +36,12 @@ static void limits(const WireParameter *parameter, gint64 *min, gint64 *max)
     default:
         *max = WIRE_STRING_MAX;
     }
+}
+
+/* A number of CPUs may have decimals. */
+static gboolean takes_fraction(const WireParameter *parameter)
+{
+    return g_strcmp0(parameter->unit, "CPUs") == 0;
 }
 
 static gboolean is_choice(const char *choices, const char *word)
@@ -88,6 +96,9 @@ char *wire_parameter_describe(const WireParameter *parameter)
     case WIRE_TYPE_INTEGER:
         if (max == G_MAXINT64)
             return g_strdup_printf("a whole number from %" G_GINT64_FORMAT, min);
+        if (takes_fraction(parameter))
+            return g_strdup_printf(
+                "0, or a number from " G_STRINGIFY(FRACTION_MIN) " to %" G_GINT64_FORMAT, max);
         return g_strdup_printf("a whole number from %" G_GINT64_FORMAT " to %" G_GINT64_FORMAT,
                                min, max);
     case WIRE_TYPE_BYTES:
@@ -116,6 +127,9 @@ static gboolean value_fits(const WireParameter *parameter, const json_t *value)
 {
     gint64 min, max;
     limits(parameter, &min, &max);
+    if (takes_fraction(parameter) && json_is_real(value))
+        return json_real_value(value) == 0 || (json_real_value(value) >= FRACTION_MIN &&
+                                               json_real_value(value) <= (double)max);
     switch (parameter->type) {
     case WIRE_TYPE_INTEGER:
     case WIRE_TYPE_BYTES:
@@ -405,6 +419,8 @@ static json_t *value_from_text(const WireParameter *parameter, const char *text)
 {
     g_autofree char *bare = g_strstrip(g_strdup(text));
     gint64 number;
+    if (takes_fraction(parameter) && g_regex_match_simple("^\\d*\\.\\d+$", bare, 0, 0))
+        return json_real(g_ascii_strtod(bare, NULL));
     switch (parameter->type) {
     case WIRE_TYPE_INTEGER:
         return g_ascii_string_to_signed(bare, 10, G_MININT64, G_MAXINT64, &number, NULL)
@@ -465,6 +481,9 @@ char *wire_parameter_to_text(const WireParameter *row, const json_t *value)
         return g_strdup_printf("%" JSON_INTEGER_FORMAT "%s", number,
                                row->type == WIRE_TYPE_BYTES && number > 0 && number < MIB ? "B"
                                                                                           : "");
+    char decimal[G_ASCII_DTOSTR_BUF_SIZE];
+    if (json_is_real(value))
+        return g_strdup(g_ascii_formatd(decimal, sizeof decimal, "%g", json_real_value(value)));
     if (json_is_boolean(value))
         return g_strdup(json_is_true(value) ? "yes" : "no");
     if (json_is_object(value))

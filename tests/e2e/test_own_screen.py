@@ -38,6 +38,10 @@ def before_login(lab, screen):
         key = lab.run("ssh-keygen", "-lf", "/etc/ssh/ssh_host_ed25519_key.pub").split()[1]
         first_page(screen)
         screen.shows(r" gantry root@10\.77\.", rf" {address} on vmbr0", "ED25519 +" + re.escape(key))
+        screen.lacks("lxcbr0")
+    with proves("in text that the Linux console does not draw dark grey"):
+        if re.search(r"\x1b\[(\d+;)*2(;\d+)*m", screen.colours()):
+            raise Failed(repr(screen.colours()))
     with proves("and how it is, without the names of guests"):
         screen.shows("Cluster +none", "Guests +1: 0 running, 1 stopped", "Storages +1", "Alarms +none")
         if "hidden" in screen.screen():
@@ -122,6 +126,7 @@ def agent_down(lab, screen):
 
 def test(lab):
     lab("guest", "node1", "ct", "hidden")
+    lab.sh("ip link add lxcbr0 up type bridge && ip address add 10.0.3.1/24 dev lxcbr0")
     lab.run("sh", "-c", "printf 'root:secret\\noutsider:secret\\n' | chpasswd && "
             "cp /opt/gantry/src/conf/profile_gantry.sh /etc/profile.d/gantry.sh")
     with Terminal(command=[LAB_COMMAND, "run", "node1", "env", "TERM=linux", "sh", "-c", RESPAWN]) as screen:
@@ -129,7 +134,7 @@ def test(lab):
         with proves("root finds the console after the log-in, and in it what sets the machine up"):
             screen.go(["root", "Enter"], AGAIN + "Password:")
             screen.type("secret", "Enter")
-            screen.shows("^.─ Set up .*node1", "Host name +node1", "Network .*vmbr0 10.77.", "Cluster +none")
+            screen.shows("^.─ Set up .*node1", "Host name +node1", "Network +vmbr0 10.77.", "Cluster +none")
         set_up(lab, screen)
         with proves("leaving the console leads back to the first page, which knows the new name"):
             screen.escape()

@@ -66,7 +66,16 @@ static char *own_words(const Act *act)
                        NULL);
 }
 
-static void print_finding(const Act *act, const json_t *finding, const char *gantry)
+static gboolean has_same(const json_t *finding, const json_t *other, const char *key)
+{
+    return g_strcmp0(wire_get_string(finding, key, NULL), wire_get_string(other, key, NULL)) ==
+           0;
+}
+
+/* Findings with one and the same remedy are printed as a block, with the remedy at its end.
+ * next may be NULL. */
+static void print_finding(const Act *act, const json_t *finding, const json_t *next,
+                          const char *gantry)
 {
     const json_t *acceptance = json_object_get(finding, "accepted");
     const char *remedy = wire_get_string(finding, "remedy", NULL);
@@ -79,6 +88,9 @@ static void print_finding(const Act *act, const json_t *finding, const char *gan
     if (is_accepted(finding))
         act_line(act, "  Accepted by %s: %s", wire_get_string(acceptance, "by", "?"),
                  wire_get_string(acceptance, "reason", "no reason was given"));
+    if (command && has_same(finding, next, "check") && has_same(finding, next, "remedy") &&
+        has_same(finding, next, "command") && has_same(finding, next, "run_on"))
+        return;
     if (remedy)
         act_line(act, "  Remedy: %s", remedy);
     if (command && node)
@@ -122,8 +134,8 @@ gboolean act_doctor(const Act *act, GError **error)
         *act->status = is_silent && report.silence ? report.silence : 1;
     if (!act_is_table(act))
         return act_print(act, shown);
-    JSON_EACH (finding, shown)
-        print_finding(act, finding, gantry);
+    for (size_t i = 0; i < json_array_size(shown); i++)
+        print_finding(act, json_array_get(shown, i), json_array_get(shown, i + 1), gantry);
     act_line(act,
              "%u error%s, %u warning%s, %u accepted; %" G_GINT64_FORMAT " checks on %u node%s",
              errors, plural(errors), warnings, plural(warnings), accepted, report.checks,

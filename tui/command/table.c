@@ -198,6 +198,7 @@ static const Command commands[] = {
     {"notify", "ls", act_list_once, "notify.list", "targets", notify_columns},
     {"notify", "show", act_show_row, "notify.list", SHOWS("a recipient of notifications")},
     {"notify", "add", act_change, "notify.add", .creates = "name"},
+    {"notify", "test", act_change, "notify.test", .optional = "name"},
     {"notify", "set", act_set, "notify.add", .help = "changes a recipient of notifications"},
     {"schedule", "ls", act_list_once, "schedule.list", "schedules", schedule_columns},
     {"schedule", "show", act_show_row, "schedule.list",

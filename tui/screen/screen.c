@@ -158,7 +158,8 @@ static ScreenStyle make_style(const Screen *screen, Role role, const SkinStyle *
         attributes |= SKIN_REVERSE;
     if (attributes & SKIN_BOLD)
         style.attributes |= A_BOLD;
-    if (attributes & SKIN_DIM)
+    /* The Linux console draws dim text in a dark grey that is unreadable on black. */
+    if (attributes & SKIN_DIM && !g_str_has_prefix(screen->term, "linux"))
         style.attributes |= A_DIM;
     if (attributes & SKIN_UNDERLINE)
         style.attributes |= A_UNDERLINE;

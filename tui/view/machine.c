@@ -42,7 +42,8 @@ static char *address_text(const struct sockaddr *address)
 static bool is_for_others(const struct ifaddrs *one)
 {
     const struct sockaddr *address = one->ifa_addr;
-    if (!address || one->ifa_flags & IFF_LOOPBACK || !(one->ifa_flags & IFF_UP))
+    if (!address || one->ifa_flags & IFF_LOOPBACK || !(one->ifa_flags & IFF_UP) ||
+        net_is_private_bridge(one->ifa_name))
         return false;
     if (address->sa_family == AF_INET6)
         return !IN6_IS_ADDR_LINKLOCAL(
@@ -76,8 +77,7 @@ static char *address_to_world(int family)
 static int compare_addresses(gconstpointer a, gconstpointer b)
 {
     const MachineAddress *x = *(MachineAddress *const *)a, *y = *(MachineAddress *const *)b;
-    int hidden = net_is_private_bridge(x->link) - net_is_private_bridge(y->link);
-    return hidden ? hidden : (strchr(x->text, ':') != NULL) - (strchr(y->text, ':') != NULL);
+    return (strchr(x->text, ':') != NULL) - (strchr(y->text, ':') != NULL);
 }
 
 static void put_first(GPtrArray *addresses, const char *text)

@@ -18,7 +18,7 @@ typedef struct {
 
 /* Those by which others can reach it, so neither of the loopback nor link-local: IPv4
  * first, and of each kind first the one that it would use itself to speak with the world.
- * Those of private bridges, such as lxcbr0, come last. MachineAddress pointers, owned. */
+ * Those of private bridges, such as lxcbr0, are left out. MachineAddress pointers, owned. */
 GPtrArray *machine_addresses(void);
 
 /* The host keys whose public halves lie in that directory, /etc/ssh say. SshKey pointers,

@@ -28,7 +28,7 @@ static char *say_networks(const Model *model, guint node)
         g_auto(GStrv) words = g_strsplit_set(
             link->base.node == node && link->addresses ? link->addresses : "", " ,", -1);
         for (char **word = words; *word; word++)
-            if (is_for_others(*word))
+            if (is_for_others(*word) && !link_is_private(link))
                 g_string_append_printf(text, "%s%s %s", text->len ? ", " : "", link->base.id,
                                        *word);
     }

@@ -1,5 +1,6 @@
 #include "tui/view/summary.h"
 
+#include "backend/net/private_bridge.h"
 #include "tui/model/units.h"
 #include "tui/model/verbs.h"
 
@@ -151,9 +152,7 @@ GPtrArray *troubles_of(const Model *model)
 
 bool link_is_private(const ModelLink *link)
 {
-    const char *name = link->base.id;
-    return g_str_has_prefix(name, "virbr") || g_str_has_prefix(name, "lxcbr") ||
-           g_str_has_prefix(name, "docker");
+    return net_is_private_bridge(link->base.id);
 }
 
 int busiest_guests(const Model *model, const ModelGuest **out, guint count)

@@ -34,13 +34,22 @@ bool field_applies(const MethodForm *form, const Field *field)
     return field->row && !field->absent && wire_parameter_applies(field->row, form->chosen);
 }
 
+/* Nesting lets a privileged container change the node's kernel settings. The method's default
+ * must stay for scripts, so the form offers "no" and sends it. */
+static bool is_offered_off(const MethodForm *form, const WireParameter *row)
+{
+    return !form->now && g_str_equal(row->name, "nesting") &&
+           g_str_equal(wire_get_string(form->chosen, "unprivileged", ""), "no");
+}
+
 /* The initial text may depend on other fields: on the device that the form is about, or on the
  * operating system of a new guest. */
 static char *initial_of(const MethodForm *form, const WireParameter *row)
 {
     const json_t *of_device =
         json_object_get(form->now, wire_get_string(form->chosen, CHOSEN_DEVICE, ""));
-    const char *usual = wire_parameter_initial(row, form->chosen);
+    const char *usual =
+        is_offered_off(form, row) ? NULL : wire_parameter_initial(row, form->chosen);
     /* Where the usual bridge does not exist, the node chooses one. */
     if (usual && row->names == WIRE_NAMES_BRIDGE &&
         !json_object_get(json_object_get(form->setup.known, row->name), usual))
@@ -63,7 +72,8 @@ static void note_choices(const MethodForm *form)
 {
     for (guint i = 0; i < form->fields->len; i++) {
         const Field *field = field_at(form, i);
-        if (field->row && field->row->choices)
+        if (field->row &&
+            (field->row->choices || g_str_equal(field->row->name, "unprivileged")))
             json_object_set_new(form->chosen, field->row->name, json_string(field_text(field)));
         if (field_names_device(form, field))
             json_object_set_new(form->chosen, CHOSEN_DEVICE, json_string(field_text(field)));
@@ -88,7 +98,7 @@ bool field_counts(const MethodForm *form, const Field *field)
     if (!field_applies(form, field) ||
         (form->setup.assigns && g_strcmp0(field->row->name, form->setup.chooser) == 0))
         return false;
-    if (field->row->required || field->stated)
+    if (field->row->required || field->stated || is_offered_off(form, field->row))
         return true;
     if (form->setup.assigns)
         return !same || (!form->now && field->row->initial);

@@ -142,8 +142,12 @@ static gboolean check_memory(const GuestSpec *spec, GError **error)
                      (int)(spec->memory >> 20), (int)(available >> 20));
 }
 
+/* libvirtd logs an error for each command to an agent that is not connected. */
 static gboolean agent_answers(KvmDomain *domain)
 {
+    g_autoptr(KvmXml) xml = kvm_domain_xml(domain, 0, NULL);
+    if (!xml || !kvm_xml_brief(xml).agent)
+        return FALSE;
     g_autofree char *answer =
         virDomainQemuAgentCommand(domain, "{\"execute\":\"guest-ping\"}", AGENT_SECONDS, 0);
     return answer != NULL;

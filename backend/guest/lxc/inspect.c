@@ -122,8 +122,10 @@ static void find_configured(GuestSummary *summary, LxcHandle *handle)
 {
     g_autofree char *start = lxc_handle_item(handle, "lxc.start.auto");
     g_autofree char *map = lxc_handle_item(handle, "lxc.idmap");
+    g_autofree char *nesting = lxc_handle_item(handle, "lxc.apparmor.allow_nesting");
     summary->autostart = g_strcmp0(start, "1") == 0;
     summary->privileged = !map;
+    summary->nesting = g_strcmp0(nesting, "1") == 0;
     summary->memory_max = lxc_inspect_memory(handle);
     summary->vcpus = lxc_inspect_processors(handle);
 }

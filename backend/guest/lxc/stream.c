@@ -2,6 +2,7 @@
 
 #include "backend/guest/lxc/act.h"
 #include "backend/guest/lxc/pump.h"
+#include "backend/proc/program.h"
 #include "backend/wire/error.h"
 #include "backend/wire/io.h"
 
@@ -172,7 +173,7 @@ static int run_program(void *payload)
 {
     const Program *program = payload;
     become_program(program);
-    (void)umask(022); /* the agent's 077 would hide new files from the container's services */
+    (void)program_reset_umask();
     int code;
     const char *name = "/bin/sh";
     if (program->command) {

@@ -1,0 +1,123 @@
+#!/usr/bin/env python3
+"""test_guest_advice.py - what Gantry says about settings that would otherwise surprise: nesting in a privileged
+container, changes that a reboot leaves pending, a missing virtiofsd; and the doctor's and the notifier's output."""
+import json
+
+import lib
+from console_steps import fill, form, submit
+from lib import becomes, check, holds, proves, same
+from making import media
+from terminal import Terminal
+
+RISK = "can change this node's kernel settings"
+MAIL = "/run/mail"
+
+
+def gantry(lab, *words):
+    """All that a command prints, which must succeed."""
+    return lab.sh('gantry "$@" 2>&1', *words)
+
+
+def nesting_findings(lab):
+    return [one["command"] for one in json.loads(lab.try_run("gantry", "doctor", "--json").stdout)
+            if one["check"] == "privileged-nesting"]
+
+
+def fields(rpc, guest):
+    return rpc.call("guest.fields", guest=guest)["fields"]
+
+
+def nesting(lab, rpc):
+    create = ("ct", "create", "--template", "busybox")
+    check("an unprivileged container gets no warning", RISK not in gantry(lab, *create, "box"))
+    holds("a privileged one does", RISK, gantry(lab, *create, "priv", "--unprivileged=no"))
+    same("and keeps the default", True, fields(rpc, "priv")["nesting"])
+    remedy = f"gantry guest set {rpc.guest('priv')['id']} nesting=no"
+    becomes("the doctor finds only that one", [remedy], lambda: nesting_findings(lab))
+    check("another change does not repeat the warning", RISK not in gantry(lab, "guest", "set", "priv", "cores=2"))
+    lab.sh(remedy)
+    becomes("the remedy helps", [], lambda: nesting_findings(lab))
+    holds("turning nesting on warns again", RISK, gantry(lab, "guest", "set", "priv", "nesting=yes"))
+
+
+def nesting_form(lab, rpc):
+    with Terminal(command=[lib.LAB_COMMAND, "run", "node1", "gantry"], size=(120, 50)) as console:
+        with proves("the form turns nesting off for a privileged container"):
+            console.shows("priv")
+            form(console, "+", "Create a guest")
+            fill(console, "Type", "Space")
+            fill(console, "Name", "formed")
+            fill(console, "More", "Enter")
+            fill(console, "Unprivileged", "Space")
+            fill(console, "Template", "busybox")
+            submit(console)
+    becomes("and the container has none", (True, False),
+            lambda: tuple((rpc.guest("formed") or {}).get(key) for key in ("privileged", "nesting")))
+
+
+def cpu_limit(lab, rpc):
+    gantry(lab, "guest", "set", "box", "cpulimit=0.5")
+    same("half a CPU is a limit", 0.5, fields(rpc, "box")["cpulimit"])
+    gantry(lab, "vm", "create", "vm", "--memory", "64M", "--disk", "8M", "--cpulimit", "1.25")
+    holds("also of a new VM", "<global_quota>125000<", lab.virsh("dumpxml", "vm"))
+    for value in "0.001", "512.5", "1,5":
+        holds(f"{value} is refused", "a number from 0.01 to 512",
+              lab.try_run("gantry", "guest", "set", "box", f"cpulimit={value}").stderr)
+
+
+def reboot(lab):
+    gantry(lab, "guest", "start", "box")
+    check("a plain reboot has nothing to say", "pending" not in gantry(lab, "guest", "reboot", "box"))
+    gantry(lab, "guest", "nic-add", "box")
+    holds("one that leaves a NIC pending says so", "still pending until box is shut down and started again: net1",
+          gantry(lab, "guest", "reboot", "box"))
+
+
+def virtiofsd(lab):
+    lab.sh("mkdir /srv/media && mount -t tmpfs none /usr/share/qemu/vhost-user")
+    holds("a VM gets no directory without virtiofsd", "apt install virtiofsd",
+          lab.try_run("gantry", "guest", "device-add", "vm", "/srv/media").stderr)
+    lab.run("umount", "/usr/share/qemu/vhost-user")
+    lib.succeeds("but with it", lab.try_run("gantry", "guest", "device-add", "vm", "/srv/media"))
+
+
+def doctor(lab):
+    report = lab.try_run("gantry", "doctor").stdout
+    same("the doctor prints one remedy for all guests without backups", (4, 1),
+         (report.count("is in no backup job"), report.count("gantry backup job-add")))
+
+
+def notifications(lab, rpc):
+    def mail():
+        return lab.try_run("cat", MAIL).stdout
+    lab.sh("printf '#!/bin/sh\\ncat >>%s\\n' $1 >/usr/sbin/sendmail; chmod 755 /usr/sbin/sendmail", MAIL)
+    same("a task fails while nobody is notified", "failed",
+         rpc.task("guest.device_add", guest="vm", source="/srv/earlier")["state"])
+    gantry(lab, "notify", "add", "ops", "root")
+    gantry(lab, "notify", "test", "ops")
+    holds("a recipient is tested by its name", "To: root", mail())
+    rpc.task("guest.device_add", guest="box", source="/srv/later")
+    lib.until(lambda: "/srv/later" in mail(), "a new failure is mailed")
+    check("the earlier one is not", "/srv/earlier" not in mail(), mail())
+
+
+def log():
+    with open(f"{lib.LAB_DIRECTORY}/node1/log/gantryd.log") as file:
+        lines = [line for line in file if ": : " in line or "corosync does not answer" in line]
+    same("a single node's log has no line about corosync, or with an empty subject", [], lines)
+
+
+def test(lab):
+    media(lab)
+    rpc = lab.rpc()
+    nesting(lab, rpc)
+    nesting_form(lab, rpc)
+    cpu_limit(lab, rpc)
+    reboot(lab)
+    virtiofsd(lab)
+    doctor(lab)
+    notifications(lab, rpc)
+    log()
+
+
+lib.run(test)
