@@ -4,6 +4,7 @@
 #include "backend/peer/book.h"
 #include "backend/wire/error.h"
 #include "backend/wire/io.h"
+#include "backend/wire/message.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -16,6 +17,8 @@
 #include <sys/random.h>
 #include <sys/wait.h>
 #include <unistd.h>
+
+#define TOKEN_ACCOUNTS "token-accounts"
 
 enum { KEY_BYTES = 32, LINE = 512, TICKET_PARTS = 5 /* one is empty */ };
 
@@ -216,38 +219,78 @@ int login_password_main(int argc, char **argv)
 
 /* ---- the whole ---- */
 
-/* PAM sees passwords only. An account that has expired loses its tickets and tokens too, and
- * one whose password is locked its tickets. See shadow(5). */
-static gboolean is_shut_out(const char *user, gboolean by_ticket)
+/* PAM sees passwords only. A ticket ends with its account, and when the password is locked. See
+ * shadow(5). */
+static gboolean is_shut_out(const char *user)
 {
     char room[4096];
     struct spwd entry, *found = NULL;
-    gboolean shut =
-        getspnam_r(user, &entry, room, sizeof room, &found) == 0 && found &&
-        ((found->sp_expire > 0 && found->sp_expire <= g_get_real_time() / G_TIME_SPAN_DAY) ||
-         (by_ticket && g_str_has_prefix(found->sp_pwdp, "!$")));
+    g_autoptr(Identity) account = identity_resolve_name(user, WIRE_ROLE_NONE);
+    gboolean shut = account->disabled || account->uid == UID_UNKNOWN ||
+                    (getspnam_r(user, &entry, room, sizeof room, &found) == 0 && found &&
+                     g_str_has_prefix(found->sp_pwdp, "!$"));
     explicit_bzero(room, sizeof room);
     return shut;
+}
+
+/* Whether the token's user has an account here, or never had one. */
+static gboolean track_account(const char *state, const char *hash, const Identity *account)
+{
+    g_autofree char *directory = g_build_filename(state, TOKEN_ACCOUNTS, NULL);
+    g_autofree char *path = g_build_filename(directory, hash, NULL);
+    g_autoptr(GError) error = NULL;
+    gboolean had = g_file_test(path, G_FILE_TEST_EXISTS);
+    if (account->uid == UID_UNKNOWN)
+        return !had;
+    if (had || account->uid == 0)
+        return TRUE;
+    (void)g_mkdir_with_parents(directory, 0700); /* the next call reports a failure */
+    if (!g_file_set_contents(path, "", 0, &error))
+        g_warning("cannot record that a token of %s has an account: %s", account->user,
+                  error->message);
+    return TRUE;
+}
+
+void login_track_accounts(const char *state, json_t *users)
+{
+    g_autofree char *directory = g_build_filename(state, TOKEN_ACCOUNTS, NULL);
+    g_autoptr(GDir) files = g_dir_open(directory, 0, NULL);
+    g_autoptr(json_t) untracked = json_copy(users);
+    for (const char *hash; files && (hash = g_dir_read_name(files));) {
+        g_autofree char *path = g_build_filename(directory, hash, NULL);
+        if (json_object_del(untracked, hash) != 0 && !strchr(hash, '.'))
+            (void)unlink(path);
+    }
+    JSON_MEMBERS (hash, user, untracked) {
+        g_autoptr(Identity) account =
+            identity_resolve_name(json_string_value(user), WIRE_ROLE_NONE);
+        (void)track_account(state, hash, account);
+    }
+}
+
+static Identity *resolve_token(const Login *login, GError **error)
+{
+    g_autoptr(Identity) identity = identity_resolve_name(login->user, login->most);
+    g_autofree char *hash = tokens_hash_of(login->token);
+    if (identity->disabled || !track_account(login->state, hash, identity)) {
+        refuse(error);
+        return NULL;
+    }
+    identity->token = g_strdup(login->token);
+    return g_steal_pointer(&identity);
 }
 
 Identity *login_resolve(const Login *login, GError **error)
 {
     guint8 key[KEY_BYTES];
-    if (login->token && is_shut_out(login->user, FALSE)) {
-        refuse(error);
-        return NULL;
-    }
-    if (login->token) {
-        Identity *identity = identity_resolve_name(login->user, login->most);
-        identity->token = g_strdup(login->token);
-        return identity;
-    }
+    if (login->token)
+        return resolve_token(login, error);
     if (!find_key(login->state, key, error))
         return NULL;
     /* A ticket also comes as the password, to be renewed. */
     const char *ticket = login->ticket ? login->ticket : login->password;
     g_autofree char *user = read_ticket(key, ticket);
-    if (user && ((login->user && strcmp(user, login->user) != 0) || is_shut_out(user, TRUE)))
+    if (user && ((login->user && strcmp(user, login->user) != 0) || is_shut_out(user)))
         g_clear_pointer(&user, g_free);
     if (!user && login->password && !g_str_has_prefix(login->password, "PVE:") &&
         check_password(login->user, login->password))

@@ -31,5 +31,10 @@ void login_free(Login *login);
 /* Blocks: for a worker. NULL: WIRE_ERROR_AUTH. */
 Identity *login_resolve(const Login *login, GError **error);
 
+/* A token may belong to a name without an account, but must not outlive an account that it had.
+ * So each node keeps an empty file state/token-accounts/HASH for each token whose user has had
+ * an account there. This brings the files up to date with tokens_users(). Blocks. */
+void login_track_accounts(const char *state, json_t *users);
+
 /* `gantryd password`: the child. Reads user and password, each ended by a newline. */
 int login_password_main(int argc, char **argv);

@@ -1,5 +1,6 @@
 /* pvesh, and by other names qm, pct and the rest of tools.c. */
 #include "agent/api/programs.h"
+#include "agent/api/terminal.h"
 
 #include <glib.h>
 #include <locale.h>
@@ -8,6 +9,7 @@
 int main(int argc, char **argv)
 {
     g_autofree char *name = g_path_get_basename(argc > 0 ? argv[0] : "pvesh");
+    api_terminal_protect();
     (void)setlocale(LC_ALL, "");
     (void)setlocale(LC_NUMERIC, "C"); /* scripts read the figures */
     (void)signal(SIGPIPE, SIG_IGN);

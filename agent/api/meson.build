@@ -1,7 +1,7 @@
 # Proxmox VE's API for people and programs on the node. Without libvirt, LXC or SQLite, so that
 # a call costs little.
 api_deps = [proxmox, conf, yaml]
-api_lib = static_library('api', 'agents.c', 'command.c', 'shell.c', 'silence.c', 'text.c',
+api_lib = static_library('api', 'agents.c', 'command.c', 'shell.c', 'silence.c', 'terminal.c', 'text.c',
   'tool.c', 'tool_access.c', 'tool_cluster.c', 'tool_dump.c', 'tool_guest.c', 'tool_pct.c',
   'tool_qm.c', 'tool_restore.c', 'tool_storage.c', 'tools.c',
   include_directories: root_inc, dependencies: api_deps)
@@ -17,7 +17,7 @@ foreach name : ['ha-manager', 'pct', 'pvesm', 'pveum', 'qm', 'qmrestore']
     install_dir: get_option('sbindir'))
 endforeach
 
-executable('vma', 'vma_main.c', include_directories: root_inc, dependencies: guest_import,
+executable('vma', 'vma_main.c', 'terminal.c', include_directories: root_inc, dependencies: guest_import,
   install: true)
 
 # The same as files.

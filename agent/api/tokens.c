@@ -2,6 +2,7 @@
 
 #include "agent/agent.h"
 #include "agent/rpc/handlers.h"
+#include "agent/rpc/roles.h"
 #include "agent/store/document.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
@@ -10,6 +11,8 @@
 #include <string.h>
 
 #define FOLDER "token"
+
+enum { PARENTS_MAX = 16 };
 
 static gboolean name_is_valid(const char *name)
 {
@@ -27,15 +30,38 @@ static char *path_of(const char *user, const char *name)
                : NULL;
 }
 
-static json_t *read_token(const Store *store, const char *path)
+static WireRole role_of(const json_t *token)
+{
+    WireRole role = WIRE_ROLE_NONE;
+    (void)wire_role_from_name(wire_get_string(token, "role", ""), &role);
+    return role;
+}
+
+/* The token with no higher role than its parents have now; NULL if it or one of them has
+ * expired or is gone, or if it has more than that many parents. */
+static json_t *read_with_parents(const Store *store, const char *path, guint parents)
 {
     const StoreDocument *document = path ? store_get(store, path) : NULL;
-    json_t *token = document ? document_parse(document->content) : NULL;
+    g_autoptr(json_t) token = document ? document_parse(document->content) : NULL;
     gint64 expires = wire_get_integer(token, "expires", 0);
-    if (!expires || expires > wire_now())
-        return token;
-    json_decref(token);
-    return NULL;
+    const char *named = wire_get_string(token, "parent", NULL);
+    if (expires && expires <= wire_now())
+        return NULL;
+    if (!named)
+        return g_steal_pointer(&token);
+    g_autofree char *above = g_path_get_dirname(named), *hash = g_path_get_basename(named);
+    g_autoptr(json_t) parent = parents ? read_with_parents(store, above, parents - 1) : NULL;
+    if (!g_str_equal(hash, wire_get_string(parent, "hash", "")))
+        return NULL;
+    json_t *limited = json_copy(token);
+    if (role_of(parent) < role_of(token))
+        json_object_set(limited, "role", json_object_get(parent, "role"));
+    return limited;
+}
+
+static json_t *read_token(const Store *store, const char *path)
+{
+    return read_with_parents(store, path, PARENTS_MAX);
 }
 
 /* With the role, so that a session which began with another one ends. */
@@ -72,6 +98,30 @@ gboolean tokens_hold(const Store *store, const char *mark)
     return g_strcmp0(mark, present) == 0;
 }
 
+char *tokens_hash_of(const char *mark)
+{
+    char *hash = g_path_get_basename(mark);
+    hash[strcspn(hash, "-")] = '\0';
+    return hash;
+}
+
+static gboolean add_user(const StoreDocument *document, gpointer users)
+{
+    g_auto(GStrv) parts = g_strsplit(document->path, "/", 3);
+    g_autoptr(json_t) token = document_parse(document->content);
+    const char *hash = wire_get_string(token, "hash", "");
+    if (g_strv_length(parts) == 3 && name_is_valid(hash))
+        json_object_set_new(users, hash, wire_string(parts[1]));
+    return TRUE;
+}
+
+json_t *tokens_users(const Store *store)
+{
+    json_t *users = json_object();
+    store_each(store, FOLDER, add_user, users);
+    return users;
+}
+
 /* ---- token.*: one's own tokens; an admin's are everybody's ---- */
 
 typedef struct {
@@ -93,12 +143,16 @@ static gboolean list_one(const StoreDocument *document, gpointer user)
     g_auto(GStrv) parts = g_strsplit(document->path, "/", 3);
     g_autoptr(json_t) token = document_parse(document->content);
     gint64 expires = wire_get_integer(token, "expires", 0);
+    g_autofree char *named = g_strdup(wire_get_string(token, "parent", NULL));
+    g_autofree char *parent = caller_token_name(&(Caller){.token = named});
     if (g_strv_length(parts) == 3 && token)
-        json_array_append_new(
-            list, json_pack("{s:o,s:o,s:O?,s:O?,s:o}", "user", wire_string(parts[1]), "name",
-                            wire_string(parts[2]), "role", json_object_get(token, "role"),
-                            "created", json_object_get(token, "created"), "expires",
-                            expires ? json_integer(expires) : json_null()));
+        json_array_append_new(list,
+                              json_pack("{s:o,s:o,s:O?,s:O?,s:o,s:o}", "user",
+                                        wire_string(parts[1]), "name", wire_string(parts[2]),
+                                        "role", json_object_get(token, "role"), "created",
+                                        json_object_get(token, "created"), "expires",
+                                        expires ? json_integer(expires) : json_null(), "parent",
+                                        wire_string(parent)));
     return TRUE;
 }
 
@@ -126,6 +180,64 @@ static void on_written(guint64 revision, const GError *error, gpointer user)
     change_free(change);
 }
 
+typedef struct {
+    const Store *store;
+    StoreTransaction *transaction;
+    const char *parent; /* its path */
+    guint depth;
+} Removal;
+
+static gboolean remove_child(const StoreDocument *document, gpointer user)
+{
+    const Removal *removal = user;
+    g_autoptr(json_t) token = document_parse(document->content);
+    g_autofree char *parent = g_path_get_dirname(wire_get_string(token, "parent", ""));
+    if (!g_str_equal(parent, removal->parent) || removal->depth > PARENTS_MAX)
+        return TRUE;
+    store_transaction_delete(removal->transaction, document->path);
+    store_each(
+        removal->store, FOLDER, remove_child,
+        &(Removal){removal->store, removal->transaction, document->path, removal->depth + 1});
+    return TRUE;
+}
+
+/* Its descendants go too, since agents before 0.3.0 would go on accepting them. */
+static StoreTransaction *build_removal(const Store *store, const char *path)
+{
+    StoreTransaction *transaction = document_replace(store, path, NULL);
+    store_each(store, FOLDER, remove_child, &(Removal){store, transaction, path, 0});
+    roles_note_revocation(transaction);
+    return transaction;
+}
+
+static gboolean count_one(const StoreDocument *document, gpointer count)
+{
+    ++*(guint *)count;
+    return TRUE;
+}
+
+static gboolean has_room(const Store *store, const Change *change, GError **error)
+{
+    g_autofree char *folder = g_path_get_dirname(change->path);
+    guint count = 0;
+    store_each(store, folder, count_one, &count);
+    return count < TOKENS_PER_USER || change->request->role == WIRE_ROLE_ADMIN ||
+           wire_fail(error, WIRE_ERROR_LIMIT,
+                     "cannot create a token: %s has %u, and the limit is %d; remove one first",
+                     change->token.user, count, TOKENS_PER_USER);
+}
+
+static gboolean set_parent(const Store *store, json_t *token, const char *mark, GError **error)
+{
+    g_autofree char *path = g_path_get_dirname(mark), *hash = tokens_hash_of(mark);
+    g_autoptr(json_t) parent = read_with_parents(store, path, PARENTS_MAX - 1);
+    json_object_set_new(token, "parent", json_sprintf("%s/%s", path, hash));
+    return parent || wire_fail(error, WIRE_ERROR_LIMIT,
+                               "cannot create a token: yours is revoked, or is the last of a "
+                               "chain of %d tokens",
+                               PARENTS_MAX + 1);
+}
+
 static StoreTransaction *build(const Store *store, gpointer user, GError **error)
 {
     const Change *change = user;
@@ -137,21 +249,27 @@ static StoreTransaction *build(const Store *store, gpointer user, GError **error
                   : "there is no token %s: see 'gantry token ls'; another user's needs --user",
             change->path + strlen(FOLDER "/"));
     if (!change->secret)
-        return document_replace(store, change->path, NULL);
+        return build_removal(store, change->path);
+    if (!has_room(store, change, error))
+        return NULL;
     gint64 days = change->token.days;
     g_autofree char *hash =
         g_compute_checksum_for_string(G_CHECKSUM_SHA256, change->secret, -1);
     g_autoptr(json_t) content = json_pack(
         "{s:s,s:s,s:I,s:I}", "hash", hash, "role", change->token.role, "created",
         (json_int_t)wire_now(), "expires", (json_int_t)(days ? wire_now() + days * 86400 : 0));
-    return document_replace(store, change->path, content);
+    const char *mark = change->request->caller->token;
+    return !mark || set_parent(store, content, mark, error)
+               ? document_replace(store, change->path, content)
+               : NULL;
 }
 
 static gboolean may_add(const Request *request, const TokenAddParams *token, GError **error)
 {
     WireRole role = WIRE_ROLE_VIEWER;
     (void)wire_role_from_name(token->role, &role);
-    g_autofree char *path = request->token ? g_path_get_dirname(request->token) : NULL;
+    g_autofree char *path =
+        request->caller->token ? g_path_get_dirname(request->caller->token) : NULL;
     g_autoptr(json_t) asking = read_token(request->agent->store, path);
     gint64 expires = wire_get_integer(asking, "expires", 0),
            left = (expires - wire_now()) / 86400;
@@ -159,6 +277,13 @@ static gboolean may_add(const Request *request, const TokenAddParams *token, GEr
     if (!request_is_root(request) && strcmp(token->user, request->user) != 0)
         return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "user",
                                "only root makes tokens for others");
+    if (role > request->role && json_object_size(request->caller->pools) > 0 &&
+        !request->caller->token)
+        return wire_fail_field(
+            error, WIRE_ERROR_NOT_ALLOWED, "role",
+            "cannot create a token with the role %s: a token is for the whole "
+            "cluster, where %s is %s; roles on pools do not count for it",
+            token->role, request->user, wire_role_name(request->role));
     if (role > request->role)
         return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "role",
                                "you are %s here, and can't give more than that",
@@ -195,7 +320,8 @@ static StoreTransaction *build_set(const Store *store, gpointer user, GError **e
 static gboolean may_change(const Request *request, const char *path, GError **error)
 {
     WireRole role = WIRE_ROLE_NONE;
-    g_autoptr(json_t) target = request->token ? read_token(request->agent->store, path) : NULL;
+    g_autoptr(json_t) target =
+        request->caller->token ? read_token(request->agent->store, path) : NULL;
     (void)wire_role_from_name(wire_get_string(target, "role", ""), &role);
     return role <= request->role ||
            wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "name",

@@ -1,5 +1,6 @@
 /* vma: lists, checks and unpacks an archive of vzdump, with the words and file names of Proxmox
  * VE's program. It needs no agent. */
+#include "agent/api/terminal.h"
 #include "backend/backup/name.h"
 #include "backend/import/input.h"
 #include "backend/import/vma.h"
@@ -200,6 +201,7 @@ int main(int argc, char **argv)
     g_autoptr(GError) error = NULL;
     Work work = {.config = "qemu-server.conf"};
     gboolean verbose = FALSE;
+    api_terminal_protect();
     for (size_t i = 0; argc > 1 && i < G_N_ELEMENTS(commands); i++)
         if (g_str_equal(commands[i].name, argv[1]))
             command = commands + i;

@@ -21,7 +21,7 @@ static char *find_directory(const TaskRequest *request, const char *to, GError *
                                     to);
     if (*to != '/')
         return backup_place_dumps(backup_task_storages(request), to, error);
-    if (request->uid != 0)
+    if (!caller_is_root(request->caller))
         return wire_fail_field_null(
             error, WIRE_ERROR_NOT_ALLOWED, "to",
             "only root may export to a directory of the node: name a storage");

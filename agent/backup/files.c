@@ -171,10 +171,8 @@ static void serve_get(Request *request)
 {
     GError *error = NULL;
     g_autoptr(json_t) work = work_of(request, true);
-    const char *stream =
-        stream_new(request->agent->streams,
-                   &(StreamAsk){.kind = GUEST_STREAM_EXEC, .id = "", .upload = work},
-                   request->user, request->uid, &error);
+    const char *stream = stream_open(
+        request, &(StreamAsk){.kind = GUEST_STREAM_EXEC, .id = "", .upload = work}, &error);
     request_finish(request, stream ? json_pack("{s:s}", "stream", stream) : NULL, error);
 }
 

@@ -2,6 +2,7 @@
 
 #include "agent/agent.h"
 #include "agent/backup/tasks.h"
+#include "agent/rpc/roles.h"
 #include "agent/schedule/schedules.h"
 #include "agent/storage/catalog.h"
 #include "agent/store/document.h"
@@ -22,7 +23,7 @@ enum { FILE_MAX = 256 << 10 };
 /* What is left out is listed, so that a new kind of setting is not forgotten. */
 gboolean backup_is_setting(const char *path)
 {
-    return !g_regex_match_simple("^(guest|nodes|audit|ha|lost|replica|lock|vnet/node)/"
+    return !g_regex_match_simple("^(guest|nodes|audit|ha|lost|replica|lock|access|vnet/node)/"
                                  "|^schedule/.*/|^cluster/(?!settings$)",
                                  path, 0, 0);
 }
@@ -144,7 +145,8 @@ json_t *backup_settings_read(BackupStore *store, const BackupRestoreSettingsPara
             return NULL;
         if (!json_object_get(found, "documents") &&
             json_object_set(found, "documents", json_object_get(saved, "documents")) == 0)
-            json_object_set_new(found, "backup", json_string(backup->name));
+            json_object_update_new(found, json_pack("{s:s,s:I}", "backup", backup->name, "time",
+                                                    (json_int_t)backup->time));
     }
     if (json_object_get(found, "documents"))
         return g_steal_pointer(&found);
@@ -182,10 +184,18 @@ static StoreTransaction *build(const Store *store, gpointer user, GError **error
 {
     const Adding *adding = user;
     StoreTransaction *transaction = store_transaction_new();
-    json_t *added = json_array(), *kept = json_array();
+    json_t *added = json_array(), *kept = json_array(), *withheld = json_array();
+    /* What is missing now may have been taken away on purpose. */
+    gboolean revoked =
+        roles_last_revocation(store) >= wire_get_integer(adding->saved, "time", 0);
     JSON_MEMBERS (path, text, json_object_get(adding->saved, "documents")) {
         if (!json_is_string(text) || !backup_is_setting(path))
             continue;
+        if (revoked && !store_get(store, path) &&
+            (g_str_has_prefix(path, "role/") || g_str_has_prefix(path, "token/"))) {
+            json_array_append_new(withheld, json_string(path));
+            continue;
+        }
         json_array_append_new(store_get(store, path) ? kept : added, json_string(path));
         if (store_get(store, path))
             continue;
@@ -195,6 +205,7 @@ static StoreTransaction *build(const Store *store, gpointer user, GError **error
     }
     json_object_set_new(adding->saved, "added", added);
     json_object_set_new(adding->saved, "kept", kept);
+    json_object_set_new(adding->saved, "withheld", withheld);
     return transaction;
 }
 
@@ -213,6 +224,8 @@ static void on_added(guint64 revision, const GError *error, gpointer user)
     json_t *report =
         json_pack("[s+]", "settings of the backup ", wire_get_string(answer, "backup", ""));
     add_lines(report, preview ? "would add" : "added", json_object_get(answer, "added"));
+    add_lines(report, "not added, as access was revoked after this backup:",
+              json_object_get(answer, "withheld"));
     add_lines(report, "kept the present", json_object_get(answer, "kept"));
     add_lines(report, preview ? "would copy a node's file to" : "not applied, but copied to",
               json_object_get(answer, "files"));

@@ -330,8 +330,7 @@ static void serve_invite(Request *request)
                                          .name = request->agent->node,
                                          .native = "",
                                          .params = params,
-                                         .owner = request->user,
-                                         .uid = request_task_uid(request)},
+                                         .caller = request->caller},
                        on_submitted, inviting);
 }
 

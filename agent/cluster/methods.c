@@ -110,8 +110,7 @@ void cluster_submit_then(Request *request, const json_t *params, const char *nam
                                          .name = name,
                                          .native = "",
                                          .params = params,
-                                         .owner = request->user,
-                                         .uid = request_task_uid(request)},
+                                         .caller = request->caller},
                        done, user);
 }
 

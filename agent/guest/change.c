@@ -190,7 +190,7 @@ static gboolean prepare(GuestChange *change, const GuestChangeVariant *variant, 
     return check_limits(change, error) && check_rename(change, error) &&
            guest_creation_check(spec, change->old, error) && check_numbers(change, error) &&
            guest_creation_check_node(&change->task, spec, change->old, error) &&
-           guest_tenant_check_nics(change->task.request, change->old, spec, error) &&
+           guest_tenant_check_change(change->task.request, change->old, spec, error) &&
            guest_provide_volumes(&change->task, spec, change->old, error);
 }
 

@@ -172,8 +172,7 @@ static void on_claimed(int number, const GError *error, gpointer user)
                                          .name = beginning->name,
                                          .native = beginning->native,
                                          .params = beginning->params,
-                                         .owner = request->user,
-                                         .uid = request_task_uid(request)},
+                                         .caller = request->caller},
                        on_submitted, beginning);
 }
 

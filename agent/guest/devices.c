@@ -36,8 +36,8 @@ gboolean guest_device_add(GuestChange *change, GError **error)
     GuestSpec *spec = change->spec;
     gboolean blocks = change->task.driver->volume_format != STORAGE_TREE;
     g_auto(HostDevice) found = {0};
-    if (!guest_passthrough_find(&change->task.settings, params.source, request->uid == 0,
-                                &found, error))
+    if (!guest_passthrough_find(&change->task.settings, params.source,
+                                caller_is_root(request->caller), &found, error))
         return FALSE;
     const char *source = guest_spec_keep(spec, found.source);
     if (g_str_equal(found.kind, blocks ? "disk" : "directory")) {

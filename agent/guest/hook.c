@@ -43,7 +43,8 @@ int guest_hook_main(int argc, char **argv)
 {
     g_autoptr(GError) error = NULL;
     if (argc != 3) {
-        (void)fprintf(stderr, "usage: gantryd guest-hook starting|ended|devices vm|ct\n");
+        (void)fprintf(stderr,
+                      "usage: gantryd guest-hook starting|ended|devices|mounts vm|ct\n");
         return 2;
     }
     const char *file = g_str_equal(argv[2], "ct") ? g_getenv("LXC_CONFIG_FILE") : NULL;
@@ -54,7 +55,9 @@ int guest_hook_main(int argc, char **argv)
         text ? guest_driver_of(file ? GUEST_KIND_CT : GUEST_KIND_VM)->read_spec(text->str, NULL)
              : NULL;
     const char *native = file || !spec ? directory : spec->uuid;
-    if (!spec || !native || serve(argv[1], spec, native, &error))
+    if (!spec || !native ||
+        (g_str_equal(argv[1], "mounts") ? guest_mount_points_check(text->str, &error)
+                                        : serve(argv[1], spec, native, &error)))
         return 0;
     (void)fprintf(stderr, "gantry: %s\n", error->message);
     return 1;

@@ -69,7 +69,7 @@ static gboolean find_medium(const GuestCreation *task, const char *text, const c
                             StorageContent content, gboolean downloads, StorageAddress *address,
                             GError **error)
 {
-    gboolean root = task->request->uid == 0;
+    gboolean root = caller_is_root(task->request->caller);
     g_autoptr(GError) missing = NULL, unlisted = NULL;
     if (guest_volumes_find(task->volumes.catalog, text, content, root, address, &missing))
         return guest_tenant_check_medium(task->request, task->volumes.catalog, address, content,
@@ -340,8 +340,8 @@ gboolean guest_provide_volume(GuestCreation *task, GuestSpec *spec, GuestDiskSpe
 gboolean guest_provide_volumes(GuestCreation *task, GuestSpec *spec, const GuestSpec *old,
                                GError **error)
 {
-    if (!guest_passthrough_provide(&task->settings, spec, old, task->request->uid == 0,
-                                   task->job, error))
+    if (!guest_passthrough_provide(&task->settings, spec, old,
+                                   caller_is_root(task->request->caller), task->job, error))
         return FALSE;
     for (int pass = 0; pass < 3; pass++)
         for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)

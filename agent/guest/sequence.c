@@ -66,9 +66,6 @@ static gboolean check(TaskStart *start, GError **error)
     }
     g_autofree char *text = json_dumps(steps, JSON_COMPACT);
     json_object_set_new(start->params, "steps", wire_string(text));
-    /* Handlers have guards beyond their row's role, which must see the owner's role too. */
-    const TaskLimits limits = {.role_limit = wire_role_name(start->request->role)};
-    (void)json_object_update_new(start->params, task_limits_json(&limits));
     task_start_set_object(start, "", WIRE_OR(task_sequence_params(start->params), title, ""),
                           "");
     return steps != NULL;
@@ -121,6 +118,10 @@ static gboolean run(const TaskRequest *request, const Job *job, json_t **result,
 }
 
 const TaskKind sequence_task_kinds[] = {
-    {.method = "task.sequence", .lane = TASK_LANE_FREE, .check = check, .run = run},
+    {.method = "task.sequence",
+     .lane = TASK_LANE_FREE,
+     .as_owner = TRUE,
+     .check = check,
+     .run = run},
     {.method = NULL},
 };

@@ -37,28 +37,7 @@ gboolean guest_tenant_check_medium(const TaskRequest *request, const json_t *cat
                            volume ? volume : "that", request->owner, pool);
 }
 
-/* ---- NICs ---- */
-
-gboolean guest_tenant_check_nics(const TaskRequest *request, const GuestSpec *old,
-                                 const GuestSpec *spec, GError **error)
-{
-    const GuestTenant tenant = guest_tenant(request->params);
-    for (const GuestNicSpec *nic = spec->nics; tenant.fixed_nics && nic; nic = nic->next)
-        if (!guest_spec_nic(old, nic->index))
-            return wire_fail(
-                error, WIRE_ERROR_NOT_ALLOWED,
-                "the firewall of %s has rules for certain NICs, so another NIC needs "
-                "the role admin in the whole cluster, and %s has it only on the pool %s",
-                request->name, request->owner, tenant.tenant_pool);
-    return TRUE;
-}
-
-/* ---- rollback ---- */
-
-typedef struct {
-    const TaskRequest *request;
-    const GuestSpec *now;
-} Rollback;
+/* ---- what a guest would gain ---- */
 
 static gboolean may_have_nic(const GuestTenant *tenant, const GuestNicSpec *nic,
                              const GuestNicSpec *now)
@@ -101,12 +80,15 @@ static const char *find_other_setting(const GuestSpec *then, const GuestSpec *no
     return NULL;
 }
 
-/* In words, to be freed; NULL: nothing. */
-static char *find_regained(const GuestTenant *tenant, const GuestSpec *then,
-                           const GuestSpec *now)
+/* What `then` has beyond `now`, in words, to be freed; NULL: nothing. Networks are a limit of
+ * pools only. A change may renumber NICs; a snapshot has them by number. */
+static char *find_gain(const GuestTenant *tenant, const GuestSpec *then, const GuestSpec *now,
+                       gboolean is_change)
 {
-    for (const GuestNicSpec *nic = then->nics; nic; nic = nic->next)
-        if (!may_have_nic(tenant, nic, guest_spec_nic(now, nic->index)))
+    for (const GuestNicSpec *nic = then->nics; tenant->tenant_pool && nic; nic = nic->next)
+        if (!may_have_nic(tenant, nic,
+                          is_change ? guest_spec_nic_before(now, then, nic)
+                                    : guest_spec_nic(now, nic->index)))
             return g_strdup_printf("net%d on %s%s", (int)nic->index,
                                    nic->bridge ? nic->bridge : "another network",
                                    nic->no_firewall ? ", without firewall" : "");
@@ -123,6 +105,45 @@ static char *find_regained(const GuestTenant *tenant, const GuestSpec *then,
     return g_strdup(find_other_setting(then, now));
 }
 
+static gboolean is_limited(const TaskRequest *request)
+{
+    return guest_tenant(request->params).tenant_pool ||
+           (request->caller && request->caller->role < WIRE_ROLE_ADMIN);
+}
+
+/* ---- a change ---- */
+
+gboolean guest_tenant_check_change(const TaskRequest *request, const GuestSpec *old,
+                                   const GuestSpec *spec, GError **error)
+{
+    const GuestTenant tenant = guest_tenant(request->params);
+    if (!is_limited(request))
+        return TRUE;
+    for (const GuestNicSpec *nic = spec->nics; tenant.fixed_nics && nic; nic = nic->next)
+        if (!guest_spec_nic(old, nic->index))
+            return wire_fail(
+                error, WIRE_ERROR_NOT_ALLOWED,
+                "the firewall of %s has rules for certain NICs, so another NIC needs "
+                "the role admin in the whole cluster, and %s has it only on the pool %s",
+                request->name, request->owner, tenant.tenant_pool);
+    gboolean moves = g_strcmp0(old->affinity, spec->affinity) != 0 ||
+                     g_strcmp0(old->hostnodes, spec->hostnodes) != 0 ||
+                     (spec->hugepages && g_strcmp0(old->hugepages, spec->hugepages) != 0);
+    g_autofree char *gain = moves ? g_strdup("other CPUs or memory of the node")
+                                  : find_gain(&tenant, spec, old, TRUE);
+    return !gain || wire_fail(error, WIRE_ERROR_NOT_ALLOWED,
+                              "cannot change %s: it would get %s, which needs the role admin "
+                              "in the whole cluster, and %s does not have it",
+                              request->name, gain, request->owner);
+}
+
+/* ---- a rollback ---- */
+
+typedef struct {
+    const TaskRequest *request;
+    const GuestSpec *now;
+} Rollback;
+
 /* A GuestOriginsRead. */
 static gboolean check_snapshot(GuestSpec *then, const GArray *origins, gpointer user,
                                GError **error)
@@ -130,7 +151,13 @@ static gboolean check_snapshot(GuestSpec *then, const GArray *origins, gpointer 
     const Rollback *rollback = user;
     const TaskRequest *request = rollback->request;
     const GuestTenant tenant = guest_tenant(request->params);
-    g_autofree char *regained = find_regained(&tenant, then, rollback->now);
+    g_autofree char *regained = find_gain(&tenant, then, rollback->now, FALSE);
+    if (regained && !tenant.tenant_pool)
+        return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "snapshot",
+                               "in the snapshot %s, %s has %s: rolling back to it needs the "
+                               "role admin, %s is operator",
+                               guest_rollback_params(request->params).snapshot, request->name,
+                               regained, request->owner);
     return !regained ||
            wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "snapshot",
                            "in the snapshot %s, %s has %s: rolling back to it needs a role in "
@@ -142,7 +169,7 @@ static gboolean check_snapshot(GuestSpec *then, const GArray *origins, gpointer 
 gboolean guest_tenant_check_rollback(const TaskRequest *request, const GuestDriver *driver,
                                      const GuestSettings *settings, GError **error)
 {
-    if (!guest_tenant(request->params).tenant_pool)
+    if (!is_limited(request))
         return TRUE;
     g_autoptr(GuestSpec) now = driver->spec(settings, request->native, TRUE, error);
     return now &&

@@ -1,4 +1,4 @@
-/* guest/tenant - the limits of a task that somebody has started by a role on a pool.
+/* guest/tenant - the limits of a task whose caller is not an admin of the whole cluster.
  *
  * session/pool_roles.h judges a call's parameters. What a name stands for, and what a snapshot
  * holds, only the task finds out. The checks pass every task that has no such limits, and fail
@@ -22,9 +22,10 @@ WIRE_STRUCT(GuestTenant, guest_tenant, GUEST_TENANT)
 gboolean guest_tenant_check_medium(const TaskRequest *request, const json_t *catalog,
                                    const StorageAddress *address, StorageContent content,
                                    const char *field, GError **error);
-/* That a change adds no NIC which the guest's firewall would miss. */
-gboolean guest_tenant_check_nics(const TaskRequest *request, const GuestSpec *old,
-                                 const GuestSpec *spec, GError **error);
+/* That the guest which results from a change has gained nothing that only an admin of the
+ * cluster may give it, whichever parameters led to it. */
+gboolean guest_tenant_check_change(const TaskRequest *request, const GuestSpec *old,
+                                   const GuestSpec *spec, GError **error);
 /* That a rollback gives the guest nothing back which it has lost since, and which only an admin
  * of the cluster could give it. Blocks. */
 gboolean guest_tenant_check_rollback(const TaskRequest *request, const GuestDriver *driver,

@@ -63,7 +63,7 @@ G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Export, export_clear)
 static char *find_path(const TaskRequest *request, const char *file, GError **error)
 {
     if (*file == '/')
-        return request->uid == 0
+        return caller_is_root(request->caller)
                    ? g_canonicalize_filename(file, NULL)
                    : wire_fail_field_null(error, WIRE_ERROR_NOT_ALLOWED, "file",
                                           "only root may export to a path of the node: give "

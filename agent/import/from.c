@@ -8,7 +8,7 @@
 static char *find_path(const TaskRequest *request, const char *source, GError **error)
 {
     g_auto(StorageAddress) address = {0};
-    if (*source == '/' && request->uid == 0)
+    if (*source == '/' && caller_is_root(request->caller))
         return g_strdup(source);
     if (!guest_volumes_find(json_object_get(request->settings, "storages"), source,
                             STORAGE_IMPORT, FALSE, &address, error))

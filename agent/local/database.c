@@ -21,13 +21,22 @@ const char *const local_migrations[] = {
     NULL,
 };
 
+/* Rows that a release before 0.3.0 wrote have no counterpart here. */
+static const char additions[] =
+    "CREATE TABLE IF NOT EXISTS task_caller (task TEXT PRIMARY KEY NOT NULL,"
+    "  caller TEXT NOT NULL) STRICT;"
+    "CREATE TABLE IF NOT EXISTS audit_caller (entry INTEGER PRIMARY KEY, role TEXT NOT NULL,"
+    "  token TEXT, refused INTEGER NOT NULL) STRICT";
+
 #define DAYS(days) ((days)*86400.0)
 
 Local *local_open(const char *path, DatabaseHealthChanged changed, gpointer user)
 {
     Local *local = g_new0(Local, 1);
-    local->database = database_open(
-        &(DatabaseSettings){.path = path, .migrations = local_migrations}, changed, user);
+    local->database = database_open(&(DatabaseSettings){.path = path,
+                                                        .migrations = local_migrations,
+                                                        .additions = additions},
+                                    changed, user);
     return local;
 }
 
@@ -63,12 +72,32 @@ static gboolean delete_rows(sqlite3 *handle, const char *sql, double before, gin
     return database_execute(statement, error);
 }
 
-/* Anyone can cause refusals, so they are counted apart and never push a change out of the audit
- * log. A change has "ok" or a task's ID as its result, and a refusal has a sentence. */
-#define IS_REFUSAL "(ifnull(result, '') LIKE '% %')"
-#define TRIM_AUDIT(which)                                                                      \
-    "DELETE FROM audit WHERE " which " AND (time < ?1 OR id <= (SELECT id FROM audit"          \
-    "  WHERE " which " ORDER BY id DESC LIMIT 1 OFFSET ?2))"
+/* Older releases marked no refusals; theirs are the results that are sentences. */
+static gboolean run_trim_audit(sqlite3 *handle, gpointer unused, GError **error)
+{
+    static const char excess[] =
+        "DELETE FROM audit WHERE time < ?1 OR id IN (SELECT id FROM"
+        "  (SELECT id, refusal, row_number() OVER"
+        "      (PARTITION BY who, role, refusal ORDER BY id DESC) AS rank FROM"
+        "    (SELECT id, who, role, ifnull(refused, result LIKE '% %') AS refusal"
+        "      FROM audit LEFT JOIN audit_caller ON entry = id))"
+        "  WHERE rank > iif(refusal, " G_STRINGIFY(LOCAL_REFUSAL_ROWS) ", ?2))";
+    return delete_rows(handle, excess, (double)wire_now() - DAYS(LOCAL_AUDIT_DAYS),
+                       LOCAL_AUDIT_ROWS, error) &&
+           database_run(handle,
+                        "DELETE FROM audit_caller WHERE entry NOT IN (SELECT id FROM audit)",
+                        error);
+}
+
+static void on_audit_trimmed(const GError *error, gpointer unused)
+{
+    /* The database reports its own health, and the next trim tries again. */
+}
+
+void local_trim_audit(Local *local)
+{
+    database_write(local->database, run_trim_audit, on_audit_trimmed, NULL, NULL);
+}
 
 static gboolean run_trim(sqlite3 *handle, gpointer data, GError **error)
 {
@@ -78,10 +107,10 @@ static gboolean run_trim(sqlite3 *handle, gpointer data, GError **error)
                        "  AND unrecovered = 0 AND (ended < ?1 OR id <= (SELECT id FROM task"
                        "    ORDER BY id DESC LIMIT 1 OFFSET ?2))",
                        trim->now - DAYS(trim->task_days), LOCAL_TASK_ROWS, error) &&
-           delete_rows(handle, TRIM_AUDIT(IS_REFUSAL), trim->now - DAYS(LOCAL_AUDIT_DAYS),
-                       LOCAL_AUDIT_ROWS, error) &&
-           delete_rows(handle, TRIM_AUDIT("NOT " IS_REFUSAL),
-                       trim->now - DAYS(LOCAL_AUDIT_DAYS), LOCAL_AUDIT_ROWS, error) &&
+           database_run(handle,
+                        "DELETE FROM task_caller WHERE task NOT IN (SELECT id FROM task)",
+                        error) &&
+           run_trim_audit(handle, NULL, error) &&
            delete_rows(handle,
                        "DELETE FROM event WHERE time < ?1 OR id <= (SELECT id FROM event"
                        "  ORDER BY id DESC LIMIT 1 OFFSET ?2)",

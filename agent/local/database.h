@@ -15,11 +15,13 @@
 #define LOCAL_TASK_DAYS  30 /* when the configuration does not say otherwise */
 #define LOCAL_TASK_ROWS  10000
 #define LOCAL_AUDIT_DAYS 365
-#define LOCAL_AUDIT_ROWS 100000
-#define LOCAL_EVENT_DAYS 90
-#define LOCAL_EVENT_ROWS 10000
-#define LOCAL_LIST_MAX   10000      /* rows in one answer */
-#define LOCAL_TEXT_MAX   (64 << 10) /* bytes of one text; longer ones are cut */
+/* For each user and role, so that nobody pushes out the entries of another. */
+#define LOCAL_AUDIT_ROWS   100000
+#define LOCAL_REFUSAL_ROWS 10000
+#define LOCAL_EVENT_DAYS   90
+#define LOCAL_EVENT_ROWS   10000
+#define LOCAL_LIST_MAX     10000      /* rows in one answer */
+#define LOCAL_TEXT_MAX     (64 << 10) /* bytes of one text; longer ones are cut */
 
 typedef struct Local Local;
 
@@ -45,8 +47,8 @@ void local_task_list(Local *local, const char *before, guint limit, LocalTasks d
 void local_task_find(Local *local, const char *id, LocalTasks done, gpointer user);
 
 typedef struct {
-    const char *who; /* the person's name on the node */
-    guint uid;
+    const Caller *caller;
+    gboolean refused;
     const char *method;
     const char *object;   /* or NULL */
     const json_t *params; /* without secrets: the caller has taken them out */
@@ -63,7 +65,7 @@ typedef struct {
 void local_event_add(Local *local, const LocalEvent *event, DatabaseDone done, gpointer user);
 
 /* rows: a JSON array, newest first, borrowed; NULL with an error. An audit row
- * has id, time, who, uid, method, object, params, result; an event id, time,
+ * has id, time, who, uid, token, method, object, params, result; an event id, time,
  * severity, object, text, who. The ids sort by time. before: an id, or NULL. */
 typedef void (*LocalRows)(json_t *rows, const GError *error, gpointer user);
 void local_audit_list(Local *local, const char *before, guint limit, LocalRows done,

@@ -5,4 +5,8 @@
 
 struct Local {
     Database *database;
+    guint audited; /* entries added since it was opened */
 };
+
+/* Enforces the limits of the audit log alone. */
+void local_trim_audit(Local *local);

@@ -4,6 +4,8 @@
  * the time (1) and, where there is one, the number (2). */
 #define TEXTS_MAX 5
 
+enum { TRIM_AUDIT_EVERY = 5000 /* entries */ };
+
 typedef struct {
     const char *sql;
     double time;
@@ -11,6 +13,8 @@ typedef struct {
     guint number;
     char *texts[TEXTS_MAX];
     int text_count;
+    Caller *caller; /* of an audit entry; else NULL */
+    gboolean refused;
     DatabaseDone done;
     gpointer user;
 } Addition;
@@ -29,6 +33,7 @@ static void addition_free(gpointer data)
     Addition *addition = data;
     for (int i = 0; i < addition->text_count; i++)
         g_free(addition->texts[i]);
+    caller_unref(addition->caller);
     g_free(addition);
 }
 
@@ -36,6 +41,20 @@ static void addition_free(gpointer data)
 static char *bounded_text(const char *text)
 {
     return text ? g_utf8_make_valid(text, (gssize)MIN(strlen(text), LOCAL_TEXT_MAX)) : NULL;
+}
+
+static gboolean add_caller(sqlite3 *handle, const Addition *addition, GError **error)
+{
+    g_autofree char *token = caller_token_name(addition->caller);
+    g_autoptr(sqlite3_stmt) statement = database_prepare(
+        handle, "INSERT OR REPLACE INTO audit_caller VALUES (last_insert_rowid(), ?, ?, ?)",
+        error);
+    if (!statement)
+        return FALSE;
+    database_bind_text(statement, 1, wire_role_name(addition->caller->role));
+    database_bind_text(statement, 2, token);
+    (void)sqlite3_bind_int(statement, 3, addition->refused);
+    return database_execute(statement, error);
 }
 
 static gboolean add_row(sqlite3 *handle, gpointer data, GError **error)
@@ -50,7 +69,8 @@ static gboolean add_row(sqlite3 *handle, gpointer data, GError **error)
         (void)sqlite3_bind_int64(statement, index++, addition->number);
     for (int i = 0; i < addition->text_count; i++)
         database_bind_text(statement, index++, addition->texts[i]);
-    return database_execute(statement, error);
+    return database_execute(statement, error) &&
+           (!addition->caller || add_caller(handle, addition, error));
 }
 
 static void row_added(const GError *error, gpointer data)
@@ -74,8 +94,10 @@ void local_audit_add(Local *local, const LocalAudit *audit, DatabaseDone done, g
         .sql = "INSERT INTO audit (time, uid, who, method, object, params, result) "
                "VALUES (?, ?, ?, ?, ?, ?, ?)",
         .has_number = TRUE,
-        .number = audit->uid,
-        .texts = {bounded_text(audit->who), bounded_text(audit->method),
+        .number = audit->caller->uid,
+        .caller = caller_ref(audit->caller),
+        .refused = audit->refused,
+        .texts = {bounded_text(audit->caller->user), bounded_text(audit->method),
                   bounded_text(audit->object), bounded_text(params),
                   bounded_text(audit->result)},
         .text_count = 5,
@@ -84,6 +106,8 @@ void local_audit_add(Local *local, const LocalAudit *audit, DatabaseDone done, g
     };
     free(params);
     queue_addition(local, addition);
+    if (++local->audited % TRIM_AUDIT_EVERY == 0)
+        local_trim_audit(local);
 }
 
 void local_event_add(Local *local, const LocalEvent *event, DatabaseDone done, gpointer user)
@@ -172,7 +196,8 @@ void local_audit_list(Local *local, const char *before, guint limit, LocalRows d
                       gpointer user)
 {
     queue_listing(local,
-                  "SELECT id, time, who, uid, method, object, params, result FROM audit"
+                  "SELECT id, time, who, uid, token, method, object, params, result"
+                  "  FROM audit LEFT JOIN audit_caller ON entry = id"
                   "  WHERE id < ?1 ORDER BY id DESC LIMIT ?2",
                   before, limit, done, user);
 }

@@ -4,7 +4,8 @@
 #define COLUMNS                                                                                \
     "id, method, object, name, native, owner, uid, params, boot, state, created, started, "    \
     "ended, error, code, field, result, unrecovered"
-#define OPEN "(state IN ('queued', 'running') OR unrecovered = 1)"
+#define SELECT_TASKS "SELECT " COLUMNS ", (SELECT caller FROM task_caller WHERE task = id)"
+#define OPEN         "(state IN ('queued', 'running') OR unrecovered = 1)"
 
 typedef struct {
     TaskInfo *info;
@@ -25,6 +26,18 @@ static void bind_json(sqlite3_stmt *statement, int index, const json_t *value)
     (void)sqlite3_bind_text(statement, index, text, -1, free);
 }
 
+static gboolean write_caller(sqlite3 *handle, const TaskInfo *info, GError **error)
+{
+    g_autoptr(json_t) caller = caller_to_json(info->caller);
+    g_autoptr(sqlite3_stmt) statement =
+        database_prepare(handle, "INSERT OR IGNORE INTO task_caller VALUES (?, ?)", error);
+    if (!statement)
+        return FALSE;
+    database_bind_text(statement, 1, info->id);
+    bind_json(statement, 2, caller);
+    return database_execute(statement, error);
+}
+
 static gboolean write_task(sqlite3 *handle, gpointer data, GError **error)
 {
     const TaskInfo *info = ((const Save *)data)->info;
@@ -41,7 +54,7 @@ static gboolean write_task(sqlite3 *handle, gpointer data, GError **error)
     database_bind_text(statement, 4, info->name);
     database_bind_text(statement, 5, info->native);
     database_bind_text(statement, 6, info->owner);
-    (void)sqlite3_bind_int64(statement, 7, info->uid);
+    (void)sqlite3_bind_int64(statement, 7, caller_legacy_uid(info->caller));
     bind_json(statement, 8, info->params);
     database_bind_text(statement, 9, info->boot);
     database_bind_text(statement, 10, task_state_name(info->state));
@@ -53,7 +66,8 @@ static gboolean write_task(sqlite3 *handle, gpointer data, GError **error)
     database_bind_text(statement, 16, info->field);
     bind_json(statement, 17, info->result);
     (void)sqlite3_bind_int(statement, 18, info->unrecovered);
-    return database_execute(statement, error);
+    return database_execute(statement, error) &&
+           (!info->caller || write_caller(handle, info, error));
 }
 
 static void save_done(const GError *error, gpointer data)
@@ -112,7 +126,9 @@ static TaskInfo *read_task(sqlite3_stmt *statement)
                             &info->name, &info->native, &info->owner};
     for (int i = 0; i < (int)G_N_ELEMENTS(texts); i++)
         take_text(texts[i], statement, i);
-    info->uid = (guint)sqlite3_column_int64(statement, 6);
+    g_autoptr(json_t) caller = column_json(statement, 18);
+    info->caller =
+        caller_from_json(caller, info->owner, (uid_t)sqlite3_column_int64(statement, 6));
     json_t *params = column_json(statement, 7);
     if (params) {
         json_decref(info->params);
@@ -173,7 +189,8 @@ static void run_query(Local *local, const char *sql, const char *key, guint limi
 void local_task_load(Local *local, guint limit, LocalTasks done, gpointer user)
 {
     run_query(local,
-              "SELECT " COLUMNS " FROM task WHERE " OPEN
+              SELECT_TASKS
+              " FROM task WHERE " OPEN
               "  OR id IN (SELECT id FROM task ORDER BY id DESC LIMIT ?2) ORDER BY id",
               NULL, limit, done, user);
 }
@@ -182,14 +199,14 @@ void local_task_list(Local *local, const char *before, guint limit, LocalTasks d
                      gpointer user)
 {
     run_query(local,
-              "SELECT " COLUMNS " FROM task WHERE ?1 IS NULL OR id < ?1"
-              "  ORDER BY id DESC LIMIT ?2",
+              SELECT_TASKS " FROM task WHERE ?1 IS NULL OR id < ?1"
+                           "  ORDER BY id DESC LIMIT ?2",
               before, limit, done, user);
 }
 
 void local_task_find(Local *local, const char *id, LocalTasks done, gpointer user)
 {
-    run_query(local, "SELECT " COLUMNS " FROM task WHERE id = ?1 LIMIT ?2", id, 1, done, user);
+    run_query(local, SELECT_TASKS " FROM task WHERE id = ?1 LIMIT ?2", id, 1, done, user);
 }
 
 typedef struct {

@@ -28,6 +28,7 @@ TaskInfo *task_info_copy(const TaskInfo *info)
         *strings[i] = g_strdup(*strings[i]);
     copy->params = json_deep_copy(info->params);
     copy->result = json_deep_copy(info->result);
+    copy->caller = caller_ref(info->caller);
     return copy;
 }
 
@@ -41,6 +42,7 @@ void task_info_free(TaskInfo *info)
     g_free(info->name);
     g_free(info->native);
     g_free(info->owner);
+    caller_unref(info->caller);
     g_free(info->boot);
     g_free(info->error);
     g_free(info->field);

@@ -12,13 +12,12 @@
 #include "backend/wire/task.h"
 
 typedef struct {
-    char *id;     /* 20261123T101500.123456-node1 */
-    char *method; /* guest.start */
-    char *object; /* vm/100, or "" */
-    char *name;   /* the object's name */
-    char *native; /* the object's native identifier, or "" */
-    char *owner;  /* who asked, by name and by number */
-    guint uid;
+    char *id;       /* 20261123T101500.123456-node1 */
+    char *method;   /* guest.start */
+    char *object;   /* vm/100, or "" */
+    char *name;     /* the object's name */
+    char *native;   /* the object's native identifier, or "" */
+    char *owner;    /* the name of who asked */
     Caller *caller; /* the owner's rights at that time; NULL only in a new one */
     json_t *params; /* an object */
 

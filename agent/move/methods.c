@@ -235,8 +235,7 @@ static void serve_receive(Request *request)
                                          .name = offer->name,
                                          .native = offer->native,
                                          .params = request->params,
-                                         .owner = request->user,
-                                         .uid = request_task_uid(request)},
+                                         .caller = request->caller},
                        on_receiving, receiving);
 }
 

@@ -25,31 +25,32 @@ typedef struct {
     char *client;
     PeerPurpose purpose;
     const PeerService *service; /* for all but sessions */
-} Caller;
+} Connection;
 
-static gboolean is_former(const Caller *caller, const char *client)
+static gboolean is_former(const Connection *caller, const char *client)
 {
     return wire_array_has(caller->removed, client);
 }
 
 static gboolean find_key(const char *client, PeerKey *key, gpointer user)
 {
-    const Caller *caller = user;
+    const Connection *caller = user;
     return (peer_book_knows(caller->book, client) || is_former(caller, client)) &&
            peer_key_derive(caller->book->authkey, client, caller->node, key, NULL);
 }
 
-static int open_rpc(Caller *caller, GError **error)
+static int open_rpc(Connection *caller, GError **error)
 {
     int agent = peer_socket_connect(caller->socket, error);
     if (agent < 0)
         return -1;
     char *hello = wire_message_request(
         1, "hello",
-        json_pack("{s:i,s:i,s:s,s:s,s:s,s:s*,s:s*,s:s*}", "major", WIRE_PROTOCOL_MAJOR, "minor",
-                  WIRE_PROTOCOL_MINOR, "client", "gantryd peer", "peer", caller->client,
-                  "person", caller->purpose.person, "role", caller->purpose.role, "stream",
-                  caller->purpose.stream, "pool_role", caller->purpose.pool_role));
+        json_pack("{s:i,s:i,s:s,s:s,s:s,s:s*,s:s*,s:s*,s:s*}", "major", WIRE_PROTOCOL_MAJOR,
+                  "minor", WIRE_PROTOCOL_MINOR, "client", "gantryd peer", "peer",
+                  caller->client, "person", caller->purpose.person, "role",
+                  caller->purpose.role, "stream", caller->purpose.stream, "pool_role",
+                  caller->purpose.pool_role, "token_mark", caller->purpose.token));
     if (io_send_line(agent, hello))
         return agent; /* its answer is the first line that the other node reads */
     wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "gantryd hung up: %s", g_strerror(errno));
@@ -58,7 +59,7 @@ static int open_rpc(Caller *caller, GError **error)
 }
 
 /* -1 for a question that the answer is all of, too; *error is not set then. */
-static int open_wanted(Caller *caller, const json_t *line, GError **error)
+static int open_wanted(Connection *caller, const json_t *line, GError **error)
 {
     if (!peer_purpose_parse(line, &caller->purpose, error) ||
         caller->purpose.kind == PEER_PURPOSE_STANDING)
@@ -71,7 +72,7 @@ static int open_wanted(Caller *caller, const json_t *line, GError **error)
                               caller->client);
 }
 
-static json_t *answer_of(const Caller *caller, const GError *refusal)
+static json_t *answer_of(const Connection *caller, const GError *refusal)
 {
     if (refusal)
         return json_pack("{s:{s:s,s:o}}", "error", "code",
@@ -86,14 +87,14 @@ static json_t *answer_of(const Caller *caller, const GError *refusal)
     return answer;
 }
 
-static gboolean join(const Caller *caller, int descriptor, GError **error)
+static gboolean join(const Connection *caller, int descriptor, GError **error)
 {
     return caller->purpose.kind == PEER_PURPOSE_RPC
                ? peer_stream_pump(caller->stream, descriptor, NULL, error)
                : caller->service->join(&caller->purpose, caller->stream, descriptor, error);
 }
 
-static gboolean serve(Caller *caller, GError **error)
+static gboolean serve(Connection *caller, GError **error)
 {
     caller->stream = peer_stream_server(CHILD_SOCKET, caller->node, find_key, caller,
                                         &caller->client, error);
@@ -118,10 +119,10 @@ int peer_main(const PeerService *service)
 {
     g_autoptr(json_t) settings = json_loadf(stdin, 0, NULL);
     g_autoptr(GError) error = NULL;
-    Caller caller = {.node = wire_get_string(settings, "node", ""),
-                     .socket = wire_get_string(settings, "socket", ""),
-                     .removed = json_object_get(settings, "removed"),
-                     .service = service};
+    Connection caller = {.node = wire_get_string(settings, "node", ""),
+                         .socket = wire_get_string(settings, "socket", ""),
+                         .removed = json_object_get(settings, "removed"),
+                         .service = service};
     (void)signal(SIGPIPE, SIG_IGN);
     caller.book = peer_book_read(&error);
     const json_t *forward = json_object_get(settings, "forward");

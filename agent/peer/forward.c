@@ -16,6 +16,7 @@ static PeerStream *reach(const PeerBook *book, const char *own, const json_t *se
         .person = wire_get_string(settings, "person", ""),
         .stream = wire_get_string(settings, "stream", NULL),
         .pool_role = wire_get_string(settings, "pool_role", NULL),
+        .token = wire_get_string(settings, "token", NULL),
         .role = wire_get_string(settings, "role", wire_role_name(WIRE_ROLE_VIEWER))});
     return peer_book_ask(book, own, wire_get_string(settings, "node", ""),
                          (guint)wire_get_integer(settings, "port", PEER_PORT), purpose, error);

@@ -118,11 +118,11 @@ static int settings_file(const Peers *peers, const PeersForward *forward)
     if (forward)
         json_object_set_new(
             settings, "forward",
-            json_pack("{s:o,s:i,s:o,s:s,s:I,s:s*,s:s*}", "node", wire_string(forward->node),
-                      "port", (int)config->cluster_port, "person", wire_string(forward->person),
-                      "role", wire_role_name(forward->role), "hello",
-                      (json_int_t)forward->hello, "stream", forward->stream, "pool_role",
-                      forward->pool_role));
+            json_pack("{s:o,s:i,s:o,s:s,s:I,s:s*,s:s*,s:s*}", "node",
+                      wire_string(forward->node), "port", (int)config->cluster_port, "person",
+                      wire_string(forward->person), "role", wire_role_name(forward->role),
+                      "hello", (json_int_t)forward->hello, "stream", forward->stream,
+                      "pool_role", forward->pool_role, "token", forward->token));
     char *text = json_dumps(settings, WIRE_DUMP);
     int file = io_memory_file("gantry-peer", text);
     free(text);

@@ -43,6 +43,7 @@ typedef struct {
     const char *person; /* who asks, and with at most which role */
     WireRole role;
     const char *pool_role; /* the same on pools, where it is higher; or NULL */
+    const char *token;     /* the mark of the person's token; or NULL */
     const char *stream;    /* of that node, which the session turns into; may be NULL */
     gint64 hello;          /* the number of the request that is to be answered first */
 } PeersForward;

@@ -83,6 +83,7 @@ gboolean peer_purpose_parse(const json_t *line, PeerPurpose *purpose, GError **e
         .stream = kinds[said.kind].person ? wire_get_string(line, "stream", NULL) : NULL,
         .role = kinds[said.kind].person ? wire_get_string(line, "role", NULL) : NULL,
         .pool_role = kinds[said.kind].person ? wire_get_string(line, "pool_role", NULL) : NULL,
+        .token = kinds[said.kind].person ? wire_get_string(line, "token", NULL) : NULL,
         .id = kinds[said.kind].id ? said.id : NULL,
         .name = kinds[said.kind].name ? said.name : NULL,
         .fresh = kinds[said.kind].fresh && wire_get_boolean(line, "fresh", FALSE)};
@@ -100,6 +101,8 @@ json_t *peer_purpose_line(const PeerPurpose *purpose)
         json_object_set_new(line, "role", json_string(purpose->role));
     if (kinds[purpose->kind].person && purpose->pool_role)
         json_object_set_new(line, "pool_role", json_string(purpose->pool_role));
+    if (kinds[purpose->kind].person && purpose->token)
+        json_object_set_new(line, "token", json_string(purpose->token));
     if (kinds[purpose->kind].id)
         json_object_set_new(line, "id", json_string(purpose->id));
     if (kinds[purpose->kind].fresh)

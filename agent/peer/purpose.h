@@ -40,6 +40,7 @@ typedef struct {
     const char *person;    /* 1 to PEER_PERSON_MAX bytes */
     const char *role;      /* only with a person; may be NULL */
     const char *pool_role; /* the same: the limit on pools, where it is higher */
+    const char *token;     /* the same: the mark of the token that the person has shown */
     const char *stream;    /* the same: what that person's session turns into */
     const char *id;
     const char *name;

@@ -6,7 +6,9 @@
 #include "agent/store/audit.h"
 #include "backend/wire/message.h"
 
-enum { TEXT_MAX = 256 };
+#include <string.h>
+
+enum { TEXT_MAX = 256, REFUSAL_MAX = 1024 /* bytes of its parameters, and of its reason */ };
 
 /* Of any method: what a call is about unless its handler says so. */
 #define AUDITED_PARAMS(X) X(STRING, guest)
@@ -31,6 +33,27 @@ static json_t *fit_for_record(const WireMethod *method, const json_t *params)
     return fit;
 }
 
+/* Nothing has checked these parameters: they may be large, or a secret under a mistyped name.
+ */
+static json_t *fit_for_refusal(const WireMethod *method, const json_t *params)
+{
+    g_autoptr(json_t) all = fit_for_record(method, params);
+    json_t *fit = json_object();
+    size_t total = 0;
+    JSON_MEMBERS (key, value, all) {
+        size_t size = strlen(key) + json_dumpb(value, NULL, 0, JSON_COMPACT | JSON_ENCODE_ANY);
+        if (!wire_parameter_find(method, key) || total + size > REFUSAL_MAX)
+            continue;
+        total += size;
+        json_object_set(fit, key, value);
+    }
+    if (json_object_size(fit) < json_object_size(all))
+        json_object_set_new(
+            fit, "(omitted)",
+            json_integer((json_int_t)(json_object_size(all) - json_object_size(fit))));
+    return fit;
+}
+
 /* What only administrators may change, and long work such as migrations. Starts and stops are
  * many, and are in the audit of their node. */
 static gboolean is_for_cluster(const Request *request)
@@ -42,9 +65,11 @@ static gboolean is_for_cluster(const Request *request)
 
 static json_t *entry_for_cluster(const Agent *agent, const LocalAudit *audit)
 {
-    return json_pack("{s:f,s:o,s:i,s:s,s:o,s:O,s:o,s:s}", "time",
-                     (double)g_get_real_time() / G_USEC_PER_SEC, "who", wire_string(audit->who),
-                     "uid", (int)audit->uid, "method", audit->method, "object",
+    g_autofree char *token = caller_token_name(audit->caller);
+    return json_pack("{s:f,s:o,s:i,s:o,s:s,s:o,s:O,s:o,s:s}", "time",
+                     (double)g_get_real_time() / G_USEC_PER_SEC, "who",
+                     wire_string(audit->caller->user), "uid", (int)audit->caller->uid, "token",
+                     wire_string(token), "method", audit->method, "object",
                      wire_string(audit->object), "params", audit->params, "result",
                      wire_string(audit->result), "node", agent->node);
 }
@@ -52,8 +77,9 @@ static json_t *entry_for_cluster(const Agent *agent, const LocalAudit *audit)
 static LocalAudit entry_of(const Request *request, const json_t *recorded, const char *result)
 {
     const char *asked = audited_params(request->params).guest;
-    return (LocalAudit){.who = request->user ? request->user : "?",
-                        .uid = request->uid,
+    if (asked && strlen(asked) > TEXT_MAX)
+        asked = NULL;
+    return (LocalAudit){.caller = request->caller,
                         .method = request->method->name,
                         .object = request->object ? request->object : asked,
                         .params = recorded,
@@ -62,9 +88,12 @@ static LocalAudit entry_of(const Request *request, const json_t *recorded, const
 
 void audit_record(const Request *request, const json_t *result, const GError *error)
 {
-    g_autoptr(json_t) recorded = fit_for_record(request->method, request->params);
-    const LocalAudit audit = entry_of(
-        request, recorded, error ? error->message : wire_get_string(result, "task", "ok"));
+    g_autoptr(json_t) recorded =
+        (error ? fit_for_refusal : fit_for_record)(request->method, request->params);
+    g_autofree char *reason = error ? g_strndup(error->message, REFUSAL_MAX) : NULL;
+    LocalAudit audit =
+        entry_of(request, recorded, error ? reason : wire_get_string(result, "task", "ok"));
+    audit.refused = error != NULL;
     local_audit_add(request->agent->local, &audit, NULL, NULL);
     if (error || request->recorded || !is_for_cluster(request))
         return;

@@ -1,7 +1,10 @@
 #include "agent/rpc/identity.h"
 
+#include <errno.h>
 #include <grp.h>
 #include <pwd.h>
+#include <shadow.h>
+#include <string.h>
 #include <sys/socket.h>
 
 enum { GROUPS_MAX = 1024, NAME_BUFFER = 65536 };
@@ -33,13 +36,28 @@ static GStrv group_names(const char *user, gid_t primary)
     return g_strv_builder_end(names);
 }
 
+/* See shadow(5). root is exempt, so that nobody can be locked out of a node. */
+static bool has_expired(const struct passwd *account)
+{
+    char room[4096];
+    struct spwd entry, *found = NULL;
+    bool expired = account->pw_uid != 0 &&
+                   getspnam_r(account->pw_name, &entry, room, sizeof room, &found) == 0 &&
+                   found && found->sp_expire > 0 &&
+                   found->sp_expire <= g_get_real_time() / G_TIME_SPAN_DAY;
+    explicit_bzero(room, sizeof room);
+    return expired;
+}
+
 Identity *identity_resolve_name(const char *user, WireRole most)
 {
     struct passwd entry, *found = NULL;
     g_autofree char *buffer = g_malloc(NAME_BUFFER);
     Identity *identity = g_new0(Identity, 1);
-    gboolean known =
-        getpwnam_r(user, &entry, buffer, NAME_BUFFER, &found) == 0 && found != NULL;
+    int problem = getpwnam_r(user, &entry, buffer, NAME_BUFFER, &found);
+    gboolean known = problem == 0 && found != NULL;
+    identity->unanswered = problem != 0 && problem != ENOENT;
+    identity->disabled = known && has_expired(found);
     identity->uid = known ? found->pw_uid : (uid_t)UID_UNKNOWN;
     identity->user = g_strdup(user);
     identity->groups = known ? group_names(user, found->pw_gid) : g_new0(char *, 1);
@@ -58,11 +76,22 @@ Identity *identity_resolve(uid_t uid, pid_t pid)
     if (getpwuid_r(uid, &entry, buffer, NAME_BUFFER, &found) == 0 && found) {
         identity->user = g_strdup(found->pw_name);
         identity->groups = group_names(found->pw_name, found->pw_gid);
+        identity->disabled = has_expired(found);
     } else {
         identity->user = g_strdup_printf("uid %u", (unsigned)uid);
         identity->groups = g_new0(char *, 1);
     }
     return identity;
+}
+
+Identity *identity_copy_account(const Identity *identity)
+{
+    Identity *copy = g_new(Identity, 1);
+    *copy = (Identity){.uid = identity->uid,
+                       .user = g_strdup(identity->user),
+                       .groups = g_strdupv(identity->groups),
+                       .disabled = identity->disabled};
+    return copy;
 }
 
 WireRole identity_role(const Identity *identity, const AgentConfig *config)

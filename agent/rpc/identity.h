@@ -9,13 +9,14 @@
  */
 #pragma once
 
+#include "agent/local/caller.h"
 #include "backend/wire/vocabulary.h"
 #include "conf/agent.h"
 
 #include <glib.h>
 #include <sys/types.h>
 
-enum { UID_UNKNOWN = 65534 /* nobody */ };
+enum { UID_UNKNOWN = CALLER_NO_UID };
 
 typedef struct {
     uid_t uid;
@@ -23,6 +24,8 @@ typedef struct {
     char *user;
     char *peer; /* the node whose agent this is; NULL: a person */
     GStrv groups;
+    bool disabled;   /* the account has expired, or was deleted after the session began */
+    bool unanswered; /* the user database failed, so a missing account may yet exist */
     WireRole role;
     WireRole most; /* whatever the role, no more than this */
     char *token;   /* the token that was shown, as tokens_find() marks it; NULL: none */
@@ -36,6 +39,8 @@ int identity_peer(int descriptor, uid_t *uid, pid_t *pid);
 Identity *identity_resolve(uid_t uid, pid_t pid);
 /* The same by name. A user that this node does not know has no groups. */
 Identity *identity_resolve_name(const char *user, WireRole most);
+/* A copy of what the user database has said. */
+Identity *identity_copy_account(const Identity *identity);
 WireRole identity_role(const Identity *identity, const AgentConfig *config);
 void identity_free(Identity *identity);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(Identity, identity_free)

@@ -2,8 +2,8 @@
 
 #include "agent/rpc/audit.h"
 
-Request *request_new(Agent *agent, RequestClient *client, const Identity *who, uid_t uid,
-                     const WireMessage *message, const WireMethod *method)
+Request *request_new(Agent *agent, RequestClient *client, const Identity *who,
+                     const Caller *caller, const WireMessage *message, const WireMethod *method)
 {
     Request *request = g_new0(Request, 1);
     request->agent = agent;
@@ -11,15 +11,12 @@ Request *request_new(Agent *agent, RequestClient *client, const Identity *who, u
     request->id = message->id;
     request->method = method;
     request->params = json_incref(message->params);
-    request->uid = uid;
+    request->caller = caller_ref(caller);
+    request->user = caller->user;
     if (who) {
-        request->user = g_strdup(who->user);
         request->role = who->role;
         request->peer = g_strdup(who->peer);
-        request->token = g_strdup(who->token);
     }
-    request->caller = caller_new(&(Caller){
-        .user = request->user, .uid = uid, .role = request->role, .token = request->token});
     g_ptr_array_add(client->requests, request);
     return request;
 }
@@ -30,21 +27,14 @@ void request_free(Request *request)
         g_ptr_array_remove(request->client->requests, request);
     json_decref(request->params);
     g_free(request->object);
-    g_free(request->user);
     caller_unref(request->caller);
     g_free(request->peer);
-    g_free(request->token);
     g_free(request);
 }
 
 gboolean request_is_root(const Request *request)
 {
     return caller_is_root(request->caller);
-}
-
-uid_t request_task_uid(const Request *request)
-{
-    return caller_legacy_uid(request->caller);
 }
 
 gboolean request_is_known(const Agent *agent, const WireMethod *method, GError **error)
@@ -71,7 +61,7 @@ void request_call_for(Agent *agent, const Caller *caller, const char *method, js
     request->method = row;
     request->params = params;
     request->caller = caller_ref(caller);
-    request->user = g_strdup(caller->user);
+    request->user = caller->user;
     request->role = WIRE_ROLE_ADMIN;
     request->done = done;
     request->done_user = user;

@@ -34,16 +34,14 @@ struct Request {
     RequestClient *client; /* NULL once the session has ended */
     gint64 id;
     const WireMethod *method;
-    json_t *params; /* checked; owned by the request */
-    char *object;   /* what it is about (vm/100), for the audit; NULL: nothing yet */
-    char *user;     /* who asks, also after the session has ended */
-    uid_t uid;
-    Caller *caller; /* never NULL */
+    json_t *params;   /* checked; owned by the request */
+    char *object;     /* what it is about (vm/100), for the audit; NULL: nothing yet */
+    const char *user; /* the caller's name */
+    Caller *caller;   /* never NULL */
     /* The role for this call: the caller's, or a higher one by a role on the guest's pool or
      * because the agent or a task has chosen the call. */
     WireRole role;
     char *peer;        /* the node whose agent asks; NULL: a person */
-    char *token;       /* the API token that was shown, as in Identity; or NULL */
     gboolean recorded; /* its entry of the cluster's audit went with the change */
     RequestDone done;  /* of request_call(): hears the answer */
     gpointer done_user;
@@ -58,14 +56,12 @@ typedef struct RequestRoutes {
     gboolean (*is_long)(const char *method);
 } RequestRoutes;
 
-/* A request of a session: who is the session's identity, or NULL before hello. */
-Request *request_new(Agent *agent, RequestClient *client, const Identity *who, uid_t uid,
-                     const WireMessage *message, const WireMethod *method);
-/* Whether the caller may do what is reserved for root, such as naming a file of the node. A
- * token of root with a role below admin may not. */
+/* A request of a session. who is the session's identity, or NULL before hello. */
+Request *request_new(Agent *agent, RequestClient *client, const Identity *who,
+                     const Caller *caller, const WireMessage *message,
+                     const WireMethod *method);
+/* caller_is_root() of its caller. */
 gboolean request_is_root(const Request *request);
-/* The user ID to record in a task that the request starts: 0 only if request_is_root(). */
-uid_t request_task_uid(const Request *request);
 /* Whether what it answers with is known here. */
 gboolean request_is_known(const Agent *agent, const WireMethod *method, GError **error);
 /* The agent calls a method by itself, as an administrator does: for schedules and for the

@@ -84,6 +84,19 @@ json_t *roles_list(const Store *store)
     return list;
 }
 
+void roles_note_revocation(StoreTransaction *transaction)
+{
+    g_autofree char *text =
+        g_strdup_printf("{\"time\":%" G_GINT64_FORMAT "}", (gint64)wire_now());
+    store_transaction_put(transaction, ROLES_REVOKED_PATH, text, strlen(text));
+}
+
+gint64 roles_last_revocation(const Store *store)
+{
+    g_autoptr(json_t) revoked = document_read(store, ROLES_REVOKED_PATH, NULL);
+    return wire_get_integer(revoked, "time", 0);
+}
+
 char *roles_path(const char *who, const char *pool, GError **error)
 {
     gboolean group = *who == '@';

@@ -28,5 +28,12 @@ json_t *roles_on_pools(const Store *store, const Identity *identity, const char 
 /* {who, role, revision, pool if any} each, groups as @NAME: a new array. */
 json_t *roles_list(const Store *store);
 
+/* When a role or a token was last removed: {"time": seconds since 1970}. Restoring the settings
+ * of an older backup could bring it back. */
+#define ROLES_REVOKED_PATH "access/revoked"
+void roles_note_revocation(StoreTransaction *transaction);
+/* 0: never. */
+gint64 roles_last_revocation(const Store *store);
+
 /* "anna" or "@ops" as a path of the store; NULL: WIRE_ERROR_PARAMS. pool may be NULL. */
 char *roles_path(const char *who, const char *pool, GError **error);

@@ -125,6 +125,7 @@ StoreTransaction *schedule_build_new(const Request *request, const char *method,
     g_autoptr(json_t) schedule =
         json_pack("{s:s,s:O,s:o,s:I}", "method", method, "params", params, "owner",
                   wire_string(request->user), "since", (json_int_t)wire_now());
+    json_object_set_new(schedule, "caller", caller_to_json(request->caller));
     take_common(schedule, request);
     return check_call(store, schedule, error) ? document_replace(store, path, schedule) : NULL;
 }
@@ -147,8 +148,12 @@ StoreTransaction *schedule_build_change(const Request *request, const char *meth
                                     strchr(path, '/') + 1);
     take_common(schedule, request);
     json_t *own = json_object_get(schedule, "params");
+    g_autoptr(json_t) before = json_copy(own);
     json_object_foreach((json_t *)(gintptr)params, name, value)
         set_or_remove(own, name, json_incref(value));
+    /* Whoever chose the parameters answers for them. */
+    if (!json_equal(before, own))
+        json_object_set_new(schedule, "caller", caller_to_json(request->caller));
     return check_call(store, schedule, error) ? document_replace(store, path, schedule) : NULL;
 }
 

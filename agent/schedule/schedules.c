@@ -372,8 +372,10 @@ static void call(Schedule *schedule)
     Question *question = question_new(schedule);
     schedule->is_calling = TRUE;
     if (wire_method_find(method)) {
-        request_call(schedule->table->agent, who, method, json_deep_copy(params), on_called,
-                     question);
+        g_autoptr(Caller) caller =
+            caller_from_json(json_object_get(schedule->document, "caller"), who, 0);
+        request_call_for(schedule->table->agent, caller, method, json_deep_copy(params),
+                         on_called, question);
         return;
     }
     g_autoptr(GError) error = NULL;
@@ -391,7 +393,10 @@ static gboolean concerns_us(const Schedule *schedule)
     const char *guest = followed_guest(schedule);
     if (node)
         return strcmp(node, agent->node) == 0;
-    return !guest || guest_table_resolve(agent->guests, guest, NULL);
+    /* With an ambiguous name the run fails, which is reported; skipping it would not be. */
+    g_autoptr(GError) error = NULL;
+    return !guest || guest_table_resolve(agent->guests, guest, &error) ||
+           wire_error_code(error) == WIRE_ERROR_AMBIGUOUS;
 }
 
 /* From when on a time is due. A guest that came from another node was seen to there. */
@@ -735,14 +740,15 @@ static gboolean add_row(gpointer name, gpointer value, gpointer user)
     if (listing->method && strcmp(method, listing->method) != 0)
         return FALSE;
     g_autoptr(json_t) runs = runs_of(schedule);
-    json_t *row = json_pack("{s:s,s:O?,s:s,s:O?,s:O?,s:b,s:O?,s:o}", "name", schedule->name,
-                            "when", json_object_get(document, "when"), "method", method,
-                            "params", json_object_get(document, "params"), "node",
-                            json_object_get(document, "node"), "enabled", !off, "owner",
-                            json_object_get(document, "owner"), "next",
-                            schedule->next && schedule->next != CALENDAR_NEVER && !off
-                                ? json_integer((json_int_t)schedule->next)
-                                : json_null());
+    json_t *row =
+        json_pack("{s:s,s:O?,s:s,s:o,s:O?,s:b,s:O?,s:o}", "name", schedule->name, "when",
+                  json_object_get(document, "when"), "method", method, "params",
+                  wire_method_redact(method, json_object_get(document, "params")), "node",
+                  json_object_get(document, "node"), "enabled", !off, "owner",
+                  json_object_get(document, "owner"), "next",
+                  schedule->next && schedule->next != CALENDAR_NEVER && !off
+                      ? json_integer((json_int_t)schedule->next)
+                      : json_null());
     const char *typed = wire_get_string(document, "typed", "");
     g_autofree char *spelled = calendar_to_systemd(typed);
     if (*typed && strcmp(spelled, wire_get_string(document, "when", "")) == 0)

@@ -71,6 +71,7 @@ static void go_on(Session *session, gint64 id, const char *node, const char *str
                                   .person = identity->user,
                                   .role = identity->role,
                                   .pool_role = pool_role_of(session),
+                                  .token = identity->token,
                                   .hello = id,
                                   .stream = stream};
     Peers *peers = session->table->agent->peers;
@@ -135,8 +136,10 @@ static gboolean speak_for_peer(Identity *identity, uid_t connected, const char *
     if (connected != 0 || !peer || !person)
         return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "peer",
                                "only gantryd itself speaks for other nodes");
-    if (role)
+    if (role) {
+        identity->token = g_strdup(params->token_mark);
         return TRUE;
+    }
     g_free(identity->user);
     /* A task of this node that asks its own agent asks for a person of this node. */
     identity->user = strchr(person, '@') || g_str_equal(peer, own)
@@ -147,38 +150,49 @@ static gboolean speak_for_peer(Identity *identity, uid_t connected, const char *
     return TRUE;
 }
 
-/* What a task has others do stands in the audit under the name of who began it. */
-static gboolean speak_for_task(Identity *identity, uid_t connected, const Agent *agent,
-                               const HelloParams *params, GError **error)
+/* The running task that hello names, if the session may speak for one. */
+static const TaskInfo *find_task(const Session *session, const HelloParams *params)
 {
-    const char *id = params->task;
-    const TaskEngine *engine = task_board_engine(agent->tasks);
-    const TaskInfo *task = id && engine && connected == 0 ? task_engine_find(engine, id) : NULL;
-    if (!id)
-        return TRUE;
-    if (!task || task_info_ended(task) || identity->peer)
-        return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "task",
-                               "only a task that is at work speaks for whoever began it");
-    g_free(identity->user);
-    identity->user = g_strdup(task->owner);
-    const char *limit = task_limits(task->params).role_limit;
-    if (limit && !wire_role_from_name(limit, &identity->most))
-        identity->most = WIRE_ROLE_NONE;
-    return TRUE;
+    const TaskEngine *engine = task_board_engine(session->table->agent->tasks);
+    const TaskInfo *task =
+        params->task && engine && session->uid == 0 && !params->peer && !login_is_wanted(params)
+            ? task_engine_find(engine, params->task)
+            : NULL;
+    return task && !task_info_ended(task) ? task : NULL;
 }
 
-/* What only root may do, as naming a file of the node, a task may do only if root began it. */
-static uid_t uid_of(const Session *session, const HelloParams *params)
+static gboolean calls_as_owner(const Agent *agent, const TaskInfo *task)
 {
-    const char *id = params->task;
-    return id ? task_engine_find(task_board_engine(session->table->agent->tasks), id)->uid
-              : session->identity->uid;
+    const TaskKind *kind = task_board_hooks(agent->tasks)->find(task->method);
+    return !kind || kind->as_owner;
+}
+
+/* A task's calls have the task's caller. One that calls as its owner has the owner's identity
+ * already; any other keeps root's role, but not root's privileges. */
+static gboolean speak_for_task(Session *session, Identity *identity, const HelloParams *params,
+                               GError **error)
+{
+    const TaskInfo *task = find_task(session, params);
+    if (!params->task)
+        return TRUE;
+    if (!task)
+        return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "task",
+                               "only a task that is at work speaks for whoever began it");
+    if (calls_as_owner(session->table->agent, task)) {
+        identity->token = g_strdup(task->caller->token);
+        return TRUE;
+    }
+    g_free(identity->user);
+    identity->user = g_strdup(task->owner);
+    session->task_caller = caller_ref(task->caller);
+    return TRUE;
 }
 
 /* There may be another try while there is time. */
 static void refuse_hello(Request *hello, GError *error)
 {
     session_of(hello)->greeted = FALSE;
+    g_clear_pointer(&session_of(hello)->task_caller, caller_unref);
     request_fail(hello, error);
 }
 
@@ -199,11 +213,16 @@ static void on_identity(gpointer result, const GError *failure, gpointer user)
     const char *own = session->table->agent->node;
     const HelloParams params = hello_params(hello->params);
     if (!speak_for_peer(identity, session->uid, own, &params, &error) ||
-        !speak_for_task(identity, session->uid, session->table->agent, &params, &error)) {
+        !speak_for_task(session, identity, &params, &error)) {
         refuse_hello(hello, error);
         return;
     }
-    identity->role = session_role_now(session, identity, NULL);
+    identity->role = session_role_now(session->table->agent, identity, NULL);
+    if (identity->role == WIRE_ROLE_NONE &&
+        !session_explain_lockout(session->table->agent, identity, &error)) {
+        refuse_hello(hello, error);
+        return;
+    }
     if (identity->role == WIRE_ROLE_NONE) {
         wire_error_set(&error, WIRE_ERROR_NOT_ALLOWED,
                        "%s has no role on %s: ask an administrator to give the user or one of "
@@ -217,7 +236,9 @@ static void on_identity(gpointer result, const GError *failure, gpointer user)
     /* With a role and no login, only root has got past speak_for_peer(). */
     if (params.role && params.pool_role && !login_is_wanted(&params))
         (void)wire_role_from_name(params.pool_role, &session->most_on_pools);
-    session->uid = uid_of(session, &params);
+    session->uid = session->task_caller ? session->task_caller->uid : session->identity->uid;
+    if (!session->task_caller && !session->identity->peer)
+        review_add(session->table->review, session->identity);
     g_clear_handle_id(&session->hello_deadline, g_source_remove);
     wire_channel_limit(session->channel, WIRE_MESSAGE_MAX);
     const char *stream = params.stream;
@@ -275,7 +296,11 @@ void session_greet(Session *session, const WireMessage *message)
     session->greeted = TRUE;
     Peer *peer = g_new(Peer, 1);
     *peer = (Peer){.uid = session->uid, .pid = session->pid};
-    if (login_is_wanted(&params)) {
+    const TaskInfo *task = find_task(session, &params);
+    if (task && calls_as_owner(session->table->agent, task)) {
+        peer->person = g_strdup(task->owner);
+        peer->most = task->caller->role;
+    } else if (login_is_wanted(&params)) {
         peer->login = make_login(session, &params, &error);
         if (!peer->login) {
             peer_free(peer);

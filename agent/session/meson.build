@@ -2,6 +2,7 @@ agent_sources += files(
   'hello.c',
   'methods.c',
   'pool_roles.c',
+  'review.c',
   'role_methods.c',
   'serve.c',
   'session.c',

@@ -3,9 +3,10 @@
 #include "agent/guest/configure.h"
 #include "agent/guest/marks.h"
 #include "agent/guest/tenant.h"
-#include "agent/rpc/roles.h"
+#include "agent/schedule/schedules.h"
 #include "agent/vnet/documents.h"
 #include "backend/guest/fields.h"
+#include "backend/wire/params/backup.h"
 #include "backend/wire/params/guest.h"
 
 #include <string.h>
@@ -54,20 +55,19 @@ static const Pooled *find_row(const WireMethod *method)
 }
 
 /* Root in a privileged container is root on the node. */
-static char *pool_of_guest(const Agent *agent, const WireMethod *method, const char *text)
+static char *pool_of_guest(const Agent *agent, WireRole needed, const char *text)
 {
     const Guest *guest = text ? guest_table_resolve(agent->guests, text, NULL) : NULL;
-    if (!guest || (guest->summary->privileged && method->role == WIRE_ROLE_ADMIN))
+    if (!guest || (guest->summary->privileged && needed == WIRE_ROLE_ADMIN))
         return NULL;
     g_autoptr(json_t) document = guest_table_document(agent->guests, guest);
     return g_strdup(wire_get_string(document, "pool", NULL));
 }
 
-/* That of the network which it names; else the first in which the identity is admin. */
-static char *pool_of_new_guest(const Agent *agent, const Identity *identity, const char *bridge)
+/* That of the network which it names; else the first in which the caller is admin. */
+static char *pool_of_new_guest(const Agent *agent, json_t *own, const char *bridge)
 {
     g_autoptr(json_t) config = vnet_config_read(agent->store);
-    g_autoptr(json_t) own = roles_on_pools(agent->store, identity, NULL);
     const char *named = vnet_of(json_object_get(vnet_networks(config), bridge)).pool;
     if (json_integer_value(json_object_get(own, named)) == WIRE_ROLE_ADMIN)
         return g_strdup(named);
@@ -77,27 +77,37 @@ static char *pool_of_new_guest(const Agent *agent, const Identity *identity, con
     return NULL;
 }
 
-char *pool_roles_find(const Agent *agent, const Identity *identity, const WireMethod *method,
-                      const json_t *params)
+gboolean pool_roles_permit(const Agent *agent, const json_t *pools, const char *guest,
+                           WireRole needed)
 {
+    g_autofree char *pool =
+        json_object_size(pools) ? pool_of_guest(agent, needed, guest) : NULL;
+    return pool && json_integer_value(json_object_get(pools, pool)) >= needed;
+}
+
+char *pool_roles_find(const Request *request)
+{
+    const Agent *agent = request->agent;
+    const WireMethod *method = request->method;
+    const json_t *params = request->params;
     const Pooled *row = find_row(method);
-    if (!row)
-        return NULL;
-    g_autoptr(json_t) own = roles_on_pools(agent->store, identity, NULL);
-    if (json_object_size(own) == 0)
+    json_t *own = request->caller->pools;
+    if (!row || json_object_size(own) == 0)
         return NULL;
     g_autofree char *pool =
-        row->creates ? pool_of_new_guest(agent, identity, guest_create_params(params).bridge)
-                     : pool_of_guest(agent, method, guest_show_params(params).guest);
+        row->creates ? pool_of_new_guest(agent, own, guest_create_params(params).bridge)
+                     : pool_of_guest(agent, method->role, guest_show_params(params).guest);
     return json_integer_value(json_object_get(own, pool)) >= method->role
                ? g_steal_pointer(&pool)
                : NULL;
 }
 
-char *pool_roles_explain(const Agent *agent, const Identity *identity, const WireMethod *method,
-                         const json_t *params)
+char *pool_roles_explain(const Request *request)
 {
-    g_autoptr(json_t) own = roles_on_pools(agent->store, identity, NULL);
+    const Agent *agent = request->agent;
+    const WireMethod *method = request->method;
+    const json_t *params = request->params;
+    json_t *own = request->caller->pools;
     g_autoptr(GString) roles = g_string_new(NULL);
     JSON_MEMBERS (pool, role, own)
         g_string_append_printf(roles, "%s%s on the pool %s", roles->len ? ", " : "",
@@ -107,7 +117,7 @@ char *pool_roles_explain(const Agent *agent, const Identity *identity, const Wir
     const Pooled *row = find_row(method);
     const char *named = row && !row->creates ? guest_show_params(params).guest : NULL;
     const Guest *guest = named ? guest_table_resolve(agent->guests, named, NULL) : NULL;
-    g_autofree char *pool = guest ? pool_of_guest(agent, method, named) : NULL;
+    g_autofree char *pool = guest ? pool_of_guest(agent, method->role, named) : NULL;
     g_autofree char *why = NULL;
     if (guest && guest->summary->privileged && method->role == WIRE_ROLE_ADMIN)
         why = g_strdup_printf("%s is a privileged container", guest->summary->name);
@@ -117,7 +127,7 @@ char *pool_roles_explain(const Agent *agent, const Identity *identity, const Wir
     else if (named && !guest)
         why = g_strdup("no guest there has that name");
     return g_strdup_printf("%s, and %s is only %s: %s", row ? "" : " in the whole cluster",
-                           identity->user, roles->str, why ? why : "ask an administrator");
+                           request->user, roles->str, why ? why : "ask an administrator");
 }
 
 /* ---- the parameters ---- */
@@ -167,6 +177,46 @@ static gboolean firewall_names_nics(const Request *request)
     return guest && guest_firewall_nics(request->agent, guest) != 0;
 }
 
+static gboolean is_same_name(const char *a, const char *b)
+{
+    return a && b && g_ascii_strcasecmp(a, b) == 0;
+}
+
+/* Who refers to a guest by that name, in words, to be freed; NULL: nobody. */
+static char *find_name_user(const Agent *agent, const char *name)
+{
+    g_autoptr(json_t) guests = guest_table_all(agent->guests, NULL);
+    g_autoptr(json_t) schedules = schedule_table_list(agent->schedules, NULL);
+    JSON_EACH (guest, guests) {
+        const char *id = wire_get_string(guest, "id", ""), *slash = strchr(id, '/');
+        if (is_same_name(name, wire_get_string(guest, "name", NULL)) ||
+            (slash && is_same_name(name, slash + 1)))
+            return g_strdup(id);
+    }
+    JSON_EACH (schedule, schedules) {
+        const json_t *call = json_object_get(schedule, "params");
+        const WireStrings listed = backup_all_params(call).guests;
+        gboolean refers = is_same_name(name, guest_show_params(call).guest);
+        for (gsize i = 0; i < listed.count; i++)
+            refers |= is_same_name(name, wire_strings_at(listed, i));
+        if (refers)
+            return g_strdup_printf("the schedule %s", wire_get_string(schedule, "name", ""));
+    }
+    return NULL;
+}
+
+/* Schedules, backup jobs and people find guests by name. A tenant must not make such a name
+ * ambiguous, or inherit what was set up for another guest. */
+static gboolean check_new_name(const Request *request, GError **error)
+{
+    const char *name = guest_create_params(request->params).name;
+    g_autofree char *user = name ? find_name_user(request->agent, name) : NULL;
+    return !user ||
+           wire_fail_field(error, WIRE_ERROR_STATE, "name",
+                           "cannot create %s: the name is in use by %s; choose another", name,
+                           user);
+}
+
 gboolean pool_roles_confine(Request *request, const char *pool, GError **error)
 {
     const Pooled *row = find_row(request->method);
@@ -175,7 +225,8 @@ gboolean pool_roles_confine(Request *request, const char *pool, GError **error)
     g_autoptr(GString) own = g_string_new(NULL);
     g_autoptr(json_t) bridges = json_array();
     gboolean of_nic = row->needs_bridge, is_own = g_strcmp0(bridge, "none") == 0;
-    if (!check_parameters(request, pool, &of_nic, error))
+    if (!check_parameters(request, pool, &of_nic, error) ||
+        (row->creates && !check_new_name(request, error)))
         return FALSE;
     JSON_MEMBERS (name, network, vnet_networks(config)) {
         if (g_strcmp0(vnet_of(network).pool, pool) != 0)

@@ -7,14 +7,15 @@
 
 #include "agent/rpc/request.h"
 
-/* The pool through which the identity may make that call, whose parameters are not checked yet;
- * NULL if there is none. The caller frees it. */
-char *pool_roles_find(const Agent *agent, const Identity *identity, const WireMethod *method,
-                      const json_t *params);
-/* Why the identity's roles on pools do not do for that call, to go behind "... needs the role
- * R"; NULL if it has none. The caller frees it. */
-char *pool_roles_explain(const Agent *agent, const Identity *identity, const WireMethod *method,
-                         const json_t *params);
+/* The pool through which the caller may make the request, whose parameters are not checked yet;
+ * NULL if there is none. To be freed. */
+char *pool_roles_find(const Request *request);
+/* Whether one of these roles on pools (as in Caller) gives the needed role on that guest. */
+gboolean pool_roles_permit(const Agent *agent, const json_t *pools, const char *guest,
+                           WireRole needed);
+/* Why the caller's roles on pools do not suffice for the request, to follow "... needs the role
+ * R"; NULL if it has none. To be freed. */
+char *pool_roles_explain(const Request *request);
 /* For such a call, once its parameters are checked: WIRE_ERROR_NOT_ALLOWED if they reach beyond
  * the pool. Else the request gets the method's role; and a new guest the pool, with its first
  * network if it names none. What only its task can judge is left to that (guest/tenant.h). */

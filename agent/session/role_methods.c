@@ -68,8 +68,11 @@ static StoreTransaction *build_remove(const Store *store, gpointer user, GError 
     if (path && !store_get(store, path))
         return wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "who",
                                     "%s has no role in the cluster's store", request->object);
-    return path && is_as_read(store, request, path, error) ? document_replace(store, path, NULL)
-                                                           : NULL;
+    if (!path || !is_as_read(store, request, path, error))
+        return NULL;
+    StoreTransaction *transaction = document_replace(store, path, NULL);
+    roles_note_revocation(transaction);
+    return transaction;
 }
 
 /* A role for somebody who can't use it is no error: the account may come later, or exist on

@@ -14,18 +14,28 @@ static char *name_call(const WireMethod *method)
     return phrase_lower(ongoing);
 }
 
-static gboolean may_call(const Session *session, const WireMethod *method, const json_t *params,
-                         GError **error)
+gboolean session_explain_lockout(const Agent *agent, const Identity *identity, GError **error)
 {
+    if (identity->disabled)
+        return wire_fail(error, WIRE_ERROR_AUTH,
+                         "the account %s has expired or was deleted on %s", identity->user,
+                         agent->node);
+    return !identity->token || tokens_hold(agent->store, identity->token) ||
+           wire_fail(error, WIRE_ERROR_AUTH, "the token of this session is good no more");
+}
+
+static gboolean may_call(const Session *session, const Request *request, GError **error)
+{
+    const WireMethod *method = request->method;
     if (wire_role_permits(session->identity->role, method->role))
         return TRUE;
+    if (!session_explain_lockout(request->agent, session->identity, error))
+        return FALSE;
     if (session->identity->token && session->identity->role == WIRE_ROLE_NONE)
         return wire_fail(error, WIRE_ERROR_AUTH, "the token of this session is good no more");
     g_autofree char *call = name_call(method);
     g_autofree char *on_pools =
-        session->most_on_pools > session->identity->role
-            ? pool_roles_explain(session->table->agent, session->identity, method, params)
-            : NULL;
+        session->most_on_pools > session->identity->role ? pool_roles_explain(request) : NULL;
     if (method->role == WIRE_ROLE_PEER || session->identity->role == WIRE_ROLE_PEER)
         wire_error_set(error, WIRE_ERROR_NOT_ALLOWED,
                        method->role == WIRE_ROLE_PEER ? "%s is for the agents of other nodes"
@@ -83,12 +93,11 @@ static gboolean may_change_again(const Session *session, const WireMethod *metho
         (double)wait / G_USEC_PER_SEC);
 }
 
-WireRole session_role_now(const Session *session, const Identity *identity, const char *without)
+WireRole session_role_now(const Agent *agent, const Identity *identity, const char *without)
 {
     if (identity->role == WIRE_ROLE_PEER)
         return WIRE_ROLE_PEER;
-    const Agent *agent = session->table->agent;
-    if (identity->token && !tokens_hold(agent->store, identity->token))
+    if (!session_explain_lockout(agent, identity, NULL))
         return WIRE_ROLE_NONE;
     WireRole role = MAX(identity_role(identity, agent->config),
                         roles_find(agent->store, identity, without));
@@ -97,7 +106,7 @@ WireRole session_role_now(const Session *session, const Identity *identity, cons
 
 WireRole session_role_without(const Session *session, const char *path)
 {
-    return session->identity ? session_role_now(session, session->identity, path)
+    return session->identity ? session_role_now(session->table->agent, session->identity, path)
                              : WIRE_ROLE_NONE;
 }
 
@@ -120,15 +129,13 @@ void session_serve(Session *session, const WireMessage *message)
         return;
     }
     /* The role first: who may not call a method learns nothing about it. */
-    session->identity->role = session_role_now(session, session->identity, NULL);
+    session->identity->role = session_role_now(session->table->agent, session->identity, NULL);
     Request *request = session_request(session, message, method);
     g_autofree char *pool =
-        request->role >= WIRE_ROLE_VIEWER &&
-                request->role < MIN(method->role, WIRE_ROLE_ADMIN) &&
-                wire_role_permits(session->most_on_pools, method->role)
-            ? pool_roles_find(request->agent, session->identity, method, message->params)
+        request->role >= WIRE_ROLE_VIEWER && request->role < MIN(method->role, WIRE_ROLE_ADMIN)
+            ? pool_roles_find(request)
             : NULL;
-    if ((!pool && !may_call(session, method, message->params, &error)) ||
+    if ((!pool && !may_call(session, request, &error)) ||
         !may_give(session, method, message->params, &error) ||
         !wire_method_check(method, message->params, &error) ||
         (pool && !pool_roles_confine(request, pool, &error)) ||

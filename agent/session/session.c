@@ -1,4 +1,5 @@
 /* Sessions and their table: the connection, and the watches on it. */
+#include "agent/rpc/roles.h"
 #include "agent/session/session_private.h"
 #include "backend/wire/error.h"
 
@@ -23,6 +24,7 @@ static void session_free(gpointer data)
     g_array_unref(session->watches);
     wire_channel_free(session->channel);
     identity_free(session->identity);
+    caller_unref(session->task_caller);
     g_free(session);
 }
 
@@ -49,9 +51,24 @@ void session_refuse(Session *session, gint64 id, GError *error)
     g_error_free(error);
 }
 
+static Caller *make_caller(const Session *session)
+{
+    const Identity *identity = session->identity;
+    if (!identity)
+        return caller_new(&(Caller){.uid = session->uid, .role = WIRE_ROLE_NONE});
+    if (session->task_caller)
+        return caller_ref(session->task_caller);
+    g_autoptr(json_t) pools = roles_on_pools(session->table->agent->store, identity, NULL);
+    JSON_MEMBERS (pool, role, pools)
+        (void)json_integer_set(role, MIN(json_integer_value(role), session->most_on_pools));
+    return caller_new(
+        &(Caller){identity->user, identity->uid, identity->role, pools, identity->token});
+}
+
 Request *session_request(Session *session, const WireMessage *message, const WireMethod *method)
 {
-    return request_new(session->table->agent, &session->client, session->identity, session->uid,
+    g_autoptr(Caller) caller = make_caller(session);
+    return request_new(session->table->agent, &session->client, session->identity, caller,
                        message, method);
 }
 
@@ -205,6 +222,7 @@ SessionTable *session_table_new(Agent *agent)
     table->sessions = g_ptr_array_new_with_free_func(session_free);
     table->changes = rate_table_new();
     table->logins = rate_table_new();
+    table->review = review_new(table);
     return table;
 }
 
@@ -212,6 +230,8 @@ void session_table_free(SessionTable *table)
 {
     if (!table)
         return;
+    table->agent->sessions = NULL;
+    review_free(table->review);
     g_ptr_array_unref(table->sessions);
     rate_table_free(table->changes);
     rate_table_free(table->logins);

@@ -20,7 +20,8 @@ struct Session {
     WireChannel *channel;
     Identity *identity;     /* NULL until hello was answered */
     WireRole most_on_pools; /* as the identity's most, for its roles on pools */
-    uid_t uid;
+    Caller *task_caller;    /* of the task that makes its own calls through it; or NULL */
+    uid_t uid;              /* whose limits it counts against */
     pid_t pid;
     gboolean greeted; /* hello came; its answer may still be under way */
     guint hello_deadline;
@@ -33,6 +34,7 @@ struct SessionTable {
     GPtrArray *sessions;
     RateTable *changes; /* of the store, by user */
     RateTable *logins;  /* by password, by user and by address */
+    struct Review *review;
 };
 
 /* ---- session.c ---- */
@@ -53,9 +55,18 @@ void session_expect_hello(Session *session);
  * not at once. */
 void session_greet(Session *session, const WireMessage *message);
 
+/* ---- review.c ---- */
+
+/* Every few seconds, ends the streams and watches of users who have lost the right to them. */
+struct Review *review_new(SessionTable *table);
+void review_free(struct Review *review);
+/* Keeps track of this account for as long as it has a session or a stream. */
+void review_add(struct Review *review, const Identity *identity);
+
 /* ---- serve.c ---- */
 
 /* A role by what gantryd.yaml and the store say now; without: see session_role_without(). */
-WireRole session_role_now(const Session *session, const Identity *identity,
-                          const char *without);
+WireRole session_role_now(const Agent *agent, const Identity *identity, const char *without);
+/* For an identity without a role: FALSE and an error if its account or token is the reason. */
+gboolean session_explain_lockout(const Agent *agent, const Identity *identity, GError **error);
 void session_serve(Session *session, const WireMessage *message);

@@ -10,6 +10,7 @@
 #include "backend/storage/secret.h"
 #include "backend/wire/error.h"
 #include "backend/wire/params/storage.h"
+#include "backend/wire/text.h"
 
 enum { DEADLINE = 15000 /* ms */ };
 
@@ -79,7 +80,12 @@ static void on_key_to_seal(gpointer result, const GError *error, gpointer user)
 
 void storage_secrets_seal(Request *request, RequestHandler next)
 {
-    if (next_secret(request->method->parameters, request->params))
+    const char *options = storage_add_params(request->params).options;
+    if (options && g_regex_match_simple(WIRE_MOUNT_PASSWORD, options, 0, 0))
+        request_refuse(request, WIRE_ERROR_PARAMS, "options",
+                       "the mount options contain a password, which would be stored "
+                       "unencrypted: use --user and --password");
+    else if (next_secret(request->method->parameters, request->params))
         load_key(request->agent, on_key_to_seal,
                  g_memdup2(&(Sealing){request, next}, sizeof(Sealing)));
     else

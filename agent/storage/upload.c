@@ -31,10 +31,8 @@ void upload_serve(Request *request)
     g_autoptr(json_t) upload =
         json_pack("{s:o,s:O,s:o}", "catalog", storage_catalog(request->agent), "params",
                   request->params, "socket", wire_string(request->agent->config->socket));
-    const char *stream =
-        stream_new(request->agent->streams,
-                   &(StreamAsk){.kind = GUEST_STREAM_EXEC, .id = "", .upload = upload},
-                   request->user, request->uid, &error);
+    const char *stream = stream_open(
+        request, &(StreamAsk){.kind = GUEST_STREAM_EXEC, .id = "", .upload = upload}, &error);
     request_finish(request, stream ? json_pack("{s:s}", "stream", stream) : NULL, error);
 }
 

@@ -10,6 +10,7 @@
  *   cluster/settings                           cluster/settings.h
  *   console/settings                           cluster/console_settings.h
  *   role/...                                   rpc/roles.h
+ *   access/revoked                             rpc/roles.h
  *   token/USER/NAME                            api/tokens.h
  *   ha/guest/NUMBER                            ha/guest.h
  *   ha/away/NAME                               ha/away.h

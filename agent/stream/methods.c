@@ -8,8 +8,8 @@ static void serve_resize(Request *request)
 {
     GError *error = NULL;
     const StreamResizeParams params = stream_resize_params(request->params);
-    (void)stream_resize(request->agent->streams, params.stream, request->uid, (int)params.rows,
-                        (int)params.columns, &error);
+    (void)stream_resize(request->agent->streams, params.stream, request->caller->uid,
+                        (int)params.rows, (int)params.columns, &error);
     request_finish(request, error ? NULL : json_object(), error);
 }
 
@@ -22,8 +22,7 @@ static void serve_relay(Request *request)
 {
     GError *error = NULL;
     const StreamAsk ask = {.kind = GUEST_STREAM_EXEC, .id = "", .upload = request->params};
-    const char *stream =
-        stream_new(request->agent->streams, &ask, request->user, request->uid, &error);
+    const char *stream = stream_open(request, &ask, &error);
     request_finish(request, stream ? json_pack("{s:s}", "stream", stream) : NULL, error);
 }
 

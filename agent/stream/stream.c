@@ -21,9 +21,9 @@ enum { RESULT_MAX = 4096, KEEP_ENDED = 60 };
 typedef struct {
     StreamTable *table;
     char *name;
-    char *user;
-    uid_t uid;
-    char *id; /* vm/100 */
+    Caller *caller;
+    WireRole needed; /* to open it, and to keep it */
+    char *id;        /* vm/100 */
     GuestStreamKind kind;
     json_t *request; /* what the child is told */
     gint64 opened;   /* seconds since 1970 */
@@ -65,7 +65,7 @@ static void stream_free(gpointer data)
     json_decref(stream->outcome);
     g_free(stream->verdict);
     g_free(stream->name);
-    g_free(stream->user);
+    caller_unref(stream->caller);
     g_free(stream->id);
     g_free(stream);
 }
@@ -119,16 +119,17 @@ static void last_words(const Stream *stream, const char *words)
 }
 
 /* Those that nobody has claimed yet count too. */
-static gboolean is_below_limits(const StreamTable *table, uid_t uid, GError **error)
+static gboolean is_below_limits(const StreamTable *table, const Caller *caller, GError **error)
 {
     GHashTableIter iterator;
     gpointer value;
     guint own = 0;
-    if (uid == 0)
+    if (caller_is_root(caller))
         return TRUE;
     g_hash_table_iter_init(&iterator, table->streams);
     while (g_hash_table_iter_next(&iterator, NULL, &value))
-        own += ((const Stream *)value)->uid == uid && !((const Stream *)value)->ended;
+        own += ((const Stream *)value)->caller->uid == caller->uid &&
+               !((const Stream *)value)->ended;
     if (own < STREAMS_MAX_PER_USER && g_hash_table_size(table->streams) < STREAMS_MAX)
         return TRUE;
     return wire_fail(error, WIRE_ERROR_LIMIT,
@@ -137,10 +138,10 @@ static gboolean is_below_limits(const StreamTable *table, uid_t uid, GError **er
                      STREAMS_MAX_PER_USER);
 }
 
-static gboolean make_room(StreamTable *table, const StreamAsk *ask, const char *user, uid_t uid,
+static gboolean make_room(StreamTable *table, const StreamAsk *ask, const Caller *caller,
                           GError **error)
 {
-    if (!is_below_limits(table, uid, error))
+    if (!is_below_limits(table, caller, error))
         return FALSE;
     if (ask->kind != GUEST_STREAM_CONSOLE)
         return TRUE;
@@ -153,10 +154,10 @@ static gboolean make_room(StreamTable *table, const StreamAsk *ask, const char *
         return wire_fail_field(
             error, WIRE_ERROR_BUSY, "take",
             "the console of %s is in use by %s since %s; it can be taken over", ask->id,
-            holder->user, when);
+            holder->caller->user, when);
     }
     g_free(holder->verdict);
-    holder->verdict = g_strdup_printf("%s has taken this console over", user);
+    holder->verdict = g_strdup_printf("%s has taken this console over", caller->user);
     (void)pidfd_send_signal(holder->child, SIGTERM, NULL, 0);
     return TRUE;
 }
@@ -188,10 +189,10 @@ static json_t *child_request(const StreamTable *table, const StreamAsk *ask)
     return request;
 }
 
-const char *stream_new(StreamTable *table, const StreamAsk *ask, const char *user, uid_t uid,
-                       GError **error)
+const char *stream_open(const Request *request, const StreamAsk *ask, GError **error)
 {
-    if (!make_room(table, ask, user, uid, error))
+    StreamTable *table = request->agent->streams;
+    if (!make_room(table, ask, request->caller, error))
         return NULL;
     g_autofree char *name = random_name();
     if (!name)
@@ -199,8 +200,8 @@ const char *stream_new(StreamTable *table, const StreamAsk *ask, const char *use
     Stream *stream = g_new0(Stream, 1);
     stream->table = table;
     stream->name = g_steal_pointer(&name);
-    stream->user = g_strdup(user);
-    stream->uid = uid;
+    stream->caller = caller_ref(request->caller);
+    stream->needed = ask->kind == GUEST_STREAM_SHELL ? WIRE_ROLE_ADMIN : request->method->role;
     stream->id = g_strdup(ask->id);
     stream->kind = ask->kind;
     stream->request = child_request(table, ask);
@@ -212,15 +213,10 @@ const char *stream_new(StreamTable *table, const StreamAsk *ask, const char *use
     return stream->name;
 }
 
-const char *stream_open(const Request *request, const StreamAsk *ask, GError **error)
-{
-    return stream_new(request->agent->streams, ask, request->user, request->uid, error);
-}
-
 static Stream *find(const StreamTable *table, const char *name, uid_t uid, GError **error)
 {
     Stream *stream = g_hash_table_lookup(table->streams, name);
-    if (stream && stream->uid == uid)
+    if (stream && stream->caller->uid == uid)
         return stream;
     return wire_fail_field_null(
         error, WIRE_ERROR_NOT_FOUND, "stream",
@@ -273,6 +269,35 @@ static void end_stream(Stream *stream, json_t *outcome)
     }
     /* Kept a while for who asks late how it ended. */
     stream->deadline = g_timeout_add_seconds(KEEP_ENDED, on_expired, stream);
+}
+
+static void revoke_stream(Stream *stream)
+{
+    stream->verdict =
+        g_strdup_printf("closed: %s no longer has the right to use it", stream->caller->user);
+    if (stream->child >= 0) {
+        (void)pidfd_send_signal(stream->child, SIGTERM, NULL, 0);
+        return;
+    }
+    stream->claimed = TRUE;
+    g_clear_handle_id(&stream->deadline, g_source_remove);
+    end_stream(stream, read_outcome(stream));
+}
+
+void stream_table_review(StreamTable *table, StreamPermitted permitted, gpointer user)
+{
+    GHashTableIter iterator;
+    gpointer value;
+    g_hash_table_iter_init(&iterator, table->streams);
+    while (g_hash_table_iter_next(&iterator, NULL, &value)) {
+        Stream *stream = value;
+        if (stream->ended || permitted(stream->caller, stream->id, stream->needed, user))
+            continue;
+        if (!stream->verdict)
+            revoke_stream(stream);
+        else /* its process has ignored SIGTERM since the last review */
+            (void)pidfd_send_signal(stream->child, SIGKILL, NULL, 0);
+    }
 }
 
 static gboolean on_child_ended(int child, GIOCondition condition, gpointer user)
@@ -359,7 +384,7 @@ gboolean stream_resize(StreamTable *table, const char *name, uid_t uid, int rows
 void stream_wait(StreamTable *table, const char *name, Request *request)
 {
     GError *error = NULL;
-    Stream *stream = find(table, name, request->uid, &error);
+    Stream *stream = find(table, name, request->caller->uid, &error);
     if (!stream)
         request_fail(request, error);
     else if (stream->ended)

@@ -39,11 +39,13 @@ typedef struct {
 StreamTable *stream_table_new(Agent *agent);
 void stream_table_free(StreamTable *table); /* ends the children */
 
-/* The new stream's identifier (borrowed) or NULL. */
-const char *stream_new(StreamTable *table, const StreamAsk *ask, const char *user, uid_t uid,
-                       GError **error);
-/* The same for the caller of a request. */
+/* A new stream for the caller of a request: its identifier (borrowed) or NULL. */
 const char *stream_open(const Request *request, const StreamAsk *ask, GError **error);
+/* Whether the caller still has the role that a stream needs. guest is "" for other streams. */
+typedef gboolean (*StreamPermitted)(const Caller *caller, const char *guest, WireRole needed,
+                                    gpointer user);
+/* Ends the streams that are no longer permitted. */
+void stream_table_review(StreamTable *table, StreamPermitted permitted, gpointer user);
 /* Whether this user may turn a session into that stream. */
 gboolean stream_claim(StreamTable *table, const char *stream, uid_t uid, GError **error);
 /* Starts the child on the descriptor, which it takes. */

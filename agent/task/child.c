@@ -6,6 +6,7 @@
 #include "backend/wire/compat.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/text.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -23,6 +24,7 @@ typedef struct {
     int directory;
     GMutex mutex; /* over the status, the log and the note: the job's threads may share it */
     json_t *request;
+    Caller *caller;
     TaskRequest view;
     /* The status as last given, and when it was last written. */
     double progress;
@@ -82,8 +84,10 @@ static void add_warning(json_t *warnings, const char *text)
     json_array_append(warnings, warning);
 }
 
-static void job_add_log(const char *line, gpointer user)
+/* Viewers read logs and errors, and programs quote the URLs that they were given. */
+static void job_add_log(const char *text, gpointer user)
 {
+    g_autofree char *line = wire_text_hide_url_secrets(text);
     Child *child = user;
     g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&child->mutex);
     if (g_str_has_prefix(line, JOB_WARNING))
@@ -141,9 +145,10 @@ static const JobEvents job_events = {job_set_progress, job_add_log, job_is_cance
 
 static json_t *error_json(const GError *error)
 {
+    g_autofree char *message = wire_text_hide_url_secrets(error->message);
     json_t *object = json_object();
     json_object_set_new(object, "code", json_string(wire_error_name(wire_error_code(error))));
-    json_object_set_new(object, "message", wire_string(error->message));
+    json_object_set_new(object, "message", wire_string(message));
     if (wire_error_field(error))
         json_object_set_new(object, "field", wire_string(wire_error_field(error)));
     return object;
@@ -273,14 +278,17 @@ static gboolean read_request(Child *child, const char *id, GError **error)
     if (!child->request || (!child->recovers && !task_secrets_restore(child->request, error)))
         return FALSE;
     const json_t *request = child->request;
+    child->caller = caller_from_json(json_object_get(request, "caller"),
+                                     wire_get_string(request, "owner", ""),
+                                     (uid_t)wire_get_integer(request, "uid", CALLER_NO_UID));
     child->view = (TaskRequest){
         .id = id,
         .method = wire_get_string(request, "method", ""),
         .object = wire_get_string(request, "object", ""),
         .name = wire_get_string(request, "name", ""),
         .native = wire_get_string(request, "native", ""),
-        .owner = wire_get_string(request, "owner", ""),
-        .uid = (guint)wire_get_integer(request, "uid", 0),
+        .owner = child->caller->user,
+        .caller = child->caller,
         .params = json_object_get(request, "params"),
         .settings = json_object_get(request, "settings"),
     };
@@ -333,6 +341,7 @@ int task_child_main(TaskKindFind find, int argc, char **argv)
                      : EXIT_WRITE;
     else
         status = recover ? recover_task(&child, find) : run_task(&child, find);
+    caller_unref(child.caller);
     json_decref(child.request);
     json_decref(child.warnings);
     g_free(child.doing);

@@ -82,8 +82,7 @@ typedef struct {
     const char *name;     /* the object's name, for people */
     const char *native;   /* its native identifier, or "" */
     const json_t *params; /* checked; copied */
-    const char *owner;
-    guint uid;
+    const Caller *caller;
 } TaskSubmission;
 
 /* id is NULL with an error: BUSY, LIMIT, STORAGE (it can't be put on record). */

@@ -210,7 +210,8 @@ static json_t *make_request(const Task *task)
     json_object_set_new(request, "name", wire_string(info->name));
     json_object_set_new(request, "native", wire_string(info->native));
     json_object_set_new(request, "owner", wire_string(info->owner));
-    json_object_set_new(request, "uid", json_integer(info->uid));
+    json_object_set_new(request, "uid", json_integer(caller_legacy_uid(info->caller)));
+    json_object_set_new(request, "caller", caller_to_json(info->caller));
     json_object_set_new(request, "params", json_deep_copy(info->params));
     json_t *settings = json_deep_copy(task->engine->settings);
     if (task->engine->adapt)

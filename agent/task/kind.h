@@ -49,15 +49,10 @@ typedef enum {
     TASK_LANES
 } TaskLane;
 
-/* A parameter that a kind's check may add: the highest role with which the task calls its
- * agent. Every kind that makes calls chosen by its owner must set it; others call as admin. */
-#define TASK_LIMITS(X) X(STRING, role_limit)
-WIRE_STRUCT(TaskLimits, task_limits, TASK_LIMITS)
-
 /* A task as its process knows it. */
 typedef struct {
     const char *id, *method, *object, *name, *native, *owner;
-    guint uid;              /* 0 only if the owner had root's rights: see request_task_uid() */
+    const Caller *caller;   /* the owner's rights when the task was submitted */
     const json_t *params;   /* an object */
     const json_t *settings; /* the agent's, an object: see TaskSettings */
     gconstpointer variant;  /* of its kind */
@@ -76,6 +71,9 @@ typedef struct TaskKind {
     gboolean plans; /* it only finds out what another task would do: watches leave it out */
     gboolean peers_cancel; /* the agent of a node that drains may cancel it */
     gboolean migrates;     /* guests, or has that done: their rules are not mended meanwhile */
+    /* Its owner chooses the calls that it makes, so they have only the owner's present rights.
+     * Other kinds choose their own calls, and may call what an admin may. */
+    gboolean as_owner;
     guint grace;           /* seconds from SIGTERM to SIGKILL; 0: the engine's */
     gconstpointer variant; /* what tells kinds apart that share run() or recover() */
 

@@ -25,20 +25,30 @@ static int write_to_memory(const json_t *secrets, GError **error)
     return file;
 }
 
+/* Wholly, or the secret parts of a URL. */
+static gboolean is_redacted(const char *text)
+{
+    return g_str_equal(text, WIRE_REDACTED) ||
+           (g_ascii_strncasecmp(text, "http", 4) == 0 && strstr(text, WIRE_REDACTED));
+}
+
 int task_secrets_extract(json_t *request, gboolean recover, GError **error)
 {
     const WireMethod *method = wire_method_find(wire_get_string(request, "method", ""));
     json_t *params = json_object_get(request, "params"), *names = json_array();
     g_autoptr(json_t) secrets = json_object();
+    g_autoptr(json_t) redacted = method ? wire_method_redact(method->name, params) : NULL;
     for (const WireParameter *row = method ? method->parameters : NULL; row && row->name;
          row++) {
-        json_t *value = row->secret ? json_object_get(params, row->name) : NULL;
-        if (!value)
+        json_t *value = json_object_get(params, row->name);
+        const char *shown = wire_get_string(redacted, row->name, "");
+        gboolean is_as_shown = json_equal(value, json_object_get(redacted, row->name));
+        if (!value || (is_as_shown && !is_redacted(shown)))
             continue;
         if (!recover)
             json_array_append_new(names, json_string(row->name));
         /* Parameters that a restarted agent has read from the record are redacted. */
-        if (!recover && g_strcmp0(json_string_value(value), WIRE_REDACTED) != 0)
+        if (!recover && !is_as_shown)
             json_object_set(secrets, row->name, value);
         (void)json_object_del(params, row->name);
     }

@@ -64,8 +64,7 @@ void task_start_serve_as(Request *request, const char *method)
                                          .name = start.name,
                                          .native = start.native,
                                          .params = start.params,
-                                         .owner = request->user,
-                                         .uid = request_task_uid(request)},
+                                         .caller = request->caller},
                        task_start_answer, request);
 }
 

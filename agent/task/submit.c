@@ -97,9 +97,9 @@ static TaskInfo *make_info(TaskEngine *engine, const TaskSubmission *submission)
     set_text(&info->object, submission->object);
     set_text(&info->name, submission->name);
     set_text(&info->native, submission->native);
-    set_text(&info->owner, submission->owner);
+    set_text(&info->owner, submission->caller->user);
     set_text(&info->boot, engine->boot);
-    info->uid = submission->uid;
+    info->caller = caller_ref(submission->caller);
     if (submission->params)
         json_object_update(info->params, (json_t *)submission->params);
     info->created = (double)g_get_real_time() / G_USEC_PER_SEC;
@@ -168,7 +168,7 @@ void task_engine_submit(TaskEngine *engine, const TaskSubmission *submission,
         return;
     }
     g_autofree char *title = task_info_title(info);
-    g_autofree char *who = g_strdup_printf("%s (%s)", submission->owner, title);
+    g_autofree char *who = g_strdup_printf("%s (%s)", submission->caller->user, title);
     for (guint i = 0; i < overruled->len; i++)
         (void)task_engine_cancel(engine, ((const Task *)overruled->pdata[i])->info->id, who,
                                  NULL);

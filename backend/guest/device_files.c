@@ -1,5 +1,6 @@
 #include "backend/guest/device_files.h"
 
+#include "backend/guest/lxc/mounts.h"
 #include "backend/wire/error.h"
 
 #include <errno.h>
@@ -8,6 +9,11 @@
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+gboolean guest_mount_points_check(const char *config, GError **error)
+{
+    return lxc_mounts_check_targets(config, error);
+}
 
 /* The node's number for one of the container's; -1: it has none. table: uid_map or gid_map. */
 static gint64 map_id(int pid, const char *table, gint64 id)

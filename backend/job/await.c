@@ -42,8 +42,11 @@ static TaskState take(TaskWatch *watch, json_t *task, GError *failure, GError **
     watch->result = json_is_object(result) ? result : NULL;
     watch->percent = wire_get_number(task, "progress", 0);
     watch->silent_since = 0;
+    /* A guard that only the task can apply refuses in the same way as one of the agent. */
+    gboolean refused =
+        g_str_equal(wire_get_string(task, "code", ""), wire_error_name(WIRE_ERROR_NOT_ALLOWED));
     if (watch->state == TASK_FAILED || watch->state == TASK_CANCELLED)
-        wire_error_set(error, WIRE_ERROR_FAILED, "%s",
+        wire_error_set(error, refused ? WIRE_ERROR_NOT_ALLOWED : WIRE_ERROR_FAILED, "%s",
                        wire_get_string(task, "error", task_state_name(watch->state)));
     return watch->state;
 }

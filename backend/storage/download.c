@@ -28,6 +28,33 @@ static const char *trust_option(gboolean insecure)
     return insecure ? "--insecure" : "--no-insecure";
 }
 
+/* A URL may hold a password or a signature, and every user can read a program's arguments. So
+ * curl gets it by --config from a file in memory, which only this process's user can open. */
+typedef struct {
+    int file;
+    char *path;
+} UrlFile;
+
+static UrlFile url_file_new(const char *url)
+{
+    g_autoptr(GString) config = g_string_new("url = \"");
+    for (const char *c = url; *c; c++)
+        if (g_ascii_iscntrl(*c) || strchr("\"\\", *c))
+            g_string_append_printf(config, "%%%02X", (unsigned char)*c);
+        else
+            g_string_append_c(config, *c);
+    int file = io_memory_file("url", g_string_append(config, "\"\n")->str);
+    return (UrlFile){file, g_strdup_printf("/proc/%d/fd/%d", (int)getpid(), file)};
+}
+
+static void url_file_clear(UrlFile *url)
+{
+    if (url->file >= 0)
+        (void)close(url->file);
+    g_free(url->path);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(UrlFile, url_file_clear)
+
 /* ---- checksums ---- */
 
 /* Of a sum with so many digits; FALSE: there is none. */
@@ -61,12 +88,13 @@ static char *fetch_sum(const StorageDownload *download, GError **error)
     int file = io_memory_file("checksums", "");
     g_autofree char *output = g_strdup_printf("/proc/%d/fd/%d", (int)getpid(), file);
     g_autofree char *most = g_strdup_printf("%d", LIST_MAX), *path = image_name_of_url(url);
-    const char *words[] = {"curl",    "--silent",       "--show-error",
-                           "--fail",  "--location",     "--max-time",
-                           "50",      "--max-filesize", most,
-                           "--proto", "=http,https",    "--output",
-                           output,    "--globoff",      trust_option(download->insecure),
-                           "--",      checksums,        NULL};
+    g_auto(UrlFile) source = url_file_new(checksums);
+    const char *words[] = {"curl",     "--silent",       "--show-error",
+                           "--fail",   "--location",     "--max-time",
+                           "50",       "--max-filesize", most,
+                           "--proto",  "=http,https",    "--output",
+                           output,     "--globoff",      trust_option(download->insecure),
+                           "--config", source.path,      NULL};
     gboolean fetched = program_run(words, LIST_SECONDS, NULL, error);
     g_autoptr(GString) list = fetched ? io_read_rest(file, LIST_MAX) : NULL;
     if (file >= 0)
@@ -143,6 +171,7 @@ static gboolean load(const StoragePlace *place, const StorageDownload *download,
     const char *url = download->url;
     g_autofree char *limit = /* 0: none */
         g_strdup_printf("%" G_GUINT64_FORMAT, storage_place_limit(place));
+    g_auto(UrlFile) source = url_file_new(url);
     const char *words[] = {"curl",
                            "--fail",
                            "--globoff",
@@ -161,8 +190,8 @@ static gboolean load(const StoragePlace *place, const StorageDownload *download,
                            "-",
                            "--output",
                            part,
-                           "--",
-                           url,
+                           "--config",
+                           source.path,
                            NULL};
     g_autoptr(GError) failure = NULL;
     gboolean loaded = program_work(words, job, "downloading", &failure);
@@ -286,6 +315,7 @@ gboolean storage_download(const StoragePlace *place, const StorageDownload *down
 
 json_t *storage_download_probe(const char *url, gboolean insecure, GError **error)
 {
+    g_auto(UrlFile) source = url_file_new(url);
     const char *words[] = {"curl",
                            "--silent",
                            "--show-error",
@@ -302,13 +332,15 @@ json_t *storage_download_probe(const char *url, gboolean insecure, GError **erro
                            "--write-out",
                            "%header{content-length} %{content_type}",
                            trust_option(insecure),
-                           "--",
-                           url,
+                           "--config",
+                           source.path,
                            NULL};
     g_autofree char *said = NULL, *path = image_name_of_url(url);
     g_autofree char *name = g_path_get_basename(path);
-    if (!program_run(words, LIST_SECONDS, &said, error))
+    if (!program_run(words, LIST_SECONDS, &said, error)) {
+        g_prefix_error(error, "%s: ", url);
         return NULL;
+    }
     char *type;
     gint64 size = g_ascii_strtoll(said, &type, 10);
     return json_pack("{s:o,s:o*,s:o*}", "name", wire_string(name), "size",

@@ -57,7 +57,10 @@ typedef struct {
     const char *path;              /* its directory must exist; created with mode 0600 */
     const char *const *migrations; /* SQL scripts, NULL-terminated; must outlive it */
     const DatabaseRepair *repair;  /* may be NULL; must outlive it */
-    guint64 size_max;              /* bytes the file may take; 0: SQLite's own limit */
+    /* CREATE TABLE IF NOT EXISTS statements, run after the migrations, for tables that an older
+     * release may ignore: the version stays, so a downgrade remains possible. May be NULL. */
+    const char *additions;
+    guint64 size_max; /* bytes the file may take; 0: SQLite's own limit */
 } DatabaseSettings;
 
 /* In the main context, at first when it is opened and then at each change.

@@ -168,7 +168,7 @@ static gboolean migrate(sqlite3 *handle, const DatabaseSettings *settings, gint6
     for (; migrations[version]; version++)
         if (!change_schema(handle, migrations[version], version + 1, error))
             return FALSE;
-    return TRUE;
+    return !settings->additions || database_run(handle, settings->additions, error);
 }
 
 static gboolean check_schema(DatabaseFile *file, const DatabaseSettings *settings,

@@ -1,4 +1,5 @@
 #include "backend/wire/methods/table.h"
+#include "backend/wire/text.h"
 
 #include <string.h>
 
@@ -50,6 +51,20 @@ static bool is_secret_somewhere(const char *name)
     return false;
 }
 
+/* A value may have a secret inside although its parameter is none: keys typed into a guest, a
+ * password among mount options, a signed URL. A new reference. */
+static json_t *redact_inside(const char *name, json_t *value)
+{
+    const char *text = json_string_value(value);
+    if (g_str_equal(name, "keys") || (text && g_str_equal(name, "options") &&
+                                      g_regex_match_simple(WIRE_MOUNT_PASSWORD, text, 0, 0)))
+        return json_string(WIRE_REDACTED);
+    if (!text || !g_regex_match_simple("^(\\w+=)?https?://", text, G_REGEX_CASELESS, 0))
+        return json_incref(value);
+    g_autofree char *hidden = wire_text_hide_url_secrets(text);
+    return json_string(hidden);
+}
+
 static json_t *redact_assignments(const json_t *words)
 {
     json_t *redacted = json_array();
@@ -57,9 +72,9 @@ static json_t *redact_assignments(const json_t *words)
         json_t *word = json_array_get(words, i);
         const char *text = json_is_string(word) ? json_string_value(word) : "";
         g_autofree char *name = g_strndup(text, strcspn(text, "="));
-        json_array_append_new(redacted, is_secret_somewhere(name)
+        json_array_append_new(redacted, is_secret_somewhere(name) || g_str_equal(name, "keys")
                                             ? json_sprintf("%s=" WIRE_REDACTED, name)
-                                            : json_incref(word));
+                                            : redact_inside("", word));
     }
     return redacted;
 }
@@ -78,7 +93,7 @@ json_t *wire_method_redact(const char *method, const json_t *params)
         else if (parameter && parameter->assigns)
             json_object_set_new(redacted, name, redact_assignments(value));
         else
-            json_object_set(redacted, name, value);
+            json_object_set_new(redacted, name, redact_inside(name, value));
     }
     return redacted;
 }

@@ -1,6 +1,7 @@
 #include "backend/wire/text.h"
 
 #include "backend/wire/error.h"
+#include "backend/wire/method.h"
 
 #include <string.h>
 
@@ -19,6 +20,25 @@ char *wire_text_clean(const char *text, gssize length, gboolean lines)
                                     g_unichar_iscntrl(character) ? REPLACEMENT : character);
     }
     return g_string_free(clean, FALSE);
+}
+
+char *wire_text_hide_url_secrets(const char *text)
+{
+    char *valid = g_utf8_make_valid(text, -1);
+    if (!strstr(valid, "://"))
+        return valid;
+    static const char *const rules[][2] = {
+        {"(https?://)[^/?#\\s]*@", "\\1" WIRE_REDACTED "@"},
+        {"(https?://[^?\\s]*\\?)\\S*[^\\s:,]", "\\1" WIRE_REDACTED},
+    };
+    for (size_t i = 0; i < G_N_ELEMENTS(rules); i++) {
+        g_autoptr(GRegex) secret = g_regex_new(rules[i][0], G_REGEX_CASELESS, 0, NULL);
+        g_autofree char *before = valid;
+        valid = g_regex_replace(secret, before, -1, 0, rules[i][1], 0, NULL);
+        if (!valid)
+            return g_strdup(WIRE_REDACTED);
+    }
+    return valid;
 }
 
 char *wire_text_decode(const char *bytes, gsize size)

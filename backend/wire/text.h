@@ -8,10 +8,17 @@
 
 #include <glib.h>
 
+/* A regular expression for a password among the options of mount.cifs(8). */
+#define WIRE_MOUNT_PASSWORD "(?i)(^|,)\\s*(pass(word)?2?=|user(name)?=[^,]*%)"
+
 /* A copy (g_free) of so many bytes (-1: up to the NUL) in valid UTF-8, with U+FFFD for each
  * control character (C0, DEL and C1). Newlines and tabs stay if it may have lines; else they
  * become spaces. */
 char *wire_text_clean(const char *text, gssize length, gboolean lines);
+
+/* A copy (g_free) of valid UTF-8 in which HTTP URLs have WIRE_REDACTED for their user
+ * information and their query, where passwords and signatures are. */
+char *wire_text_hide_url_secrets(const char *text);
 
 /* A text file's bytes in UTF-8 (g_free), as they are or from what Windows saves: with a byte
  * order mark, in UTF-16 or in Latin-1. NULL when they are no text. */

@@ -1,23 +1,16 @@
 #!/usr/bin/env python3
-"""test_access.py - a call made through a sequence or with a token has no more rights than its caller."""
-import json
-
+"""test_access.py - a call has no more rights than its caller, whichever way it takes."""
 import lib
-from lib import check, done, refused, same
-from making import MIB, media
+from access import add_user, make_guests, sequence, session
+from lib import check, done, holds, refused, same, until
+from making import MIB
 
 PRIVATE = "/srv/local/private"
 HOOK = 'lxc.hook.pre-start = /bin/sh -c "id >/root/mark"'
 
 
 def with_token(lab, name, role):
-    rpc = lab.rpc(hello=False)
-    rpc.call("hello", major=1, minor=0, token=lab.run("gantry", "token", "add", name, "--role", role))
-    return rpc
-
-
-def sequence(method, **params):
-    return {"title": "t", "steps": json.dumps([{"method": method, "params": params}])}
+    return session(lab, token=lab.run("gantry", "token", "add", name, "--role", role))
 
 
 def sequences(lab, root, operator):
@@ -65,15 +58,110 @@ def snapshots(lab, root):
         same(f"a {user} reads the snapshot's configuration", 64 * MIB, spec["memory"])
 
 
+def audit(lab, root):
+    deploy = with_token(lab, "deploy", "operator")
+    done("a token runs a sequence", deploy, "task.sequence", **sequence("guest.set", guest="web", tags=["y"]))
+    same("the audit log names the token, also for the step",
+         [("guest.set", "root", "root@pam!deploy"), ("task.sequence", "root", "root@pam!deploy")],
+         [(entry["method"], entry["who"], entry["token"]) for entry in root.call("audit.list", limit=2)["entries"]])
+    holds("so does the command line", "root@pam!deploy", lab.run("gantry", "audit", "ls", "--limit", "1"))
+
+    viewer = lab.rpc(user="viewer")
+    viewer.refusal("guest.start", guest="g" * 60000, paused=["x" * 200] * 300, pasword="secret")
+    entry = root.call("audit.list", limit=1)["entries"][0]
+    check("a refusal takes little room, and keeps no unknown parameter",
+          entry["who"] == "viewer" and len(str(entry)) < 2500 and "secret" not in str(entry), entry)
+    for number in range(100):
+        viewer.call("token.add", name=f"t{number}")
+    refused("a viewer's tokens are limited", "limit", "the limit is 100", viewer, "token.add", name="more")
+
+
+def schedules(lab, root):
+    add_user(lab, "adam")
+    root.call("role.set", who="adam", role="admin")
+    adam = lab.rpc(user="adam")
+
+    def run(name):
+        root.call("schedule.run", name=name)
+        row = until(lambda: next((row for row in root.call("schedule.list")["schedules"]
+                                  if row["name"] == name and row.get("state") in ("done", "failed")), None),
+                    lambda: root.call("schedule.list"))
+        return row["state"], row.get("error") or ""
+
+    insert = {"when": "yearly", "method": "guest.insert", "with": ["guest=web", f"iso={PRIVATE}"]}
+    adam.call("schedule.add", name="adams", **insert)
+    holds("an admin's schedule does not have root's rights", "root", run("adams")[1])
+    root.call("schedule.add", name="roots", **insert)
+    same("root's has", ("done", ""), run("roots"))
+    root.call("schedule.add", name="changed", **insert)
+    adam.call("schedule.set", name="changed", **{"with": ["iso=/etc/hostname"]})
+    holds("until an admin changes its parameters", "root", run("changed")[1])
+
+
+def results(lab, root):
+    add_user(lab, "anna")
+    root.call("pool.add", pool="red")
+    root.call("role.set", who="anna", role="admin", pool="red")
+    anna, operator = lab.rpc(user="anna"), lab.rpc(user="operator")
+    done("a tenant creates a container", anna, "guest.create", type="ct", name="own", template="busybox", bridge="none")
+    done("root closes a setting", root, "guest.configure", guest="own", nesting=False)
+    refused("the tenant cannot open it with unset", "not-allowed", "more privileges", anna, "guest.configure",
+            guest="own", unset=["nesting"])
+    done("but can change the memory", anna, "guest.configure", guest="own", memory=128 * MIB)
+    holds("a tenant is told why its token cannot be admin", "roles on pools do not count",
+          anna.refusal("token.add", name="t", role="admin"))
+
+    lab.run("mkdir", "-p", "/srv/local/handed")
+    done("root gives the container a directory", root, "guest.device_add", guest="own", source="/srv/local/handed",
+         target="/m")
+    done("an operator takes a snapshot", operator, "guest.snapshot", guest="own", name="with")
+    done("and can roll back to it", operator, "guest.rollback", guest="own", snapshot="with")
+    done("root takes the directory away", root, "guest.device_remove", guest="own",
+         device=root.call("guest.devices", guest="own")["devices"][0]["name"])
+    refused("now the operator cannot", "not-allowed", "needs the role admin", operator, "guest.rollback", guest="own",
+            snapshot="with")
+    done("root can", root, "guest.rollback", guest="own", snapshot="with")
+
+    root.call("schedule.add", name="later", when="yearly", method="guest.start", **{"with": ["guest=db"]})
+    for name, user in (("box", "ct/100"), ("BOX", "ct/100"), ("db", "the schedule later")):
+        refused(f"a tenant cannot take the name {name}", "state", user, anna, "guest.create", type="vm", name=name,
+                disk=0, bridge="none")
+
+
+def terminal(lab, root):
+    root.call("guest.set", guest="box", notes="a\x1b]0;x\x07b\u009bc é")
+    for command in ("pvesh get /nodes/node1/lxc/100/config", "pct config 100"):
+        shown = lab.run("script", "-qec", command, "/dev/null")
+        check(f"{command} sends no control character to a terminal",
+              "\ufffd" in shown and "é" in shown and not set(shown) & set("\x1b\x07\u009b"), repr(shown))
+    holds("a pipe gets the notes unchanged", "\x1b]0;x\x07", lab.run("pvesh", "get", "/nodes/node1/lxc/100/config"))
+
+
+def links(lab, root):
+    done("there is a privileged container", root, "guest.create", type="ct", name="priv", template="busybox",
+         bridge="none", unprivileged=False)
+    done("with a mount point", root, "guest.disk_add", guest="priv", size=8 * MIB, path="/data/sub")
+    tree = lab.sh("sed -n 's/^lxc.rootfs.path = [a-z]*:*//p' /var/lib/lxc/priv/config")
+    lab.sh("mkdir /srv/local/out && rm -rf $1/data && ln -s /srv/local/out $1/data", tree)
+    refused("its start is refused when a link leads there", "state", "/data is a symbolic link", root, "guest.start",
+            guest="priv")
+    lib.fails("so is one by LXC itself, as at a reboot", lab.try_run("lxc-start", "-n", "priv"))
+    same("nothing was created on the node", "", lab.run("ls", "/srv/local/out"))
+    lab.run("rm", f"{tree}/data")
+    done("without the link it starts", root, "guest.start", guest="priv")
+
+
 def test(lab):
-    media(lab)
     root = lab.rpc()
-    done("there is a container", root, "guest.create", type="ct", name="box", template="busybox", bridge="none")
-    done("and a VM", root, "guest.create", type="vm", name="web", disk=8 * MIB, memory=64 * MIB, bridge="none",
-         iso="local:template/iso/tiny.iso")
+    make_guests(lab, root)
     snapshots(lab, root)
     tokens(lab, root)
+    schedules(lab, root)
     sequences(lab, root, lab.rpc(user="operator"))
+    audit(lab, root)
+    results(lab, root)
+    terminal(lab, root)
+    links(lab, root)
 
 
 lib.run(test)

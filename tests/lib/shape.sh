@@ -19,6 +19,8 @@ grep -rn '#include "agent/' tui | complain "the console knows no agent"
 grep -rnE '#include "backend/guest/(kvm|lxc)/' agent tui backend --include='*.[ch]' | grep -v '^backend/guest/' |
     complain "a kind of guest is used through backend/guest/driver.h"
 grep -rnE '([=!]= *|case )GUEST_KIND_|"(vm|ct)/"' agent | complain "what kinds of guests differ in stands in their drivers"
+grep -rnE '(request|caller|info|task|stream)(->|\.)uid *([=!]= *0|\?|&&|\|\|)|![a-z>._-]*(request|caller|info|task|stream)(->|\.)uid\>' agent |
+    grep -v '^agent/local/caller.c:' | complain "root's rights are decided by caller_is_root(), not by a user ID"
 
 # Outside of the tables, code names a method only to call it, and that method exists.
 methods=$(grep -ohE '"[a-z]+\.[a-z_]+"' backend/wire/methods/*.c | sort -u)

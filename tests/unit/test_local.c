@@ -66,15 +66,14 @@ static const char *row_text(Fixture *fixture, size_t row, const char *key)
 static void test_audit_and_events(Fixture *fixture, gconstpointer data)
 {
     g_autoptr(json_t) params = json_pack("{s:s}", "guest", "vm/100");
+    g_autoptr(Caller) anna = caller_from_json(NULL, "anna", 1000);
     for (int i = 0; i < 3; i++) {
         g_autofree char *result = g_strdup_printf("result %d", i);
-        local_audit_add(fixture->local,
-                        &(LocalAudit){.who = "anna",
-                                      .uid = 1000,
-                                      .method = "guest.stop",
-                                      .params = params,
-                                      .result = result},
-                        on_done, fixture);
+        local_audit_add(
+            fixture->local,
+            &(LocalAudit){
+                .caller = anna, .method = "guest.stop", .params = params, .result = result},
+            on_done, fixture);
     }
     local_audit_list(fixture->local, NULL, 2, on_rows, fixture);
     WAIT_FOR(fixture->done == 4);
@@ -172,30 +171,96 @@ static void test_identifiers(void)
     g_assert_cmpint(task_id_time(id), ==, G_GINT64_CONSTANT(1795428900123456));
 }
 
-static void test_refusals_keep_changes(Fixture *fixture, gconstpointer data)
+static void run_sql(const Fixture *fixture, const char *sql)
 {
-    local_audit_add(fixture->local,
-                    &(LocalAudit){.who = "anna", .method = "guest.stop", .result = "ok"},
-                    on_done, fixture);
-    WAIT_FOR(fixture->done == 1);
     sqlite3 *handle = NULL;
     g_assert_cmpint(sqlite3_open(fixture->path, &handle), ==, SQLITE_OK);
     (void)sqlite3_busy_timeout(handle, 60000);
-    g_autofree char *flood = g_strdup_printf(
-        "WITH RECURSIVE n(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM n WHERE i < %d) "
-        "INSERT INTO audit (time, uid, who, method, object, params, result) "
-        "SELECT time, uid, 'viewer', method, object, params, 'not allowed' "
-        "FROM n, (SELECT * FROM audit LIMIT 1)",
-        LOCAL_AUDIT_ROWS);
-    g_assert_cmpint(sqlite3_exec(handle, flood, NULL, NULL, NULL), ==, SQLITE_OK);
+    g_assert_cmpint(sqlite3_exec(handle, sql, NULL, NULL, NULL), ==, SQLITE_OK);
     g_assert_cmpint(sqlite3_close(handle), ==, SQLITE_OK);
+}
+
+static void add_entry(Fixture *fixture, const Caller *fields, gboolean refused,
+                      const char *result)
+{
+    g_autoptr(Caller) caller = caller_new(fields);
+    guint before = fixture->done;
+    local_audit_add(fixture->local,
+                    &(LocalAudit){caller, refused, "token.add", .result = result}, on_done,
+                    fixture);
+    WAIT_FOR(fixture->done == before + 1);
+}
+
+static void repeat_entry(const Fixture *fixture, int id, int times)
+{
+    g_autofree char *sql = g_strdup_printf(
+        "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < %d) "
+        "INSERT INTO audit (time, uid, who, method, result) "
+        "SELECT time, uid, who, method, result FROM n, audit WHERE id = %d;"
+        "INSERT OR IGNORE INTO audit_caller SELECT id, role, token, refused "
+        "FROM audit, audit_caller WHERE entry = %d",
+        times, id, id);
+    run_sql(fixture, sql);
+}
+
+/* Neither a user's refusals nor the changes of its viewer token push out anything else. */
+static void test_refusals_keep_changes(Fixture *fixture, gconstpointer data)
+{
+    char root[] = "root", mark[] = "token/root/watch/0123-viewer";
+    const Caller admin = {.user = root, .role = WIRE_ROLE_ADMIN};
+    const Caller viewer = {.user = root, .role = WIRE_ROLE_VIEWER, .token = mark};
+    add_entry(fixture, &admin, FALSE, "a result with spaces");
+    add_entry(fixture, &admin, TRUE, "refused");
+    add_entry(fixture, &viewer, FALSE, "ok");
+    repeat_entry(fixture, 2, LOCAL_REFUSAL_ROWS);
+    repeat_entry(fixture, 3, LOCAL_AUDIT_ROWS);
     local_trim(fixture->local, LOCAL_TASK_DAYS, on_done, fixture);
-    WAIT_FOR(fixture->done == 2);
-    /* Of rows 1 to 3, only the oldest refusal is gone. */
-    local_audit_list(fixture->local, "4", 10, on_rows, fixture);
-    WAIT_FOR(fixture->done == 3);
+    WAIT_FOR(fixture->done == 4);
+    local_audit_list(fixture->local, "5", 10, on_rows, fixture);
+    WAIT_FOR(fixture->done == 5);
     g_assert_cmpuint(json_array_size(fixture->rows), ==, 2);
-    g_assert_cmpstr(row_text(fixture, 1, "who"), ==, "anna");
+    g_assert_cmpstr(row_text(fixture, 0, "id"), ==, "000000000004");
+    g_assert_cmpstr(row_text(fixture, 1, "result"), ==, "a result with spaces");
+    local_audit_list(fixture->local, NULL, 1, on_rows, fixture);
+    WAIT_FOR(fixture->done == 6);
+    g_assert_cmpstr(row_text(fixture, 0, "token"), ==, "root@pam!watch");
+}
+
+static void on_caller(GPtrArray *tasks, const GError *error, gpointer caller)
+{
+    g_assert_no_error(error);
+    *(Caller **)caller = caller_ref(((const TaskInfo *)tasks->pdata[0])->caller);
+}
+
+static Caller *load_caller(Fixture *fixture, const char *id)
+{
+    Caller *caller = NULL;
+    local_task_find(fixture->local, id, on_caller, &caller);
+    WAIT_FOR(caller);
+    return caller;
+}
+
+static void test_task_keeps_caller(Fixture *fixture, gconstpointer data)
+{
+    char root[] = "root", mark[] = "token/root/deploy/0123-operator";
+    g_autoptr(json_t) pools = json_pack("{s:i}", "red", WIRE_ROLE_OPERATOR);
+    g_autoptr(TaskInfo) info = task_info_new();
+    info->caller = caller_new(&(Caller){root, 0, WIRE_ROLE_OPERATOR, pools, mark});
+    local_task_save(fixture->local, info, on_done, fixture);
+    WAIT_FOR(fixture->done == 1);
+    g_autoptr(Caller) saved = load_caller(fixture, info->id);
+    g_assert_cmpint(saved->role, ==, WIRE_ROLE_OPERATOR);
+    g_assert_cmpstr(saved->token, ==, mark);
+    g_assert_true(json_equal(saved->pools, pools));
+    g_assert_false(caller_is_root(saved));
+
+    /* An earlier release reads and writes only the table task. */
+    run_sql(fixture, "DELETE FROM task_caller");
+    g_autoptr(Caller) of_token = load_caller(fixture, info->id);
+    g_assert_false(caller_is_root(of_token));
+    run_sql(fixture, "UPDATE task SET uid = 0");
+    g_autoptr(Caller) of_root = load_caller(fixture, info->id);
+    g_assert_true(caller_is_root(of_root));
 }
 
 int main(int argc, char **argv)
@@ -208,5 +273,6 @@ int main(int argc, char **argv)
     ADD("rows-are-bounded", test_rows_are_bounded);
     ADD("refusals-keep-changes", test_refusals_keep_changes);
     g_test_add_func("/local/identifiers", test_identifiers);
+    ADD("task-keeps-caller", test_task_keeps_caller);
     return g_test_run();
 }

@@ -145,12 +145,13 @@ static const char *submit_for(Fixture *fixture, const char *owner, const char *m
     json_object_set_new(object_params, "file", json_string(fixture->file));
     if (!json_object_get(object_params, "open"))
         json_object_set_new(object_params, "gate", json_string(fixture->gate));
+    g_autoptr(Caller) caller = caller_from_json(NULL, owner, 1000);
     TaskSubmission submission = {.method = method,
                                  .object = object,
                                  .name = "web",
                                  .native = "uuid",
                                  .params = object_params,
-                                 .owner = owner};
+                                 .caller = caller};
     guint before = fixture->answers;
     task_engine_submit(fixture->engine, &submission, on_submitted, fixture);
     g_assert_cmpuint(fixture->answers, ==, before);

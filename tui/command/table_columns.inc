@@ -336,6 +336,7 @@ static const CommandColumn audit_columns[] = {{"time", "TIME", AS_WHEN},
                                               {"object", "OBJECT"},
                                               {"params", "PARAMETERS", AS_PARAMETERS},
                                               {"result", "RESULT"},
+                                              {"token", "TOKEN"},
                                               {NULL}};
 
 static const CommandColumn whoami_columns[] = {{"node", "NODE"},

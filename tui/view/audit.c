@@ -37,6 +37,8 @@ static void shape(const ListPage *page, const json_t *answer, json_t *rows)
         if (guest)
             json_object_set_new(row, "name", wire_string(guest->name));
         g_autofree char *title = phrase_title_of(row);
+        if (wire_get_string(entry, "token", NULL)) /* its name begins with the user's */
+            json_object_set(row, "who", json_object_get(entry, "token"));
         json_object_set_new(row, "what", wire_string(title));
         json_object_set_new(row, "outcome", result_of(model, entry));
         json_array_append_new(rows, row);

@@ -1,6 +1,7 @@
 #include "backend/guest/lxc/mounts.h"
 
 #include "backend/guest/lxc/config.h"
+#include "backend/wire/error.h"
 
 #include <string.h>
 
@@ -71,6 +72,55 @@ const LxcMount *lxc_mounts_find_source(const GPtrArray *mounts, const char *sour
         if (strcmp(((const LxcMount *)mounts->pdata[i])->source, source) == 0)
             return mounts->pdata[i];
     return NULL;
+}
+
+/* Where a path of the container is on the node while the entries up to `entry` are mounted. */
+static char *find_on_node(const GPtrArray *mounts, const char *entry, const char *inside)
+{
+    char *found = NULL;
+    for (guint i = 0; i < mounts->len; i++) {
+        const LxcMount *mount = mounts->pdata[i];
+        g_autofree char *top = g_build_filename(mount->inside, "/", NULL);
+        if (g_strcmp0(mount->entry, entry) == 0)
+            break;
+        if (!g_str_has_prefix(inside, top))
+            continue;
+        g_free(found);
+        found = g_build_filename(mount->source, inside + strlen(top), NULL);
+    }
+    return found;
+}
+
+static gboolean check_target(const GPtrArray *mounts, const LxcMount *mount, GError **error)
+{
+    g_auto(GStrv) names = g_strsplit(mount->inside, "/", -1);
+    g_autoptr(GString) inside = g_string_new(NULL);
+    /* LXC mounts an empty /dev first, which hides the links in the container's own. */
+    for (char **name = names; *name && !g_str_equal(inside->str, "/dev"); name++) {
+        if (!**name)
+            continue;
+        g_string_append_printf(inside, "/%s", *name);
+        g_autofree char *path = find_on_node(mounts, mount->entry, inside->str);
+        if (path && g_file_test(path, G_FILE_TEST_IS_SYMLINK))
+            return wire_fail(error, WIRE_ERROR_STATE,
+                             "cannot mount %s in the container: %s is a symbolic link there; "
+                             "remove the link, or change the mount point",
+                             mount->inside, inside->str);
+    }
+    return TRUE;
+}
+
+gboolean lxc_mounts_check_targets(const char *config, GError **error)
+{
+    g_autofree char *map = lxc_config_find(config, "lxc.idmap");
+    g_autoptr(GPtrArray) mounts = lxc_mounts_read(config);
+    for (guint i = 0; !map && i < mounts->len; i++) {
+        const LxcMount *mount = mounts->pdata[i];
+        if (mount->entry && strstr(mount->entry, "create=") &&
+            !check_target(mounts, mount, error))
+            return FALSE;
+    }
+    return TRUE;
 }
 
 char *lxc_mounts_escape(const char *path)

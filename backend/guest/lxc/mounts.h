@@ -1,5 +1,6 @@
 /* guest/lxc/mounts - the directories of the node that a container's configuration gives to it:
- * its root file system, and what lxc.mount.entry binds. Pure.
+ * its root file system, and what lxc.mount.entry binds. Pure, but for
+ * lxc_mounts_check_targets().
  *
  * A volume of a storage is the container's own: snapshots, clones and backups have a copy of
  * it. Any other directory is the node's, and the container only uses it.
@@ -27,6 +28,11 @@ GPtrArray *lxc_mounts_read(const char *config);
 /* Borrowed, or NULL. */
 const LxcMount *lxc_mounts_find(const GPtrArray *mounts, const char *inside);
 const LxcMount *lxc_mounts_find_source(const GPtrArray *mounts, const char *source);
+
+/* LXC creates a missing mount point before it enters the container, and follows symbolic links
+ * on the way. In a privileged container a link would have root create it anywhere on the node:
+ * WIRE_ERROR_STATE. Blocks. */
+gboolean lxc_mounts_check_targets(const char *config, GError **error);
 
 /* A path as an entry has it. */
 char *lxc_mounts_escape(const char *path);

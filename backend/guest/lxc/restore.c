@@ -211,7 +211,8 @@ static gboolean convert(const GuestRestore *restore, gboolean unprivileged, GErr
 /* ---- the configuration ---- */
 
 /* Hooks, scripts, and included files that may have some; but not those that come with LXC.
- * And the raw lines, which only an admin may have set. */
+ * And the raw lines, which only an admin may have set. Only the key is returned: viewers read
+ * the refusal, and the value may be a secret. */
 static char *find_privilege(const char *config)
 {
     static const char program[] = "^\\s*lxc\\.(hook|include|net\\S*script)";
@@ -221,10 +222,10 @@ static char *find_privilege(const char *config)
     for (char **line = lines; *line; line++)
         if (g_regex_match_simple(program, *line, 0, 0) &&
             !g_regex_match_simple(shipped, *line, 0, 0))
-            return g_strdup(*line);
+            return g_strstrip(g_strndup(*line, strcspn(*line, "=")));
     g_autoptr(GuestSpec) spec = lxc_spec_read(config);
     if (spec->lxc)
-        return g_strndup(spec->lxc, strcspn(spec->lxc, "\n"));
+        return g_strstrip(g_strndup(spec->lxc, strcspn(spec->lxc, "=:\n")));
     return spec->hookscript ? g_strconcat("hookscript: ", spec->hookscript, NULL) : NULL;
 }
 

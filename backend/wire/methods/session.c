@@ -15,6 +15,8 @@ static const WireParameter hello_parameters[] = {
      .help = "with person: the session is that person's own, with at most this role"},
     {"pool_role", WIRE_TYPE_STRING, false, .choices = "viewer|operator|admin",
      .help = "with role: the same limit for that person's roles on pools; default: role"},
+    {"token_mark", WIRE_TYPE_STRING, false, 1, 500, .secret = true, .since = "0.3.0",
+     .help = "with role: identifies the token that the person has shown on the other node"},
     {"task", WIRE_TYPE_TASK, false,
      .help = "a running task of this node; the session acts for the task's owner; root only"},
     {"password", WIRE_TYPE_STRING, false, 1, 500, .secret = true,

@@ -24,13 +24,15 @@ static const WireParameter set_parameters[] = {
 static const WireParameter remove_parameters[] = {TOKEN_NAME, END_OF_PARAMETERS};
 
 const WireMethod wire_methods_token[] = {
-    READ_STORE("token.list", NULL, "your tokens, and those of others if you are an admin",
-               "tokens: user, name, role, created and expires"),
+    READ_STORE(
+        "token.list", NULL, "your tokens, and those of others if you are an admin",
+        "tokens: user, name, role, created, expires, and parent: the token that created it"),
     STORED_COMMAND("token.add", VIEWER, add_parameters, "creates an API token for a program",
                    "token, USER@pam!NAME=SECRET, which is not shown again"),
     STORED_COMMAND("token.set", VIEWER, set_parameters,
                    "changes a token's role or expiry; its secret stays", "an empty object"),
-    STORED_COMMAND("token.remove", VIEWER, remove_parameters, "revokes a token immediately",
+    STORED_COMMAND("token.remove", VIEWER, remove_parameters,
+                   "revokes a token immediately, and the tokens that it has created",
                    "an empty object"),
     {.name = NULL},
 };

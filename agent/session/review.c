@@ -1,0 +1,176 @@
+/* Ends what users have open when they lose the right to it.
+ *
+ * A call is judged when it is made, but a stream or a watch stays open. Roles, pools and tokens
+ * are in the store and are read in the main loop. Accounts are in the user database, which may
+ * hang, so a worker refreshes a copy of them and the review uses the latest copy. */
+#include "agent/api/login.h"
+#include "agent/api/tokens.h"
+#include "agent/rpc/roles.h"
+#include "agent/session/pool_roles.h"
+#include "agent/session/session_private.h"
+#include "agent/stream/stream.h"
+
+enum {
+    REVIEW_SECONDS = 2,
+    LOOK_UP_DEADLINE = 10000, /* ms */
+    TRACK_EVERY = 30          /* reviews, unless the tokens change */
+};
+
+typedef struct Review {
+    SessionTable *table;
+    GHashTable *accounts; /* user -> Identity */
+    json_t *in_use;       /* during a review: the users that it has met, as keys */
+    json_t *tracked;      /* the tokens whose accounts were last tracked; or NULL */
+    guint timer, count;
+    gboolean is_looking_up;
+} Review;
+
+void review_add(Review *review, const Identity *identity)
+{
+    Identity *account = identity_copy_account(identity);
+    g_hash_table_replace(review->accounts, account->user, account);
+}
+
+static const Identity *find_account(const Review *review, const char *user)
+{
+    const Identity *account = g_hash_table_lookup(review->accounts, user);
+    if (account)
+        json_object_set_new(review->in_use, user, json_null());
+    return account;
+}
+
+/* uid: the user's at the time of the login. */
+static bool is_disabled(const Identity *account, uid_t uid)
+{
+    return account->disabled || (uid != CALLER_NO_UID && account->uid != uid);
+}
+
+static gboolean is_permitted(const Caller *caller, const char *guest, WireRole needed,
+                             gpointer user)
+{
+    const Review *review = user;
+    const Agent *agent = review->table->agent;
+    const Identity *account = find_account(review, caller->user);
+    if (!account) /* the agent itself */
+        return TRUE;
+    Identity now = *account;
+    now.most = WIRE_ROLE_ADMIN;
+    now.token = caller->token;
+    now.disabled = is_disabled(account, caller->uid);
+    WireRole role = session_role_now(agent, &now, NULL);
+    if (role == WIRE_ROLE_NONE || role >= needed)
+        return role != WIRE_ROLE_NONE;
+    g_autoptr(json_t) pools = roles_on_pools(agent->store, &now, NULL);
+    return pool_roles_permit(agent, pools, guest, needed);
+}
+
+static void review_session(const Review *review, Session *session)
+{
+    Identity *identity = session->identity;
+    const Identity *account = identity && !identity->peer && !session->task_caller
+                                  ? find_account(review, identity->user)
+                                  : NULL;
+    if (!account)
+        return;
+    identity->disabled = is_disabled(account, identity->uid);
+    g_strfreev(identity->groups);
+    identity->groups = g_strdupv(account->groups);
+    if (session->watches->len == 0 || session_role_without(session, NULL) != WIRE_ROLE_NONE)
+        return;
+    g_autoptr(GError) error = NULL;
+    wire_error_set(&error, WIRE_ERROR_NOT_ALLOWED, "%s no longer has a role on %s",
+                   identity->user, review->table->agent->node);
+    wire_channel_send_last(session->channel, wire_message_failure(0, error));
+    session_end(session);
+}
+
+static gboolean is_unused(gpointer user, gpointer account, gpointer in_use)
+{
+    return !json_object_get(in_use, user);
+}
+
+/* data: {users, state, and tokens if they are to be tracked}. Returns an array of Identity. */
+static gpointer run_look_up(gpointer data, GError **error)
+{
+    GPtrArray *accounts = g_ptr_array_new_with_free_func((GDestroyNotify)identity_free);
+    JSON_MEMBERS (user, unused, json_object_get(data, "users"))
+        g_ptr_array_add(accounts, identity_resolve_name(user, WIRE_ROLE_NONE));
+    if (json_object_get(data, "tokens"))
+        login_track_accounts(wire_get_string(data, "state", ""),
+                             json_object_get(data, "tokens"));
+    return accounts;
+}
+
+static void on_looked_up(gpointer result, const GError *error, gpointer user)
+{
+    g_autoptr(GPtrArray) accounts = result;
+    const SessionTable *table = ((const Agent *)user)->sessions;
+    if (!table) /* the agent is stopping */
+        return;
+    Review *review = table->review;
+    review->is_looking_up = FALSE;
+    for (guint i = 0; accounts && i < accounts->len; i++)
+        if (!((const Identity *)accounts->pdata[i])->unanswered)
+            review_add(review, accounts->pdata[i]);
+}
+
+static void look_up(Review *review)
+{
+    const Agent *agent = review->table->agent;
+    g_autoptr(json_t) tokens =
+        store_knows(agent->store, NULL) ? tokens_users(agent->store) : NULL;
+    gboolean track =
+        tokens && (!json_equal(tokens, review->tracked) ||
+                   (json_object_size(tokens) && ++review->count % TRACK_EVERY == 0));
+    if (!track && json_object_size(review->in_use) == 0)
+        return;
+    if (track) {
+        json_decref(review->tracked);
+        review->tracked = json_deep_copy(tokens);
+    }
+    review->is_looking_up = TRUE;
+    worker_submit(agent->workers,
+                  &(WorkerJob){.key = "review of accounts",
+                               .deadline = LOOK_UP_DEADLINE,
+                               .run = run_look_up,
+                               .data = json_pack("{s:O,s:o,s:O*}", "users", review->in_use,
+                                                 "state", wire_string(agent->config->state),
+                                                 "tokens", track ? tokens : NULL),
+                               .free_data = wire_json_free,
+                               .free_result = (GDestroyNotify)g_ptr_array_unref,
+                               .done = on_looked_up,
+                               .user = review->table->agent});
+}
+
+static gboolean on_timer(gpointer user)
+{
+    Review *review = user;
+    const GPtrArray *sessions = review->table->sessions;
+    review->in_use = json_object();
+    for (guint i = sessions->len; i > 0; i--)
+        review_session(review, sessions->pdata[i - 1]);
+    stream_table_review(review->table->agent->streams, is_permitted, review);
+    g_hash_table_foreach_remove(review->accounts, is_unused, review->in_use);
+    if (!review->is_looking_up)
+        look_up(review);
+    json_decref(g_steal_pointer(&review->in_use));
+    return G_SOURCE_CONTINUE;
+}
+
+Review *review_new(SessionTable *table)
+{
+    Review *review = g_new0(Review, 1);
+    review->table = table;
+    review->accounts =
+        g_hash_table_new_full(g_str_hash, g_str_equal, NULL, (GDestroyNotify)identity_free);
+    review->timer = g_timeout_add_seconds(REVIEW_SECONDS, on_timer, review);
+    return review;
+}
+
+void review_free(Review *review)
+{
+    g_source_remove(review->timer);
+    g_hash_table_unref(review->accounts);
+    json_decref(review->tracked);
+    g_free(review);
+}

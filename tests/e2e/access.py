@@ -1,0 +1,93 @@
+"""access.py - what the tests of roles and tokens share: users, sessions, and the lists of methods and routes."""
+import json
+import os
+import subprocess
+import urllib.parse
+
+import lib
+from lib import done
+from making import MIB, media
+
+ROLES = ["viewer", "operator", "admin"]
+
+
+def add_user(lab, name, nodes=("node1",)):
+    for node in nodes:
+        lab.run("useradd", "-M", "-G", "gantry", name, node=node)
+
+
+def session(lab, user="root", at="node1", **hello):
+    """A session whose hello has further parameters: a token, or a node to be forwarded to."""
+    rpc = lab.rpc(at, user=user, hello=False)
+    rpc.hello = rpc.call("hello", major=1, minor=0, **hello)
+    return rpc
+
+
+def sequence(method, /, **params):
+    return {"title": "t", "steps": json.dumps([{"method": method, "params": params}])}
+
+
+def make_guests(lab, root):
+    """The container box (ct/100) and the VM web (vm/101), both off."""
+    media(lab)
+    done("there is a container", root, "guest.create", type="ct", name="box", number=100, template="busybox",
+         bridge="none")
+    done("and a VM", root, "guest.create", type="vm", name="web", number=101, disk=8 * MIB, memory=64 * MIB,
+         bridge="none", iso="local:template/iso/tiny.iso")
+
+
+def surface(kind):
+    """The facts of this build that begin with that word, each as a list of the words after it."""
+    text = subprocess.run([os.path.join(lib.BUILD, "tests/compat/surface")], capture_output=True, text=True,
+                          check=True).stdout
+    return [line.split()[1:] for line in text.splitlines() if line.startswith(kind + " ")]
+
+
+def routes():
+    """{(verb, path): {required parameter: its first choice or None}}"""
+    facts = surface("route")
+    found = {(verb, path): {} for verb, path, *_ in facts}
+    for verb, path, *rest in facts:
+        if rest[1:2] == ["requires"]:
+            found[verb, path][rest[0]] = next((fact[4] for fact in facts if fact[:4] == [verb, path, rest[0], "takes"]),
+                                              None)
+    return found
+
+
+def paths_of(pattern, **values):
+    """The paths of a route for the guests of make_guests(); what values does not name is "x"."""
+    class Values(dict):
+        def __missing__(self, key):
+            return "x"
+    guests = [("qemu", 101)] * ("{lxc}" not in pattern) + [("lxc", 100)] * ("{qemu}" not in pattern)
+    return sorted({pattern.replace("*}", "}").format_map(Values(
+        {"node": "node1", "storage": "local", "pos": 0, "kind": kind, "qemu": kind, "lxc": kind, "vmid": number,
+         **values})) for kind, number in guests})
+
+
+CLIENT = """
+import http.client, json, ssl, sys
+for line in sys.stdin:
+    verb, path, query, token = json.loads(line)
+    connection = http.client.HTTPSConnection("node1", 8006, context=ssl._create_unverified_context())
+    in_body = verb in ("POST", "PUT")
+    connection.request(verb, "/api2/json" + path + ("" if in_body or not query else "?" + query),
+                       query if in_body else None,
+                       {"Authorization": "PVEAPIToken=" + token, "Content-Type": "application/x-www-form-urlencoded"})
+    answer = connection.getresponse()
+    print(json.dumps([answer.status, answer.reason + " " + answer.read().decode(errors="replace")]), flush=True)
+    connection.close()
+"""
+
+
+class Https:
+    """A client of the lab's gantry-api, on the workstation."""
+
+    def __init__(self, lab):
+        self.process = lab.popen("ws", "/usr/bin/python3", "-c", CLIENT, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                                 text=True)
+
+    def __call__(self, token, verb, path, /, **params):
+        """The status, and the reason with the body."""
+        print(json.dumps([verb, path, urllib.parse.urlencode(params), token]), file=self.process.stdin, flush=True)
+        return tuple(json.loads(self.process.stdout.readline()))
