@@ -1,16 +1,20 @@
 #!/bin/bash
-# readme-image.sh DIRECTORY SUITE [build|disk] - what readme.py needs: DIRECTORY/source/*.deb and disk.raw.
+# readme-image.sh DIRECTORY SUITE STEP - what the tests on a bare system need, below DIRECTORY. Each step reuses
+# what it made before.
 #
-# An emulated machine would compile and unpack for hours. So the README's lines that build the packages run here, in
-# a chroot of the stock system, and what apt installs along with the packages is put on the disk beforehand.
-# Gantry itself is not on the disk. DEB_BUILD_OPTIONS=noopt builds faster.
+#   build [COMMIT]  packages/*.deb of this tree, or packages-COMMIT/*.deb. An emulated machine would compile for
+#                   hours, so the README's lines for that run in a chroot of the stock system, without optimisation.
+#   mirror          mirror/, an apt repository with all that those packages need or recommend, also indirectly
+#   disk            disk.raw, the stock system. Nothing of Gantry or its dependencies is installed on it.
+#   run SCRIPT      run a script in a throwaway chroot of the stock system, with the packages in /usr/src
 set -euo pipefail
 here=$(cd "$(dirname "$(readlink -f "$0")")" && pwd)
 place=$1 suite=$2
 root=$place/merged
 [ -d "$place/root" ] || "$here/stock.sh" "$place" "$suite"
 
-# inside LAYER SCRIPT: in the stock system with that layer of changes, which is kept. Services do not start.
+# inside LAYER FOLDER SCRIPT: in the stock system with that layer of changes, and that folder as /usr/src. Services
+# do not start.
 inside() {
     mkdir -p "$place/$1"/{upper,work} "$root"
     # shellcheck disable=SC2016
@@ -19,46 +23,67 @@ inside() {
         cd "$1/merged"
         mount -t proc proc proc
         mount -t tmpfs run run
-        mount --bind "$1/source" usr/src
+        mount --bind "$1/$3" usr/src
         cp /etc/resolv.conf etc/resolv.conf
         echo "APT::Get::Assume-Yes true;" >run/apt.conf
         printf "#!/bin/sh\nexit 101\n" | install /dev/stdin usr/sbin/policy-rc.d
         chroot . env DEBIAN_FRONTEND=noninteractive LC_ALL=C APT_CONFIG=/run/apt.conf HOME=/root \
-            bash -exc "cd /usr/src/gantry; $3"
-        rm usr/sbin/policy-rc.d' sh "$place" "$1" "$2" </dev/null
+            bash -ec "cd /usr/src; $4"
+        rm usr/sbin/policy-rc.d' sh "$place" "$@" </dev/null
 }
 
-build() {
+build() { # [COMMIT]
+    local made=$place/packages${1:+-$1}
+    [ -z "${1:-}" ] || [ ! -d "$made" ] || return 0
     rm -rf "$place/source"
     mkdir -p "$place/source/gantry"
-    git -C "$here/../.." ls-files -zco --exclude-standard | tar -C "$here/../.." --null -cT - | tar -xC "$place/source/gantry"
-    # meson finds ccache by itself.
-    inside builder "apt-get -qq install ccache
+    if [ -n "${1:-}" ]; then
+        git -C "$here/../.." archive "$1"
+    else
+        git -C "$here/../.." ls-files -zco --exclude-standard | tar -C "$here/../.." --null --ignore-failed-read -cT -
+    fi | tar -xC "$place/source/gantry"
+    # meson finds ccache by itself, but debhelper gives each build a new home directory.
+    DEB_BUILD_OPTIONS=${DEB_BUILD_OPTIONS-noopt noautodbgsym} DEB_CFLAGS_APPEND=-g0 CCACHE_DIR=/var/cache/ccache \
+        inside builder source "cd gantry; apt-get -qq install ccache
         $("$here/readme-lines" Install | grep -v '\.deb\|^gantry ')"
+    rm -rf "$made"
+    mkdir "$made"
+    mv "$place"/source/*.deb "$made"
 }
 
-# The disk is made anew when the packages ask for something else.
-disk() {
+mirror() {
     local needs
-    needs=$(for deb in "$place"/source/*.deb; do dpkg-deb -f "$deb" Depends Recommends; done)
-    if [ -e "$place/disk.raw" ] && [ "$needs" = "$(cat "$place/needs")" ]; then return; fi
-    rm -f "$place/disk.raw"
-    inside server "apt-get -qq update
-        apt install ../gantry_*.deb ../gantry-agent_*.deb
-        apt-get autoremove --purge
-        dpkg --purge gantry gantry-agent
-        apt-get clean
-        apt-cache gencaches"
-    truncate -s 100G "$place/disk.new"
-    # shellcheck disable=SC2016
-    unshare --mount sh -ec '
-        mount -t overlay stock -o "lowerdir=$1/server/upper:$1/root" "$1/merged"
-        cp "$1"/merged/boot/vmlinuz-* "$1/vmlinuz"
-        cp "$1"/merged/boot/initrd.img-* "$1/initrd"
-        mkfs.ext4 -q -F -m 0 -N 400000 -J size=64 -d "$1/merged" "$1/disk.new"' sh "$place"
-    echo "$needs" >"$place/needs"
-    mv "$place/disk.new" "$place/disk.raw"
+    needs=$(for deb in "$place"/packages/*.deb; do dpkg-deb -f "$deb" Depends Recommends; done)
+    if [ -e "$place/mirror/needs" ] && [ "$needs" = "$(cat "$place/mirror/needs")" ]; then return; fi
+    inside download packages 'apt-get -qq update; apt-get -qq autoclean; apt-get -qq --download-only install ./*.deb'
+    rm -rf "$place/mirror"
+    mkdir "$place/mirror"
+    # The name of a file with an epoch has a "%", which apt would read as an escape.
+    for deb in "$place"/download/upper/var/cache/apt/archives/*.deb; do
+        ln "$deb" "$place/mirror/$(basename "${deb//%/_}")"
+    done
+    (cd "$place/mirror" && dpkg-scanpackages . >Packages)
+    echo "$needs" >"$place/mirror/needs"
 }
 
-[ "${3:-}" = disk ] || build
-[ "${3:-}" = build ] || disk
+disk() {
+    [ ! -e "$place/bare" ] || return 0
+    rm -f "$place"/{disk.new,*.memory}
+    truncate -s 100G "$place/disk.new"
+    cp "$place"/root/boot/vmlinuz-* "$place/vmlinuz"
+    cp "$place"/root/boot/initrd.img-* "$place/initrd"
+    mkfs.ext4 -q -F -m 0 -N 400000 -J size=64 -d "$place/root" "$place/disk.new"
+    mv "$place/disk.new" "$place/disk.raw"
+    touch "$place/bare"
+}
+
+run() { # SCRIPT
+    rm -rf "$place/scratch"
+    trap 'rm -rf "$place/scratch"' EXIT
+    inside scratch packages "$1"
+}
+
+case $3 in
+build | mirror | disk | run) "${@:3}" ;;
+*) exit 2 ;;
+esac

@@ -1,0 +1,287 @@
+"""whole.py - a whole Debian machine as its installer leaves it, and a user who types the README's lines into it.
+
+Shared by server, upgrade and readme.py. The machine has no way out: its Debian mirror, and the web server with the
+images that the README names, read a second disk. It is booted once and restored from a snapshot after that.
+VMLAB_SUITE=bookworm makes it Debian 12. With VMLAB_BUILT=yes the packages of the last run are not built again, and
+with VMLAB_KEEP=yes the machine stays up afterwards.
+"""
+import contextlib
+import hashlib
+import json
+import os
+import re
+import shlex
+import signal
+import subprocess
+import sys
+import time
+
+import pexpect
+
+HERE = os.path.dirname(os.path.realpath(__file__))
+sys.path.insert(0, os.path.join(HERE, "../e2e"))
+import lib  # noqa: E402
+
+SUITE = os.environ.get("VMLAB_SUITE", "trixie")
+STOCK = os.path.join(os.environ.get("VMLAB", "/var/tmp/gantry-vmlab"), "stock")
+PLACE = os.path.join(STOCK, SUITE)
+ADDRESS = "10.0.2.15"
+PASSWORD = "correct-horse"
+PATIENCE = 3600  # a VM inside the machine is emulated twice
+
+VMLAB = os.path.join(HERE, "vmlab")
+ENVIRONMENT = dict(
+    os.environ, VMLAB=STOCK, VMLAB_QEMU=f"-m 4096 -drive file={PLACE}/media.raw,if=virtio,format=raw,read-only=on",
+    # The installer has given the machine its identity, so this is not its first boot.
+    VMLAB_BOOT="systemd.condition_first_boot=0 systemd.machine_id=0123456789abcdef0123456789abcdef audit=1 "
+               "audit_backlog_limit=8192 systemd.default_timeout_start_sec=900 systemd.default_device_timeout_sec=900 "
+               "systemd.service_watchdogs=0")
+
+# The machine is its own workstation. Its kernel and initrd come from outside, so rebuilding them only costs time.
+# Audit records go to the journal, because the kernel's log drops them when they come quickly.
+SETUP = f"""set -e
+ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519
+cat .ssh/id_ed25519.pub >>.ssh/authorized_keys
+echo {ADDRESS} $(cat /etc/ssh/ssh_host_ed25519_key.pub) >>.ssh/known_hosts
+rm -f /etc/apt/sources.list.d/* /var/lib/man-db/auto-update
+echo 'deb [trusted=yes] file:/mnt/mirror ./' >/etc/apt/sources.list
+sed -i 's/^update_initramfs=.*/update_initramfs=no/' /etc/initramfs-tools/update-initramfs.conf
+systemctl is-system-running --wait
+systemctl -q enable systemd-journald-audit.socket
+systemctl stop 'systemd-journald*'
+systemctl start systemd-journald.service systemd-journald-dev-log.socket systemd-journald-audit.socket
+"""
+
+
+def output(*words, **options):
+    return subprocess.run(words, check=True, stdout=subprocess.PIPE, text=True, **options).stdout.strip()
+
+
+def vmlab(*words, **options):
+    return output(VMLAB, *words, env=ENVIRONMENT, **options)
+
+
+def machine(command, **options):
+    return vmlab("run", command, **(options or {"stdin": subprocess.DEVNULL}))
+
+
+def ask(command):
+    """Its output, whatever its status. That is empty while the machine does not answer."""
+    try:
+        return machine(command)
+    except subprocess.CalledProcessError as error:
+        return error.stdout.strip()
+
+
+def gantry(words):
+    return json.loads(ask(f"gantry -o json {words}") or "{}")
+
+
+def guests():
+    return {guest["name"]: guest for guest in gantry("api guest.list").get("guests", [])}
+
+
+def lines(heading):
+    return [re.sub(r"\s+#.*", "", line) for line in output(f"{HERE}/readme-lines", heading).splitlines()]
+
+
+# ---- what the machine is given ----
+
+def image(*step):
+    subprocess.run([f"{HERE}/readme-image.sh", PLACE, SUITE, *step], check=True, stdout=sys.stderr)
+
+
+def build():
+    if not os.environ.get("VMLAB_BUILT"):
+        image("build")
+
+
+def tiny_vm():
+    """The lab's VM: Debian's kernel with busybox and the guest agent. Its console has a shell without a login."""
+    return output("bash", "-ec", 'here=$1; . "$here/lib/common.sh"; . "$here/lib/image.sh"; lab_settings; '
+                  'image_ensure >&2; echo "$CACHE/$images/cloud.qcow2"', "bash", os.path.realpath(f"{HERE}/../lab"))
+
+
+def make_media(vm_image):
+    """A disk with the mirror and with what the README's --image and --template name. Returns an images.yaml."""
+    made = {"--image": vm_image, "--template": output(f"{HERE}/template.sh")}
+    images = []
+    for option, name in re.findall(r"(--image|--template)[ =](\S+)", "\n".join(lines("First guests"))):
+        with open(f"{HERE}/../../conf/images.yaml") as shipped:
+            lib.check(f"Gantry ships an entry for {name}", f"- name: {name}\n" in shipped.read())
+        with open(made[option], "rb") as file:
+            images.append({"name": name, "url": f"http://127.0.0.1:8000/{os.path.basename(made[option])}",
+                           "checksum": hashlib.file_digest(file, "sha256").hexdigest()})
+    output("sh", "-ec", 'rm -rf media media.raw; mkdir media; cp -al mirror media; cp "$@" media; '
+           "mkfs.ext4 -q -O ^has_journal -d media media.raw 3G", "sh", *made.values(), cwd=PLACE)
+    return json.dumps({"images": images})
+
+
+def boot():
+    """Makes the snapshot "bare", unless there is one that was made in the same way."""
+    recipe = SETUP + ENVIRONMENT["VMLAB_BOOT"] + ENVIRONMENT["VMLAB_QEMU"] + output("qemu-system-x86_64", "--version")
+    with contextlib.suppress(FileNotFoundError), open(f"{PLACE}/bare.recipe") as file:
+        if file.read() == recipe and os.path.exists(f"{PLACE}/bare.memory"):
+            return
+    output("truncate", "-s", "1M", f"{PLACE}/packages.tar")  # vmlab wants this disk; see send_packages()
+    vmlab("up")
+    machine(SETUP)
+    vmlab("save", "bare")
+    with open(f"{PLACE}/bare.recipe", "w") as file:
+        file.write(recipe)
+
+
+def send_packages(folder="packages"):
+    """Puts them where the build leaves them. A disk would not do, since a snapshot remembers its size."""
+    machine("rm -f *.deb")
+    with subprocess.Popen("tar -c *.deb", shell=True, cwd=f"{PLACE}/{folder}", stdout=subprocess.PIPE) as tar:
+        machine("tar -x", stdin=tar.stdout)
+
+
+def start(vm_image):
+    vmlab("down")
+    image("mirror")
+    image("disk")
+    images = make_media(vm_image)
+    boot()
+    vmlab("restore", "bare", timeout=600, stdin=subprocess.DEVNULL)
+    machine("mkdir -p /etc/gantry gantry && cat >/etc/gantry/images.yaml && blockdev --flushbufs /dev/vde && "
+            "mount -r /dev/vde /mnt && systemd-run -q python3 -m http.server -b 127.0.0.1 -d /mnt 8000", input=images)
+    lib.same("the machine has neither Gantry nor what it needs", "",
+             ask("command -v gantry gantryd virsh lxc-start qemu-img corosync brctl"))
+
+
+# ---- a user at a terminal ----
+
+def terminal(line):
+    session = pexpect.spawn(VMLAB, ["terminal", f"cd /root/gantry && {line}"], env=dict(ENVIRONMENT, TERM="vt100"),
+                            timeout=PATIENCE, encoding="utf-8", codec_errors="replace", dimensions=(40, 160))
+    session.logfile_read = open(f"{PLACE}/terminal.log", "a")
+    return session
+
+
+def type_line(line):
+    """Says yes to each question, and gives the password. Returns the output. A failure ends the test."""
+    began = time.monotonic()
+    with terminal(line) as session:
+        said = ""
+        while (asked := session.expect([pexpect.EOF, r"(?i)\[y/n\]", r"(?i)password[^\n]*: $"])) != 0:
+            said += session.before
+            session.sendline("y" if asked == 1 else PASSWORD)
+        said += session.before
+    if not lib.check(line, session.exitstatus == 0, said):
+        raise lib.Failed("the following lines need this one")
+    lib.note(f"{time.monotonic() - began:.0f} s")
+    return said
+
+
+@contextlib.contextmanager
+def console(line, user):
+    """A shell on a guest's console. The prompt may have come before the console was open, or before cloud-init had
+    set the password."""
+    end = time.monotonic() + PATIENCE
+    with terminal(line) as session:
+        while (seen := session.expect([r"[$#] (\x1b\[6n)?$", "login: $", "Password: $", pexpect.TIMEOUT],
+                                      timeout=30)) != 0:
+            assert time.monotonic() < end, f"no shell: {session.before[-2000:]}"
+            session.sendline({1: user, 2: PASSWORD, 3: ""}[seen])
+        yield session
+        session.sendline("exit")
+        session.sendcontrol("]")
+        session.expect(pexpect.EOF)
+
+
+def log_in(line, user, dhcp=True):
+    with lib.proves(f"{line}: {user} has a shell"), console(line, user) as session:
+        session.sendline("echo I am $(whoami) on $(hostname)")
+        session.expect_exact(f"I am {user} on {shlex.split(line)[-1]}")
+        if dhcp:
+            session.sendline("until grep -q 'eth0\\|ens\\|enp' /proc/net/route; do sleep 1; done; "
+                             "echo at $(hostname -I) .")
+            session.expect(r"at (10\.0\.2\.\d+) ")
+            machine(f"ping -c1 -w60 {session.match.group(1)}")
+
+
+# ---- steps and checks ----
+
+def install():
+    """The README's lines after the build, for one server."""
+    send_packages()
+    machine("apt-get -qq update")
+    for line in lines("Install"):
+        if ".deb" in line or line.startswith("gantry install "):
+            type_line(re.sub(r"( root@\S+)+", f" root@{ADDRESS}", line))
+
+
+def switch_smm_off(name):
+    """Under Debian 12's KVM on an emulated processor, a VM can hang in its firmware's system management mode."""
+    machine(f"virsh destroy {name}; virsh dumpxml {name} | sed 's|</features>|<smm state=\"off\"/>&|' | "
+            f"virsh define /dev/stdin && gantry guest start {name}")
+
+
+def first_guests(debian_vm):
+    """The README's lines that make the VM "web" and the container "box"."""
+    for line in lines("First guests"):
+        if "guest console" not in line:
+            type_line(line)
+        elif guests()[shlex.split(line)[-1]]["type"] == "ct":
+            log_in(line, "root")
+        else:
+            log_in(line, "debian" if debian_vm else "root", dhcp=debian_vm)
+        if SUITE == "bookworm" and "guest create vm" in line:
+            switch_smm_off(shlex.split(line)[4])
+    lib.same("there are a VM and a container", {"web": "vm", "box": "ct"},
+             {name: guest["type"] for name, guest in guests().items()})
+    check_container("box")
+
+
+def check_container(name):
+    lib.same(f"systemd in {name} has started, and no unit has failed", "running",
+             ask(f"lxc-attach -n {name} -- sh -c 'until [ -S /run/systemd/private ]; do sleep 1; done; "
+                 "systemctl is-system-running --wait; systemctl --failed --no-legend --plain'"))
+
+
+def check_units():
+    lib.same("no unit of the machine has failed", "running",
+             ask("systemctl is-system-running --wait; systemctl --failed --no-legend --plain"))
+
+
+def denials():
+    """AppArmor's, in all boots."""
+    found = machine("journalctl --sync && journalctl -q -o cat _TRANSPORT=audit _TRANSPORT=kernel")
+    return [line for line in found.splitlines() if 'apparmor="DENIED"' in line]
+
+
+def reboot():
+    boot_id = "cat /proc/sys/kernel/random/boot_id"
+    before = machine(boot_id)
+    running = {name: "running" for name, guest in guests().items() if guest["state"] == "running"}
+    earlier = {task["id"] for task in gantry("api task.list")["tasks"]}
+    ask("systemctl reboot")
+    lib.until(lambda: ask(boot_id) not in ("", before), "the machine is back at its address", PATIENCE)
+    lib.holds("after a reboot the bridge has the machine's address", f"{ADDRESS}/24", machine("ip -br addr show vmbr0"))
+    lib.becomes("and the guests run", running,
+                lambda: {name: guest["state"] for name, guest in guests().items() if name in running}, PATIENCE)
+    lib.same("Gantry had shut each down", dict.fromkeys(running, "done"),
+             {task["name"]: task["state"] for task in gantry("api task.list")["tasks"]
+              if task["method"] == "guest.shutdown" and task["id"] not in earlier})
+    check_units()
+
+
+def guest_processes():
+    """Stays the same for as long as "web" and "box" are not restarted."""
+    return machine("set -e; for pid in $(cat /run/libvirt/qemu/web.pid) $(lxc-info -pHn box); do "
+                   "cut -d' ' -f1,22 /proc/$pid/stat; done").splitlines()
+
+
+def run(test):
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    try:
+        test()
+    except (lib.Failed, subprocess.SubprocessError, pexpect.ExceptionPexpect) as error:
+        lib.check("the test came to its end", False, error)
+    finally:
+        if not os.environ.get("VMLAB_KEEP"):
+            vmlab("down")
+    print(f"1..{lib.Results.count}")
+    sys.exit(1 if lib.Results.failed else 0)
