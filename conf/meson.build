@@ -41,6 +41,11 @@ if build_agent
   configure_file(input: 'lxc.conf', output: 'gantry.conf', format: 'meson',
     configuration: {'hook': before_start},
     install_dir: get_option('datadir') / 'lxc/config/common.conf.d')
+  # Debian 12, which has LXC 5, has an AppArmor that cannot parse these rules.
+  if dependency('lxc').version().version_compare('>=6')
+    install_data('lxc-systemd.conf', rename: 'gantry-systemd.conf',
+      install_dir: get_option('datadir') / 'lxc/config/common.conf.d')
+  endif
   install_data('vz-directory', install_dir: get_option('prefix') / 'lib/gantry',
     install_mode: 'rwxr-xr-x')
   install_data('gantry-no-keyctl.seccomp', install_dir: get_option('datadir') / 'lxc/config')
@@ -54,6 +59,14 @@ if build_agent
       configuration: {'bindir': get_option('prefix') / get_option('bindir')},
       install_dir: get_option('prefix') / 'lib/systemd/system')
   endforeach
+  foreach socket : ['libvirtd-ro', 'virtqemud-ro', 'virtproxyd-ro']
+    install_data('libvirt-ro-socket.conf', rename: 'gantry.conf',
+      install_dir: get_option('prefix') / 'lib/systemd/system' / socket + '.socket.d')
+  endforeach
+  install_data('gantry.preset', rename: '60-gantry.preset',
+    install_dir: get_option('prefix') / 'lib/systemd/system-preset')
+  install_data('lxc-net.conf', rename: 'gantry.conf',
+    install_dir: get_option('prefix') / 'lib/systemd/system/lxc-net.service.d')
   # The machine's own screen, where a person may stand in front of it: its first console, and the
   # first serial line.
   own_screen = get_option('prefix') / 'lib/gantry/own-screen'

@@ -171,6 +171,15 @@ static int load(void)
     return report ? 0 : 1;
 }
 
+static int unload(void)
+{
+    g_autoptr(GError) error = NULL;
+    if (firewall_unload(&error))
+        return 0;
+    (void)fprintf(stderr, "gantryd: cannot unload the firewall: %s\n", error->message);
+    return 1;
+}
+
 int firewall_main(int argc, char **argv)
 {
     static const struct {
@@ -187,8 +196,10 @@ int firewall_main(int argc, char **argv)
             return serve(questions[i].answer);
     if (argc == 2 && g_str_equal(argv[1], "load"))
         return load();
+    if (argc == 2 && g_str_equal(argv[1], "unload"))
+        return unload();
     if (argc == 3)
         return firewall_hook_main(argv[1], argv[2]);
-    (void)fprintf(stderr, "usage: gantryd firewall load\n");
+    (void)fprintf(stderr, "usage: gantryd firewall load|unload\n");
     return 2;
 }

@@ -4,6 +4,7 @@
  *   apply, verify, probe, counters,         for the agent: parameters on standard input, and a
  *   drops, logins                           response of the protocol on standard output
  *   load                                    loads the recorded rules, as at boot
+ *   unload                                  takes them out of the kernel, as at removal
  *   hold vm|ct, release vm, abandon vm      hook.c
  *
  * When apply begins a trial it leaves a process behind that undoes it, so that this needs no

@@ -442,6 +442,13 @@ json_t *firewall_apply(const FirewallUpdate *update, GError **error)
                                                   modules[tracking], wire_strings(sentences)});
 }
 
+gboolean firewall_unload(GError **error)
+{
+    g_auto(Work) work = {0};
+    g_autoptr(NftRules) none = nft_rules_new();
+    return begin(&work, error) && nft_load(PART, none, error);
+}
+
 gboolean firewall_verify(GError **error)
 {
     g_autoptr(json_t) state = read_json(STATE_FILE);

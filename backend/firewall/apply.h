@@ -53,6 +53,9 @@ WIRE_STRUCT(FirewallReport, firewall_report, FIREWALL_REPORT)
 /* A new FirewallReport. update: NULL loads what is recorded, as at boot. After a failure the
  * kernel has the rules that it had. */
 json_t *firewall_apply(const FirewallUpdate *update, GError **error);
+/* Removes the firewall's rules from the kernel. The plan stays, so a running agent or the next
+ * firewall_apply() loads them again. */
+gboolean firewall_unload(GError **error);
 /* Cheap when all is well: loads the rules again if they were flushed, or a hold has run out. */
 gboolean firewall_verify(GError **error);
 

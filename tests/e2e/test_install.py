@@ -28,6 +28,7 @@ AGENT_FILES = """\
 644 etc/pam.d/gantry
 644 etc/profile.d/gantry.sh
 644 etc/ssh/sshd_config.d/gantry.conf
+644 usr/lib/systemd/system-preset/60-gantry.preset
 644 usr/lib/systemd/system/gantry-api.service
 644 usr/lib/systemd/system/gantry-firewall.service
 644 usr/lib/systemd/system/gantry-keeper.service
@@ -38,7 +39,11 @@ AGENT_FILES = """\
 644 usr/lib/systemd/system/gantry-vnets.service
 644 usr/lib/systemd/system/gantryd.service
 644 usr/lib/systemd/system/getty@tty1.service.d/gantry.conf
+644 usr/lib/systemd/system/libvirtd-ro.socket.d/gantry.conf
+644 usr/lib/systemd/system/lxc-net.service.d/gantry.conf
 644 usr/lib/systemd/system/serial-getty@ttyS0.service.d/gantry.conf
+644 usr/lib/systemd/system/virtproxyd-ro.socket.d/gantry.conf
+644 usr/lib/systemd/system/virtqemud-ro.socket.d/gantry.conf
 644 usr/lib/sysusers.d/gantry.conf
 644 usr/share/gantry/images.yaml
 644 usr/share/lxc/config/common.conf.d/gantry.conf
@@ -78,6 +83,8 @@ AGENT_FILES = """\
 777 usr/sbin/pveum
 777 usr/sbin/qm
 777 usr/sbin/qmrestore""".splitlines()
+if subprocess.run(["pkg-config", "--atleast-version=6", "lxc"], check=False).returncode == 0:
+    AGENT_FILES.append("644 usr/share/lxc/config/common.conf.d/gantry-systemd.conf")
 # FILE WORD...: prints what bash offers for the last word.
 BASH = r"""
 [ ! -r /usr/share/bash-completion/bash_completion ] || . /usr/share/bash-completion/bash_completion

@@ -661,9 +661,12 @@ static void list_class(GString *text, GuestKind kind, Class class)
                                    row->role ? ":\n" : "");
         open = TRUE;
         g_auto(GStrv) names = g_strsplit(row->name, "|", -1);
+        g_autoptr(GString) values = g_string_new(class == LIMITED ? row->values : "");
+        if (values->len > 60) /* longer than a line: allow breaks */
+            g_string_replace(values, "|", "|\\:", 0);
         for (char **name = names; *name; name++)
             g_string_append_printf(text, ".Cm %s%s%s\n", *name, class == LIMITED ? "=" : "",
-                                   class == LIMITED ? row->values : "");
+                                   values->str);
     }
 }
 

@@ -144,6 +144,16 @@ probe() {
 # Recommends are what guests need; an upgrade does not bring back those that somebody has removed.
 recommends() { [ -n "$(version_of gantry-agent)" ] || echo --install-recommends; }
 
+# What those recommend in turn and a server does not need: a desktop's libraries, and image builders.
+# Prints them as apt's "NAME-", except for any that the machine already has.
+unwanted() {
+    for package in $(apt-cache pkgnames | grep -xE \
+        'qemu-system-(gui|modules-opengl|modules-spice)|xfonts-unifont|distrobuilder|lxc-templates'); do
+        dpkg-query -Wf '${db:Status-Status}\n' "$package" 2>/dev/null | grep -qvxE 'not-installed|config-files' ||
+            echo "$package-"
+    done
+}
+
 # After a break, apt would neither fetch what an unpacked package needs, nor what it recommends.
 pending() { [ ! -s $place/begun ] || apt-cache pkgnames | grep -xFf $place/begun; }
 
@@ -155,7 +165,7 @@ unfinished() {
 
 simulate() {
     # shellcheck disable=SC2046
-    if ! output=$(apt_get -s "$@" install $(recommends) $(pending) "gantry=$version" "gantry-agent=$version"); then
+    if ! output=$(apt_get -s "$@" install $(recommends) $(unwanted) $(pending) "gantry=$version" "gantry-agent=$version"); then
         say unresolvable "$(printf '%s\n' "$output" | complaint 3)"
         return
     fi
@@ -264,13 +274,15 @@ install() {
         set -- $place/gantry.deb $place/gantry-agent.deb
     fi
     # shellcheck disable=SC2046
-    detach $(recommends) $(pending) "$@"
+    detach $(recommends) $(unwanted) $(pending) "$@"
     exec 9>&-
     follow
     [ ! -e $place ] || give_up "apt failed: $(complaint 3 <$log); see $log"
     installed=$(version_of gantry-agent)
     [ "$installed" = "${version:-$installed}" ] && [ -n "$installed" ] ||
         fail "apt has ended, but gantry-agent $version is not installed: see $log"
+    # Debian's package enables lxcfs, but does not start it before the next boot.
+    [ ! -d /run/systemd/system ] || ! systemctl -q is-enabled lxcfs 2>/dev/null || systemctl --no-block start lxcfs
 }
 
 # ---- account ----

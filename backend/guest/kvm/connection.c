@@ -118,8 +118,14 @@ static WireErrorCode code_of(int code)
 
 static void set_from(GError **error, const virError *last, const char *what)
 {
-    wire_error_set(error, code_of(last ? last->code : VIR_ERR_OK), "%s: %s", what,
-                   last && last->message ? last->message : "libvirt gave no reason");
+    const char *reason = last && last->message ? last->message : "libvirt gave no reason";
+    /* The installer leaves that package out, since it brings a desktop's libraries. */
+    const char *remedy = strstr(reason, "video model 'qxl'")
+                             ? "; install the package qemu-system-modules-spice, or choose "
+                               "another display"
+                             : "";
+    wire_error_set(error, code_of(last ? last->code : VIR_ERR_OK), "%s: %s%s", what, reason,
+                   remedy);
 }
 
 void kvm_error_set(GError **error, const char *format, ...)
