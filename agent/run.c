@@ -5,6 +5,7 @@
 #include "agent/agent.h"
 #include "agent/cluster/cluster.h"
 #include "agent/cluster/console_settings.h"
+#include "agent/cluster/settings.h"
 #include "agent/core/alarms.h"
 #include "agent/core/events.h"
 #include "agent/core/inventory.h"
@@ -219,6 +220,7 @@ static void on_store_loaded(gpointer user)
     Run *run = user;
     cluster_part_store_changed(run->agent.cluster);
     run->agent.guests = guest_table_new(&run->agent);
+    cluster_settings_follow(&run->agent);
     run->agent.console_settings = console_settings_new(&run->agent);
     storage_table_follow(run->agent.storages);
     run->agent.disks = disk_monitor_new(&run->agent);

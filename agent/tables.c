@@ -6,6 +6,7 @@
 #include "agent/ha/manager.h"
 #include "agent/storage/catalog.h"
 #include "agent/vnet/documents.h"
+#include "backend/wire/compat.h"
 
 /* One line for each file that defines handlers_NAME[]. */
 #define HANDLERS(TABLE)                                                                        \
@@ -137,6 +138,7 @@ static void add_settings(const Agent *agent, json_t *settings)
                                config->libvirt_uri, (const char *const *)config->lxc_paths}));
     json_object_set_new(settings, "storages", storage_catalog(agent));
     json_object_set_new(settings, "mappings", mappings_here(agent));
+    json_object_set_new(settings, "compat", json_string(compat_release()));
     vnet_add_task_settings(agent, settings);
 }
 

@@ -1,6 +1,7 @@
 #include "agent/api/agents.h"
 
 #include "agent/api/silence.h"
+#include "backend/wire/compat.h"
 #include "backend/wire/error.h"
 #include "backend/wire/io.h"
 #include "backend/wire/message.h"
@@ -357,7 +358,8 @@ static void ask(ProxmoxQuestion *questions, guint count, gpointer user)
     await_all(agents, pending, count, deadline);
 }
 
-/* Members come and go while a session lasts, so they are asked for again. */
+/* Members and the setting `compat` change while a session lasts, so they are asked for again.
+ */
 static json_t *greeting(gpointer user, GError **error)
 {
     ApiAgents *agents = user;
@@ -374,8 +376,10 @@ static json_t *greeting(gpointer user, GError **error)
     }
     json_decref(agents->greeting);
     agents->greeting = json_copy(own->greeting);
-    json_t *peers =
-        json_object_get(json_array_get(json_object_get(question.result, "nodes"), 0), "peers");
+    const json_t *node = json_array_get(json_object_get(question.result, "nodes"), 0);
+    json_t *peers = json_object_get(node, "peers");
+    if (node)
+        compat_follow(wire_get_string(node, "compat", NULL));
     if (peers)
         json_object_set(agents->greeting, "peers", peers);
     agents->looked = now;

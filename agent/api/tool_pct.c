@@ -1,5 +1,6 @@
 /* The subcommands that only pct has. Streams are the client's work, so gantry runs for them. */
 #include "agent/api/tool.h"
+#include "backend/wire/compat.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -91,7 +92,8 @@ static int run_program(Tool *tool, json_t *argv)
     gboolean streams = is_for_gantry(tool);
     if (!streams && check_running(tool))
         return TOOL_FAILED;
-    if (!streams && geteuid() == 0)
+    if (!streams && geteuid() == 0 &&
+        (!compat_keeps(COMPAT_EXEC_ENVIRONMENT) || tool_switch(tool, "keep-env", FALSE)))
         return run_attached(tool, words);
     return tool_switch(tool, "keep-env", FALSE)
                ? tool_fail(

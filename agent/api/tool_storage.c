@@ -1,5 +1,6 @@
 /* pvesm, pveam and pveversion. */
 #include "agent/api/tool.h"
+#include "backend/wire/compat.h"
 
 #include <string.h>
 
@@ -23,8 +24,10 @@ static void print_storages(const json_t *data)
 {
     g_autoptr(json_t) sorted = tool_sorted(data, "storage");
     int width = widest(data, "storage") + 1;
+    const gboolean old = compat_keeps(COMPAT_TABLES);
     (void)printf("%-*s %10s %10s %15s %15s %15s %8s\n", width, "Name", "Type", "Status",
-                 "Total (KiB)", "Used (KiB)", "Available (KiB)", "%");
+                 old ? "Total" : "Total (KiB)", old ? "Used" : "Used (KiB)",
+                 old ? "Available" : "Available (KiB)", "%");
     JSON_EACH (storage, sorted)
         (void)printf("%-*s %10s %10s %15" G_GINT64_FORMAT " %15" G_GINT64_FORMAT
                      " %15" G_GINT64_FORMAT " %7.2f%%\n",
@@ -119,15 +122,16 @@ static int show_path(Tool *tool)
     if (files && *top != '/')
         return tool_fail("storage '%s' is not mounted",
                          wire_get_string(storage, "storage", ""));
-    g_autoptr(json_t) volume = files ? tool_peek(tool, CONTENT "/{volume}")
-                                     : tool_call(tool, "GET", CONTENT "/{volume}", NULL);
+    const gboolean may_be_new = files && !compat_keeps(COMPAT_MISSING_PATH);
+    g_autoptr(json_t) volume = may_be_new ? tool_peek(tool, CONTENT "/{volume}")
+                                          : tool_call(tool, "GET", CONTENT "/{volume}", NULL);
     const char *path = wire_get_string(volume, "path", NULL);
     g_autofree char *ours = g_str_has_prefix(name, "backup/vzdump-")
                                 ? g_strconcat("dump/", name + strlen("backup/"), NULL)
                                 : proxmox_volume_rename(name, FALSE, &content);
     if (path)
         (void)printf("%s\n", path);
-    else if (files)
+    else if (may_be_new)
         (void)printf("%s/%s\n", top, ours);
     else
         return volume ? tool_fail("volume '%s' has no path", tool_option(tool, "volume", ""))

@@ -1,5 +1,6 @@
 #include "agent/backup/choice.h"
 
+#include "backend/wire/compat.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
@@ -92,6 +93,8 @@ static void add_unmatched(GString *text, const char *noun, WireStrings list, Mat
 char *backup_choice_problem(const BackupAllParams *params, const json_t *guests,
                             const char *node)
 {
+    if (compat_keeps(COMPAT_STALE_SELECTION))
+        return NULL;
     g_autoptr(GString) missing = g_string_new(NULL);
     add_unmatched(missing, "", params->guests, is_named, guests, node);
     if (missing->len)
@@ -111,6 +114,8 @@ char *backup_choice_problem(const BackupAllParams *params, const json_t *guests,
 char *backup_choice_unmatched(const BackupAllParams *params, const json_t *guests)
 {
     GString *text = g_string_new(NULL);
+    if (compat_keeps(COMPAT_STALE_SELECTION))
+        add_unmatched(text, "name ", params->guests, is_named, guests, NULL);
     add_unmatched(text, "tag ", params->tags, has_tag, guests, NULL);
     add_unmatched(text, "pool ", params->pools, is_in_pool, guests, NULL);
     add_unmatched(text, "exception ", params->except, is_named, guests, NULL);

@@ -15,7 +15,8 @@ char *backup_choice_words(const BackupAllParams *params);
 const char *backup_choice_find_unknown(const BackupAllParams *params, const json_t *guests);
 /* Why the choice does not do what it says among these guests, the cluster's: it names a guest
  * that is not there, or not on `node` (NULL: any), or it has filters that no guest passes.
- * NULL: it is sound. Caller frees. */
+ * NULL: it is sound, or COMPAT_STALE_SELECTION applies, and the next function names such
+ * guests. Caller frees. */
 char *backup_choice_problem(const BackupAllParams *params, const json_t *guests,
                             const char *node);
 /* The words of "tags", "pools" and "except" that match none of them: "tag prdo, pool shpo".

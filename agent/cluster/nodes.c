@@ -8,7 +8,8 @@
 
 #include <string.h>
 
-#define FOLDER "nodes"
+#define FOLDER   CLUSTER_NODES_FOLDER
+#define UPGRADED "cluster/upgraded"
 
 struct ClusterNodes {
     Agent *agent;
@@ -105,7 +106,11 @@ static void write_at(ClusterNodes *nodes, const char *path, const json_t *conten
     nodes->writing = g_new(Writing, 1);
     nodes->writing->nodes = nodes;
     Store *store = nodes->agent->store;
-    store_commit(store, document_replace(store, path, content), on_written, nodes->writing);
+    StoreTransaction *transaction = document_replace(store, path, content);
+    static const char upgraded[] = "{\"from\":\"0.1.0\"}";
+    if (!store_get(store, UPGRADED) && cluster_nodes_come_from_0_1(store))
+        store_transaction_put(transaction, UPGRADED, upgraded, strlen(upgraded));
+    store_commit(store, transaction, on_written, nodes->writing);
 }
 
 static gboolean write_own(ClusterNodes *nodes, const ClusterFacts *facts)
@@ -326,6 +331,20 @@ gboolean cluster_nodes_is_preview(const Store *store, const char *name)
     g_autoptr(json_t) node = cluster_nodes_find(store, name);
     return g_str_equal(wire_get_string(node, "agent", ""), "0.1.0") &&
            !json_object_get(node, "host");
+}
+
+/* A removed node counts too: scripts may have been adapted to it. */
+static gboolean has_0_1(const StoreDocument *document, gpointer all_have)
+{
+    g_autoptr(json_t) node = document_parse(document->content);
+    return *(gboolean *)all_have = g_str_equal(wire_get_string(node, "agent", ""), "0.1.0");
+}
+
+gboolean cluster_nodes_come_from_0_1(const Store *store)
+{
+    gboolean all_have = FALSE;
+    store_each(store, FOLDER, has_0_1, &all_have);
+    return all_have || store_get(store, UPGRADED);
 }
 
 typedef struct {

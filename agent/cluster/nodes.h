@@ -10,12 +10,18 @@
  * (standing.h). One that was not seen any more when it was removed gets "dead":true, too:
  * nobody looks after its guests but those who are left. A machine in no cluster has neither
  * number nor addresses, and keeps its own document only.
+ *
+ *   cluster/upgraded  {"from":"0.1.0"}
+ *
+ * The first later agent in a cluster of 0.1.0 writes this together with its own document, which
+ * would otherwise erase the evidence. 0.2.0 does not write it.
  */
 #pragma once
 
 #include "agent/agent.h"
 #include "agent/cluster/problems.h"
 
+#define CLUSTER_NODES_FOLDER     "nodes"
 #define CLUSTER_NODES_REMEMBERED 15552000 /* seconds: 180 days */
 
 typedef struct ClusterNodes ClusterNodes;
@@ -46,6 +52,9 @@ json_t *cluster_nodes_find(const Store *store, const char *name);
 /* Whether the node's agent is of the preview, which calls itself 0.1.0 but names no host. A
  * 0.1.0 that has never reached libvirt is taken for it too. */
 gboolean cluster_nodes_is_preview(const Store *store, const char *name);
+/* Whether this cluster, or single node, was upgraded from 0.1.0 or the preview while no node
+ * had 0.2.0. */
+gboolean cluster_nodes_come_from_0_1(const Store *store);
 /* The name of a member whose agent is older than a release ("0.2.0"), or NULL. The preview is
  * older than 0.1.0. only: no other node counts; may be NULL. The caller frees it. */
 char *cluster_nodes_older(const Store *store, const char *release, const char *only);

@@ -1,8 +1,12 @@
 #include "agent/cluster/settings.h"
+#include "agent/cluster/nodes.h"
+#include "agent/core/inventory.h"
 #include "backend/wire/params/cluster.h"
 
 #include "agent/store/document.h"
+#include "agent/task/board.h"
 #include "backend/ha/lease.h"
+#include "backend/wire/compat.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/method.h"
@@ -20,10 +24,13 @@ static const struct {
     {"drain_parallel", NULL, 1},
     {"ha_shutdown", "conditional", 0},
     {"ha_lease", NULL, 0},
+    {"compat", COMPAT_NONE, 0},
 };
 
-static json_t *default_of(guint index)
+static json_t *default_of(const Store *store, guint index)
 {
+    if (g_str_equal(defaults[index].name, "compat") && cluster_nodes_come_from_0_1(store))
+        return json_string(COMPAT_0_1);
     return defaults[index].word ? json_string(defaults[index].word)
                                 : json_integer(defaults[index].number);
 }
@@ -47,7 +54,8 @@ json_t *cluster_settings_all(const Store *store)
     json_t *all = json_object();
     for (guint i = 0; i < G_N_ELEMENTS(defaults); i++) {
         json_t *value = find_set(document, defaults[i].name);
-        json_object_set_new(all, defaults[i].name, value ? json_incref(value) : default_of(i));
+        json_object_set_new(all, defaults[i].name,
+                            value ? json_incref(value) : default_of(store, i));
     }
     return all;
 }
@@ -66,6 +74,28 @@ gint64 cluster_settings_integer(const Store *store, const char *name)
 {
     g_autoptr(json_t) all = cluster_settings_all(store);
     return wire_get_integer(all, name, 0);
+}
+
+static void follow_compat(const char *path, const StoreDocument *document, guint64 revision,
+                          gpointer user)
+{
+    const Agent *agent = user;
+    g_autoptr(json_t) all = cluster_settings_all(agent->store);
+    const char *release = wire_get_string(all, "compat", COMPAT_NONE);
+    if (g_str_equal(release, compat_release()))
+        return;
+    compat_follow(release);
+    inventory_update(
+        agent->inventory, OBJECT_NODE, agent->node,
+        json_pack("{s:s?}", "compat", g_str_equal(release, COMPAT_NONE) ? NULL : release));
+    task_board_reload(agent->tasks);
+}
+
+void cluster_settings_follow(Agent *agent)
+{
+    (void)store_watch(agent->store, "cluster", follow_compat, agent, NULL);
+    (void)store_watch(agent->store, CLUSTER_NODES_FOLDER, follow_compat, agent, NULL);
+    follow_compat(NULL, NULL, 0, agent);
 }
 
 static gboolean is_setting(const char *name)

@@ -8,6 +8,7 @@
  */
 #pragma once
 
+#include "agent/agent.h"
 #include "backend/store/store.h"
 
 #include <jansson.h>
@@ -20,6 +21,10 @@ json_t *cluster_settings_all(const Store *store);
 json_t *cluster_settings_set(const Store *store);
 /* Of a setting that is a number; the default while the store is not read. */
 gint64 cluster_settings_integer(const Store *store, const char *name);
+/* From now until the store is closed, gives the setting `compat` (backend/wire/compat.h) to
+ * this process, to new tasks, and to clients as a field of the node. The store must be loaded.
+ */
+void cluster_settings_follow(Agent *agent);
 /* What the document is to hold after cluster.settings_set with these params; NULL and
  * WIRE_ERROR_PARAMS or WIRE_ERROR_CONFLICT. */
 json_t *cluster_settings_change(const Store *store, const json_t *params, GError **error);

@@ -1,6 +1,7 @@
 #include "agent/guest/bridge.h"
 
 #include "backend/net/link.h"
+#include "backend/wire/compat.h"
 #include "backend/wire/error.h"
 #include "backend/wire/params/guest.h"
 
@@ -84,12 +85,20 @@ gboolean guest_bridge_check(const char *name, GError **error)
     return found != NULL;
 }
 
+gboolean guest_bridge_accept(const char *name, GError **error)
+{
+    return compat_keeps(COMPAT_MISSING_BRIDGE) || guest_bridge_check(name, error);
+}
+
 gboolean guest_bridge_resolve(json_t *params, GError **error)
 {
     const char *name = guest_nic_add_params(params).bridge;
     if (name)
-        return guest_bridge_check(name, error);
-    g_autofree char *best = find_bridge(NULL, error);
+        return guest_bridge_accept(name, error);
+    const gboolean may_lack = compat_keeps(COMPAT_MISSING_BRIDGE);
+    g_autofree char *best = find_bridge(NULL, may_lack ? NULL : error);
+    if (!best && may_lack)
+        best = g_strdup("vmbr0");
     json_object_update_new(params,
                            guest_nic_add_params_json(&(GuestNicAddParams){.bridge = best}));
     return best != NULL;

@@ -9,9 +9,11 @@
 #include "agent/guest/subject.h"
 #include "agent/guest/supervisor.h"
 #include "agent/guest/tasks.h"
+#include "agent/storage/media.h"
 #include "backend/firewall/file.h"
 #include "backend/guest/fields.h"
 #include "backend/guest/pending.h"
+#include "backend/wire/compat.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
@@ -50,8 +52,25 @@ static json_t *hash_password(const char *password, const char *uuid, GError **er
     return hash;
 }
 
+/* A new guest gets the same later, but scripts of 0.1.0 read them from the task's parameters.
+ * Only guest.create has a type. */
+static void fill_in_nic(json_t *params)
+{
+    const GuestCreateParams given = guest_create_params(params);
+    if (!given.type || g_strcmp0(given.bridge, "none") == 0)
+        return;
+    g_autofree char *mac = guest_mac_new();
+    const gboolean dhcp =
+        g_str_equal(given.type, guest_kind_name(GUEST_KIND_CT)) && !given.address6;
+    (void)json_object_update_missing_new(
+        params, guest_create_params_json(
+                    &(GuestCreateParams){.mac = mac, .address = dhcp ? "dhcp" : NULL}));
+}
+
 gboolean guest_configure_prepare(json_t *params, GError **error)
 {
+    if (compat_keeps(COMPAT_CREATE_PARAMS))
+        fill_in_nic(params);
     const char *password = guest_configure_params(params).password;
     const char *uuid = wire_get_string(guest_change_params(params).spec, "uuid", NULL);
     return guest_fields_check(params, error) &&
@@ -270,6 +289,11 @@ static gboolean add_disk(GuestChange *change, GError **error)
                             .discard = change->task.driver->volume_format != STORAGE_TREE &&
                                        (!first || first->discard)};
     change->added = disk;
+    StoragePlace place;
+    if (compat_keeps(COMPAT_DISK_STORAGE) && !disk->storage && !disk->volume &&
+        guest_volumes_place(change->task.volumes.catalog, NULL,
+                            disk->path ? STORAGE_ROOTDIR : STORAGE_IMAGES, &place, NULL))
+        disk->storage = guest_spec_keep(change->spec, place.name);
     /* At once, so that a volume which the guest has already is refused as one in use. */
     return (!disk->image || has_drives(change, error)) &&
            (!disk->volume ||
@@ -304,7 +328,9 @@ static gboolean set_disk_backup(GuestChange *change, GError **error)
         return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "disk",
                                "%s has no disk '%s'; 'gantry guest disks' lists them",
                                change->old->name, params.disk);
-    if (!disk->own || disk->seed || g_strcmp0(disk->path, "/") == 0)
+    /* Backups may include a VM's disk of the node: see backend/guest/kvm/backup.c. */
+    if (!(disk->own || (disk->passthrough && !disk->path && !disk->readonly)) || disk->seed ||
+        g_strcmp0(disk->path, "/") == 0)
         return wire_fail_field(error, WIRE_ERROR_STATE, "disk", "%s of %s is in %s backup",
                                disk->name, change->old->name, disk->own ? "every" : "no");
     disk->given.no_backup = disk->no_backup = g_str_equal(params.state, "off");
@@ -489,7 +515,7 @@ static gboolean check_fields(TaskStart *start, GError **error)
                          guest->summary->name);
     const GuestChangeLimits limits = {.named_nics = guest_firewall_nics(start->agent, guest)};
     (void)json_object_update_new(start->params, guest_change_limits_json(&limits));
-    return guest_bridge_check(guest_nic_set_params(start->params).bridge, error) &&
+    return guest_bridge_accept(guest_nic_set_params(start->params).bridge, error) &&
            guest_configure_prepare(start->params, error);
 }
 

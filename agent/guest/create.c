@@ -60,16 +60,20 @@ void guest_creation_keep_unused(const GuestCreation *creation, const char *volum
              volume);
 }
 
+static gboolean has_new_bridge(const GuestSpec *spec, const GuestSpec *old,
+                               const GuestNicSpec *nic)
+{
+    const GuestNicSpec *before = guest_spec_nic_before(old, spec, nic);
+    return !before || g_strcmp0(before->bridge, nic->bridge) != 0;
+}
+
 gboolean guest_creation_check(const GuestSpec *spec, const GuestSpec *old, GError **error)
 {
     if (!guest_spec_check(spec, old, error))
         return FALSE;
-    for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next) {
-        const GuestNicSpec *before = guest_spec_nic_before(old, spec, nic);
-        if ((!before || g_strcmp0(before->bridge, nic->bridge) != 0) &&
-            !guest_bridge_check(nic->bridge, error))
+    for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
+        if (has_new_bridge(spec, old, nic) && !guest_bridge_accept(nic->bridge, error))
             return FALSE;
-    }
     return TRUE;
 }
 
@@ -93,6 +97,11 @@ static gboolean lacks_mknod(const GuestSpec *spec)
 gboolean guest_creation_check_node(const GuestCreation *creation, const GuestSpec *spec,
                                    const GuestSpec *old, GError **error)
 {
+    for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
+        if (has_new_bridge(spec, old, nic) && !guest_bridge_check(nic->bridge, NULL))
+            job_warn(creation->job,
+                     "this node has no bridge %s: create it before you start the guest",
+                     nic->bridge);
     if (lacks_mknod(spec) && !lacks_mknod(old))
         job_warn(creation->job, "mknod=1 has no effect in an unprivileged container: pass the "
                                 "devices that it needs in with dev0, dev1 and so on");

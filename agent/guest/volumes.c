@@ -4,6 +4,7 @@
 #include "agent/guest/tasks.h"
 #include "agent/storage/catalog.h"
 #include "backend/storage/handle.h"
+#include "backend/wire/compat.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/struct.h"
@@ -136,7 +137,7 @@ gboolean guest_volumes_copy(GuestVolumes *volumes, const char *storage, const ch
         spec.size = from->adhoc ? guest_volumes_limit(volumes->catalog, from->address.path)
                                 : from->size;
     GuestKind kind;
-    if (volumes->in_folder && g_str_equal(use, "disk"))
+    if (volumes->in_folder && g_str_equal(use, "disk") && !compat_keeps(COMPAT_DISK_PATHS))
         (void)guest_id_parse(volumes->guest, &kind, &spec.folder);
     g_autofree char *name = free_name(driver, &place, volumes->guest, use, &spec, error);
     if (!name)

@@ -8,6 +8,7 @@
 #include "agent/notify/message.h"
 #include "agent/rpc/request.h"
 #include "agent/store/document.h"
+#include "backend/wire/compat.h"
 #include "backend/wire/message.h"
 #include "backend/wire/phrase.h"
 
@@ -62,11 +63,25 @@ static char *state_path(const Notifier *notifier, const char *file)
 
 /* ---- what the inventory says ---- */
 
+static gboolean note_one(const StoreDocument *document, gpointer user)
+{
+    *(gboolean *)user = TRUE;
+    return FALSE;
+}
+
+static gboolean has_recipients(const Notifier *notifier)
+{
+    gboolean found = FALSE;
+    store_each(notifier->agent->store, NOTIFY_FOLDER, note_one, &found);
+    return found;
+}
+
+/* A failure is news only at the time: a recipient that is added later does not get it. */
 static void take_task(const Notifier *notifier, const json_t *task)
 {
     const char *method = wire_get_string(task, "method", "");
     const char *object = wire_get_string(task, "object", "");
-    if (task_state_of(task) != TASK_FAILED ||
+    if (task_state_of(task) != TASK_FAILED || !has_recipients(notifier) ||
         g_str_has_prefix(wire_get_string(task, "owner", ""), "schedule ") ||
         g_str_has_prefix(method, "notify."))
         return;
@@ -103,19 +118,6 @@ static void on_line(const char *line, size_t length, gpointer user)
             take_task(notifier, whole);
     }
     notifier->is_ready |= wire_get_boolean(delta, "ready", FALSE);
-}
-
-static gboolean note_one(const StoreDocument *document, gpointer user)
-{
-    *(gboolean *)user = TRUE;
-    return FALSE;
-}
-
-static gboolean has_recipients(const Notifier *notifier)
-{
-    gboolean found = FALSE;
-    store_each(notifier->agent->store, NOTIFY_FOLDER, note_one, &found);
-    return found;
 }
 
 void notifier_report(Notifier *notifier, OutboxLevel level, const char *alarm, const char *text)
@@ -197,11 +199,15 @@ static void end_sending(Notifier *notifier, Target *target, const char *problem,
     guint sent = target->sent;
     target->sent = 0;
     g_clear_pointer(&target->task, g_free);
-    if (problem)
-        alarms_raise(alarms, EVENT_ERROR, key, target->name,
-                     "%s can't be notified of what needs attention: %s", target->name, problem);
-    else
+    const gboolean old = compat_keeps(COMPAT_NOTIFY_ALARM);
+    if (!problem || old)
         alarms_clear(alarms, key);
+    if (!problem || !old)
+        alarms_clear(alarms, NOTIFY_FOLDER);
+    if (problem)
+        alarms_raise(alarms, old ? EVENT_WARNING : EVENT_ERROR, old ? NOTIFY_FOLDER : key,
+                     target->name, "%s can't be notified of what needs attention: %s",
+                     target->name, problem);
     if (problem && !is_final) {
         gint64 pause = MIN((gint64)AGAIN << MIN(target->failures, 6), AGAIN_MAX);
         target->failures++;
@@ -316,6 +322,7 @@ static gboolean forget_if_removed(gpointer name, gpointer value, gpointer user)
     if (store_get(notifier->agent->store, path))
         return FALSE;
     alarms_clear(notifier->agent->alarms, path);
+    alarms_clear(notifier->agent->alarms, NOTIFY_FOLDER); /* COMPAT_NOTIFY_ALARM */
     notifier->is_changed = TRUE;
     return TRUE;
 }

@@ -13,6 +13,7 @@
 #include "agent/storage/upload.h"
 #include "agent/store/document.h"
 #include "backend/storage/driver.h"
+#include "backend/wire/compat.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/storage.h"
@@ -202,7 +203,9 @@ static void on_prepared(gpointer result, const GError *error, gpointer user)
     Request *request = user;
     GError *refusal = NULL;
     json_decref(result);
-    if (!error) {
+    /* Its state and an alarm then tell why it is offline. 0.1.0 had no `base` to set up. */
+    if (!error ||
+        (compat_keeps(COMPAT_OFFLINE_STORAGE) && !storage_add_params(request->params).base)) {
         document_change(request->agent->store, request->params, build_add, request_on_stored,
                         request);
         return;

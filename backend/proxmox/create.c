@@ -2,6 +2,7 @@
  *
  * The keys of a call are read into a spec (config.h), and that is one task of the node. */
 #include "backend/guest/cloud_init.h"
+#include "backend/proxmox/compat.h"
 #include "backend/proxmox/objects.h"
 #include "backend/proxmox/schema.h"
 #include "backend/wire/params/guest.h"
@@ -52,6 +53,7 @@ static void add_size(json_t *config, const char *key, const char *size)
 static json_t *config_of(const GuestSpec *spec, const json_t *unused)
 {
     json_t *config = proxmox_config_write(spec);
+    proxmox_compat_add_keys(spec, config);
     add_usual_forms(spec, config);
     /* As large as the two are in an archive. */
     add_size(config, "efidisk0", "528K");
@@ -397,6 +399,7 @@ static json_t *create(const ProxmoxCall *call, json_t *keys, GError **error)
 {
     gboolean container = call->kind == GUEST_KIND_CT;
     g_autoptr(GuestSpec) spec = guest_spec_new(call->kind);
+    proxmox_compat_add_defaults(call->kind, keys);
     (void)json_object_update_missing_new(
         keys, container
                   ? json_pack("{s:o,s:s,s:s}", "hostname", json_sprintf("CT%d", call->number),

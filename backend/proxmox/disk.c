@@ -1,5 +1,6 @@
 /* Disks of guests: resize, move_disk, move_volume. */
 #include "backend/proxmox/objects.h"
+#include "backend/wire/compat.h"
 #include "backend/wire/params/guest.h"
 #include "backend/wire/volume_name.h"
 
@@ -127,7 +128,7 @@ static json_t *allocate(const ProxmoxCall *call, GError **error)
                   wire_get_string(call->params, "format", name[1]));
     proxmox_pass(params, "storage", call, "storage");
     /* A name with another guest's number says whose it is. */
-    if (!named || named == vmid)
+    if ((!named || named == vmid) && !compat_keeps(COMPAT_DISK_PATHS))
         proxmox_pass(params, "folder", call, "vmid");
     g_autoptr(GError) failure = NULL;
     g_autoptr(json_t) made = proxmox_finish(call, "volume.create", json_copy(params), &failure);

@@ -1,5 +1,6 @@
 /* VMs and containers: /nodes/{node}/qemu and /nodes/{node}/lxc. */
 #include "backend/proxmox/objects.h"
+#include "backend/wire/compat.h"
 #include "backend/wire/object.h"
 
 #include <string.h>
@@ -82,11 +83,13 @@ json_t *proxmox_guest_make(const json_t *guest, const json_t *node, const char *
     proxmox_fields_add(made, guest, fields);
     if (state_of(guest) == GUEST_STATE_TEMPLATE)
         json_object_set_new(made, "template", json_integer(1));
+    /* Pollers read these without a check, also before the first measurement. */
+    for (const ProxmoxField *field = live_fields; field->theirs; field++)
+        json_object_set_new(made, field->theirs, json_integer(0));
+    json_object_update_missing_new(
+        made, json_pack("{s:i,s:i,s:i}", "maxmem", 0, "disk", 0, "maxdisk", 0));
     if (is_running(guest))
         proxmox_fields_add(made, guest, live_fields);
-    else if (state_of(guest) != GUEST_STATE_UNKNOWN)
-        for (const ProxmoxField *field = live_fields; field->theirs; field++)
-            json_object_set_new(made, field->theirs, json_integer(0));
     return made;
 }
 
@@ -117,11 +120,8 @@ void proxmox_sizes_add(const json_t *sizes, const json_t *guest, json_t *made)
     static const ProxmoxField live[] = {
         {"disk", "used", PROXMOX_COPY}, {"pid", "pid", PROXMOX_COPY}, PROXMOX_FIELDS_END};
     const json_t *own = json_object_get(sizes, wire_get_string(guest, "id", ""));
-    /* Proxmox's own word for "not known", which it says of every VM and of stopped containers.
-     * Clients read it without a check. What a VM's image occupies would pass for a full disk.
-     */
-    if (state_of(guest) != GUEST_STATE_UNKNOWN)
-        json_object_set_new(made, "disk", json_integer(0));
+    /* As in Proxmox, `disk` stays 0 for VMs and stopped containers. What a VM's image occupies
+     * would pass for a full disk. */
     proxmox_fields_add(made, own, always);
     if (is_running(guest))
         proxmox_fields_add(made, own, live);
@@ -476,16 +476,18 @@ static json_t *migration(const ProxmoxCall *call, GError **error)
 /* "10.0.0.5/24" in its parts. */
 static json_t *agent_addresses(const json_t *addresses)
 {
+    const gboolean old = compat_keeps(COMPAT_API_WORDS);
+    const char *const families[] = {old ? "ipv4" : "inet", old ? "ipv6" : "inet6"};
     json_t *made = json_array();
     for (size_t i = 0; i < json_array_size(addresses); i++) {
         const char *text = json_string_value(json_array_get(addresses, i));
         const char *slash = text ? strchr(text, '/') : NULL;
         if (slash)
-            json_array_append_new(
-                made, json_pack("{s:o,s:s,s:i}", "ip-address",
-                                json_stringn(text, (size_t)(slash - text)), "ip-address-type",
-                                strchr(text, ':') ? "inet6" : "inet", "prefix",
-                                (int)g_ascii_strtoll(slash + 1, NULL, 10)));
+            json_array_append_new(made, json_pack("{s:o,s:s,s:i}", "ip-address",
+                                                  json_stringn(text, (size_t)(slash - text)),
+                                                  "ip-address-type",
+                                                  families[strchr(text, ':') != NULL], "prefix",
+                                                  (int)g_ascii_strtoll(slash + 1, NULL, 10)));
     }
     return made;
 }

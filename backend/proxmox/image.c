@@ -1,5 +1,6 @@
 /* Images, CDs and templates that come into a storage: upload, download-url, aplinfo. */
 #include "backend/proxmox/objects.h"
+#include "backend/wire/compat.h"
 #include "backend/wire/image_name.h"
 
 #include <string.h>
@@ -56,8 +57,10 @@ static json_t *read_image(const ProxmoxCall *call, GError **error)
 
 /* Proxmox overwrites on an upload and keeps a download that has the sum, and builders send the
  * same file at each run. */
-static gboolean is_present(const ProxmoxCall *call, const json_t *params)
+static gboolean takes_present(const ProxmoxCall *call, const json_t *params)
 {
+    if (compat_keeps(COMPAT_UPLOAD_EXISTS))
+        return FALSE;
     g_autofree char *ending = g_strconcat("/", wire_get_string(params, "image", ""), NULL);
     g_autoptr(json_t) volumes = proxmox_ask_list(
         call, "storage.show", json_pack("{s:O}", "storage", json_object_get(params, "storage")),
@@ -87,7 +90,7 @@ static json_t *upload(const ProxmoxCall *call, GError **error)
     if (!params)
         return NULL;
     json_object_set_new(params, "size", json_integer((json_int_t)call->file->size));
-    add_switch(params, "replace", is_present(call, params));
+    add_switch(params, "replace", takes_present(call, params));
     g_autoptr(json_t) stream = proxmox_ask(call, "image.put", params, error);
     g_autoptr(json_t) steps = json_array();
     if (!stream ||
@@ -105,7 +108,7 @@ static json_t *download(const ProxmoxCall *call, GError **error)
     proxmox_pass(params, "url", call, "url");
     add_switch(params, "unchecked", TRUE); /* Proxmox demands no sum, and takes weak ones */
     add_switch(params, "unpack", json_object_get(call->params, "compression") != NULL);
-    add_switch(params, "reuse", is_present(call, params));
+    add_switch(params, "reuse", takes_present(call, params));
     add_trust(params, call);
     return proxmox_start(call, "image.get", params,
                          wire_get_string(call->params, "filename", ""), error);

@@ -107,6 +107,7 @@ static json_t *status(const ProxmoxCall *call, GError **error)
                   total_used(wire_get_integer(node, "swap_total", 0),
                              wire_get_integer(node, "swap_used", 0)));
     proxmox_fields_add(made, node, known);
+    json_object_set_new(made, "ksm", json_pack("{s:i}", "shared", 0)); /* not measured */
     const char *kernel = wire_get_string(node, "kernel", "");
     json_object_set_new(made, "current-kernel",
                         json_pack("{s:s,s:s}", "sysname", "Linux", "release", kernel));

@@ -1,6 +1,7 @@
 /* Property strings: several values in one, as VALUE,key=value,key=value. */
 #include "backend/proxmox/property.h"
 
+#include "backend/wire/compat.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/volume_name.h"
@@ -121,6 +122,8 @@ char *proxmox_volume_rename(const char *name, gboolean theirs, const char **cont
     int folder = theirs ? volume_name_folder(name) : 0;
     if (folder)
         return g_strdup_printf("%d%s", folder, strrchr(name, '/'));
+    if (theirs && compat_keeps(COMPAT_VOLUME_IDS))
+        return g_strdup(name);
     g_auto(GStrv) parts = g_regex_split_simple(
         theirs ? "^images/((?:vm|base)-([0-9]+)-[^/]+)$" : "^([0-9]+/[^/]+)$", name, 0, 0);
     if (g_strv_length(parts) < 3)

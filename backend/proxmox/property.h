@@ -1,5 +1,5 @@
 /* proxmox/property - the small syntaxes of Proxmox VE: booleans, property strings, the names of
- * volumes. Pure; the texts may come from anywhere. */
+ * volumes. The texts may come from anywhere. */
 #pragma once
 
 #include <glib.h>
@@ -33,9 +33,9 @@ char *proxmox_property_print(const json_t *parts, const char *first);
  *   iso/x.iso                 template/iso/x.iso
  *   101/vm-101-disk-0.qcow2   images/101/vm-101-disk-0.qcow2
  *
- * images/vm-101-disk-0.qcow2 has that name of Proxmox's, too; volume_name_means() finds the way
- * back to it. A name that has no other form stays. *content is set when the folder says what it
- * is. The caller frees the text. */
+ * images/vm-101-disk-0.qcow2 has that name of Proxmox's, too, unless COMPAT_VOLUME_IDS applies;
+ * volume_name_means() finds the way back to it. A name that has no other form stays. *content
+ * is set when the folder says what it is. The caller frees the text. */
 char *proxmox_volume_rename(const char *name, gboolean theirs, const char **content);
 /* The same of STORAGE:NAME. A path stays. */
 char *proxmox_volume_id(const char *id, gboolean theirs);

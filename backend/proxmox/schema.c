@@ -2,6 +2,7 @@
 
 #include "backend/guest/words.h"
 #include "backend/proxmox/property.h"
+#include "backend/wire/compat.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
@@ -99,6 +100,12 @@ static char *print_list(const ProxmoxKey *row, const json_t *list)
     return g_strconcat(escaped, *escaped ? "%0A" : "", NULL);
 }
 
+static gboolean is_in_capitals(const ProxmoxKey *row)
+{
+    return row->syntax == PROXMOX_SYNTAX_MAC &&
+           !(compat_keeps(COMPAT_API_WORDS) && g_str_equal(row->name, "hwaddr"));
+}
+
 char *proxmox_key_print(const ProxmoxKey *row, const json_t *value)
 {
     char number[G_ASCII_DTOSTR_BUF_SIZE];
@@ -112,8 +119,8 @@ char *proxmox_key_print(const ProxmoxKey *row, const json_t *value)
     else if (json_is_array(value))
         ours = print_list(row, value);
     else if (value)
-        ours = row->syntax == PROXMOX_SYNTAX_MAC ? g_ascii_strup(json_string_value(value), -1)
-                                                 : g_strdup(json_string_value(value));
+        ours = is_in_capitals(row) ? g_ascii_strup(json_string_value(value), -1)
+                                   : g_strdup(json_string_value(value));
     if (!ours || !*ours)
         return NULL;
     g_autofree char *theirs = translate(row, ours, FALSE),

@@ -1,6 +1,7 @@
 /* Storages: /nodes/{node}/storage, and /storage. */
 #include "backend/proxmox/objects.h"
 #include "backend/proxmox/property.h"
+#include "backend/wire/compat.h"
 #include "backend/wire/storage_kinds.h"
 #include "backend/wire/volume_name.h"
 
@@ -158,7 +159,8 @@ static json_t *find_backups(const ProxmoxCall *call)
 /* Proxmox has a disk image that ends in .img among its CDs, and Gantry among its imports. */
 static char *their_name(const char *ours, const char **content)
 {
-    if (!g_str_has_prefix(ours, "import/") || !g_str_has_suffix(ours, ".img"))
+    if (!g_str_has_prefix(ours, "import/") || !g_str_has_suffix(ours, ".img") ||
+        compat_keeps(COMPAT_VOLUME_IDS))
         return proxmox_volume_rename(ours, TRUE, content);
     *content = "iso";
     return g_strconcat("iso", strchr(ours, '/'), NULL);
@@ -228,8 +230,9 @@ static json_t *volume_make(const ProxmoxCall *call, const json_t *volume)
     gint64 file_size = wire_get_integer(volume, "file_size", 0);
     if (file_size > 0 && !proxmox_is_one_of(content, "images|rootdir"))
         json_object_set_new(made, "size", json_integer(file_size));
-    wire_set_text(made, "format",
-                  their_format(name, content, wire_get_string(volume, "format", "")));
+    if (!compat_keeps(COMPAT_API_WORDS))
+        wire_set_text(made, "format",
+                      their_format(name, content, wire_get_string(volume, "format", "")));
     add_owner(made, wire_get_string(volume, "owner", NULL));
     return made;
 }

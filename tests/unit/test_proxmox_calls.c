@@ -104,7 +104,7 @@ static const Case cases[] = {
     {"sizes", "GET", "/cluster/resources", "{'type':'vm'}",
      "{'guest.list':{'guests':[{'id':'ct/100','type':'ct','state':'running'}]},"
      "'guest.sizes':{'sizes':{'ct/100':{'size':9,'used':4}}}}",
-     NULL, "'disk':4,'id':'lxc/100','maxcpu':1,'maxdisk':9"},
+     NULL, "'disk':4,'diskread':0,'diskwrite':0,'id':'lxc/100','maxcpu':1,'maxdisk':9"},
     {"boot-disk", "GET", VM "/status/current", "{}",
      "{'guest.show':{'id':'vm/100','state':'stopped','detail':{'disks':[{'device':'disk',"
      "'capacity':1},{'device':'disk','boot':3,'capacity':2},{'device':'cdrom','boot':1,"

@@ -4,6 +4,7 @@
 #include "backend/wire/params/task.h"
 #include "backend/wire/text.h"
 #include "tui/command/ask.h"
+#include "tui/command/compat.h"
 #include "tui/command/output.h"
 #include "tui/command/own.h"
 #include "tui/screen/text.h"
@@ -61,7 +62,7 @@ gboolean act_print(const Act *act, const json_t *value)
     if (act->options->format == OUTPUT_YAML)
         text = output_yaml(value);
     else if (table && json_is_array(value) && act->command->columns)
-        text = output_table(act->command->columns, value);
+        text = output_table(command_compat_columns(act), value);
     else if (table && json_is_object(value))
         text = output_object(value, act->command->object);
     else

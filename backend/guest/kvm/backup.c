@@ -10,6 +10,7 @@
 #include "backend/guest/restore.h"
 #include "backend/storage/handle.h"
 #include "backend/storage/image_server.h"
+#include "backend/wire/compat.h"
 #include "backend/wire/message.h"
 
 #include <libvirt/libvirt.h>
@@ -73,6 +74,19 @@ static gboolean add_beside(GuestBackup *backup, KvmDomain *domain, const KvmXml 
            add_small(backup, GUEST_BACKUP_TPM, tpm, &backup->tpm, error);
 }
 
+/* 0.1.0 had no disks of the node, and backed up a block disk with snapshot='no' like any other.
+ * Such a disk stays in the backups: for them it counts as the VM's own. */
+static void keep_block_disks(const GuestBackup *backup, GuestSpec *spec)
+{
+    for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        if (!disk->name || !disk->passthrough || disk->readonly || disk->mapping)
+            continue;
+        g_autofree char *archive = archive_name(disk->name, disk->bus);
+        disk->own = compat_keeps(COMPAT_BLOCK_BACKUPS) ||
+                    (backup->before && backup_reader_has(backup->before, archive));
+    }
+}
+
 static GuestSpec *add_definition(GuestBackup *backup, KvmDomain *domain, GError **error)
 {
     char *text = virDomainGetXMLDesc(domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE);
@@ -86,6 +100,8 @@ static GuestSpec *add_definition(GuestBackup *backup, KvmDomain *domain, GError 
                           ? kvm_spec_parse(text, error)
                           : NULL;
     free(text);
+    if (spec)
+        keep_block_disks(backup, spec);
     for (const GuestDiskSpec *disk = spec ? spec->disks : NULL; disk; disk = disk->next)
         if (disk->name && !disk->own && !disk->cdrom)
             job_warn(backup->job, "disk %s is not in the backup: it is %s", disk->name,
@@ -318,6 +334,7 @@ static gboolean save_resting(GuestBackup *backup, KvmConnection *connection, Kvm
     if (!xml || (runs && !live) || !guest_backup_note(backup, json_object(), error))
         return FALSE;
     g_autoptr(GuestSpec) spec = kvm_spec_read(xml);
+    keep_block_disks(backup, spec);
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
         if (!disk->name || !disk->own ||
             wire_strings_contain(backup->info.excluded_disks, disk->name) ||

@@ -127,6 +127,10 @@ static const WireParameter settings_parameters[] = {
     {"ha_lease", WIRE_TYPE_INTEGER, false, 0, 60, .label = "HA lease", .unit = "s",
      .help = "seconds, from 5, that a node may be cut off before its high-availability guests "
              "start elsewhere; 0: ha.lease of gantryd.yaml"},
+    {"compat", WIRE_TYPE_STRING, false, .choices = "none|0.1", .label = "Behave as release",
+     .since = "0.3.0",
+     .help = "where releases contradict each other, behave as this one did, for its scripts; "
+             "default: 0.1 after an upgrade straight from it"},
     {"unset", WIRE_TYPE_STRINGS, false, 1, 16, .help = "settings to reset to their defaults"},
     REVISION,
     END_OF_PARAMETERS};

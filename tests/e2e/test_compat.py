@@ -1,0 +1,106 @@
+#!/usr/bin/env python3
+"""test_compat.py - the setting compat on a running node, and what holds for 0.1.0's scripts and guests without it.
+
+test_release_scripts.py compares answers with those of the releases.
+"""
+import json
+
+import lib
+from lib import becomes, check, done, holds, refused, same
+
+STATUS_FIELDS = {"uptime", "mem", "maxmem", "disk", "maxdisk", "netin", "netout", "diskread", "diskwrite"}
+BLOCK_VM = """
+truncate -s 8M /srv/local/$1.raw
+device=$(losetup -f --show /srv/local/$1.raw)
+printf precious | dd of=$device conv=fsync 2>/dev/null
+virsh -q define /dev/stdin <<XML
+<domain type='qemu'><name>$1</name><memory unit='MiB'>32</memory><os><type arch='x86_64'>hvm</type></os>
+<devices><disk type='block' snapshot='no'><driver type='raw'/><source dev='$device'/><target dev='vda'/></disk>
+</devices></domain>
+XML
+"""
+
+
+def get(lab, path):
+    return json.loads(lab.run("pvesh", "get", f"/nodes/node1/{path}", "--output-format", "json"))
+
+
+def follow(rpc, release):
+    rpc.call("cluster.settings_set", compat=release)
+
+
+def identifiers(lab, rpc):
+    old, new = "local:images/vm-100-disk-0.qcow2", "local:100/vm-100-disk-0.qcow2"
+    lab.run("gantry", "guest", "create", "vm", "web", "--memory", "32M", "--disk", "8M")
+    for release, printed in [("none", new), ("0.1", old)]:
+        follow(rpc, release)
+        same(f"{release}: the configuration and the storage name a disk alike", [printed] * 2,
+             [get(lab, "qemu/100/config")["scsi0"].split(",")[0], get(lab, "storage/local/content")[0]["volid"]])
+        for volume in [old, new]:
+            same(f"{release}: {volume} is found", "/var/lib/libvirt/images/images/vm-100-disk-0.qcow2",
+                 lab.run("pvesm", "path", volume))
+            lab.run("qm", "set", 100, "--delete", "scsi0")
+            lab.run("qm", "set", 100, "--scsi0", volume)
+            holds(f"{release}: and attached", "images/images/vm-100-disk-0.qcow2", lab.virsh("domblklist", "web"))
+    follow(rpc, "none")
+
+
+def status_fields(lab):
+    lab.run("qm", "start", 100)
+    same("a VM that has just started has all status fields", set(),
+         STATUS_FIELDS - set(get(lab, "qemu/100/status/current")))
+    lab.run("qm", "stop", 100)
+    check("a node's status has ksm", "shared" in get(lab, "status")["ksm"])
+
+
+def block_disks(lab, rpc):
+    def saves(what, guest):
+        task = done(what, rpc, "backup.run", guest=guest, storage="local")
+        size = next(row["size"] for row in rpc.call("backup.list", storage="local")["backups"]
+                    if row["id"] == task["result"]["backup"])
+        return size >= 8 << 20, task
+
+    for guest in ["old", "new"]:
+        lab.sh(BLOCK_VM, guest)
+        lib.until(lambda: rpc.guest(guest), f"{guest} is known")
+    follow(rpc, "0.1")
+    same("0.1: a backup has a block disk with snapshot='no'", True, saves("a backup", "old")[0])
+    follow(rpc, "none")
+    has, task = saves("the next backup", "old")
+    same("without the setting that disk stays in the backups, with no warning", (True, False),
+         (has, "is not in the backup" in str(task)))
+    has, other = saves("another VM's first backup", "new")
+    same("a disk that was in none stays out, with a warning", (False, True),
+         (has, "is not in the backup" in str(other)))
+    done("the backup is restored", rpc, "backup.restore", storage="local", backup=task["result"]["backup"], name="back",
+         trust=True)
+    same("into a volume of its own, with its data", "precious",
+         lab.sh("qemu-img convert -O raw $(virsh -q domblklist back | awk '{print $2}') /tmp/b; head -c 8 /tmp/b"))
+    done("the disk is taken out of the backups", rpc, "guest.disk_backup", guest="old", disk="vda", state="off")
+    same("and leaves them", False, saves("a backup", "old")[0])
+
+
+def warnings(rpc):
+    follow(rpc, "0.1")
+    holds("0.1: a missing bridge is a warning", "no bridge later0",
+          done("a VM is made", rpc, "guest.create", type="vm", name="early", disk=0, bridge="later0"))
+    holds("0.1: so is a missing guest in a selection", "name 'gone'",
+          done("the others are saved", rpc, "backup.all", storage="local", guests=["early", "gone"]))
+    rpc.call("notify.add", name="ops", to="http://127.0.0.1:9/hook")
+    rpc.task("backup.restore", storage="local", backup="vm/999/2020-01-01T00:00:00Z", over="early")
+    becomes("0.1: a failed notification raises the alarm of that release", [("notify", "warning")],
+            lambda: [(alarm["id"], alarm["severity"]) for alarm in rpc.call("alarm.list")["alarms"]
+                     if alarm["id"].startswith("notify")])
+
+
+def test(lab):
+    rpc = lab.rpc()
+    same("a new node follows no earlier release", "none", rpc.call("cluster.settings")["settings"]["compat"])
+    refused("only a known release can be followed", "params", "0.1", rpc, "cluster.settings_set", compat="0.0")
+    identifiers(lab, rpc)
+    status_fields(lab)
+    block_disks(lab, rpc)
+    warnings(rpc)
+
+
+lib.run(test)
