@@ -1,5 +1,7 @@
 """answers.py - what commands answer in a lab, and how that compares with what a release answered."""
+import fnmatch
 import json
+import pathlib
 import re
 import shlex
 
@@ -36,13 +38,13 @@ def fields(value, path=""):
     return {f"{path} {kind}"}
 
 
-def missing(recorded, present, path=""):
+def missing(recorded, present, path="", momentary=MOMENTARY):
     """Where the present answer lacks something of the recorded one. It may have more members and rows."""
     if isinstance(recorded, dict) and isinstance(present, dict):
-        return [lack for key, item in recorded.items() if key not in MOMENTARY or key not in present
-                for lack in missing(item, present.get(key, "(absent)"), f"{path}.{key}")]
+        return [lack for key, item in recorded.items() if key not in momentary or key not in present
+                for lack in missing(item, present.get(key, "(absent)"), f"{path}.{key}", momentary)]
     if isinstance(recorded, list) and isinstance(present, list):
-        nearest = (min((missing(item, other, f"{path}[]") for other in present), key=len,
+        nearest = (min((missing(item, other, f"{path}[]", momentary) for other in present), key=len,
                        default=[f"{path}: no {item!r}"]) for item in recorded)
         return [lack for lacks in nearest for lack in lacks]
     if path == ".text" and isinstance(present, str):  # a container that starts with its node gets its CPUs anew
@@ -51,3 +53,20 @@ def missing(recorded, present, path=""):
     if isinstance(recorded, float) and isinstance(present, float) and abs(recorded - present) < 0.001:
         return []
     return [] if recorded == present else [f"{path}: was {recorded!r}, is {present!r}"]
+
+
+class Exceptions:
+    """The lines of exceptions.txt that begin with a word. In them, * stands for any text."""
+
+    def __init__(self, word):
+        lines = (pathlib.Path(__file__).parent / "exceptions.txt").read_text().splitlines()
+        self.patterns = [line.split(" ", 1)[1] for line in lines if line.startswith(f"{word} ")]
+        self.used = set()
+
+    def accept(self, difference):
+        fitting = {pattern for pattern in self.patterns if fnmatch.fnmatchcase(difference, pattern.replace("[", "[[]"))}
+        self.used |= fitting
+        return bool(fitting)
+
+    def unused(self, prefix):
+        return [pattern for pattern in self.patterns if pattern.startswith(prefix) and pattern not in self.used]

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""record.py TREE NAME - keep in NAME/ what the release that is built in TREE/build stores and answers.
+"""record.py TREE NAME data|script - keep in NAME/ what the release that is built in TREE/build stores and answers.
 
-It fills a cluster of three in that release's own lab. Run once for each release; see README.md.
+In that release's own lab it fills a cluster of three, or runs script.py. Run once for each release; see README.md.
 """
 import json
 import os
@@ -13,10 +13,11 @@ import tempfile
 import time
 
 HERE = pathlib.Path(__file__).resolve().parent
-TREE, NAME = os.path.realpath(sys.argv[1]), sys.argv[2]
+TREE, NAME, PART = os.path.realpath(sys.argv[1]), sys.argv[2], sys.argv[3]
 os.environ["BUILD"] = f"{TREE}/build"
 sys.path.insert(0, str(HERE.parent / "e2e"))
 import lib  # noqa: E402
+import script  # noqa: E402
 from answers import NODES, ask, fields  # noqa: E402
 
 lib.LAB_COMMAND = f"{TREE}/tests/lab/lab"
@@ -46,7 +47,7 @@ GUESTS = {"node1": "vm web /var/lib/libvirt/images; ct box; root /tmp/root; tar 
           "node2": "vm db /var/lib/libvirt/images; ct mail",
           "node3": "vm away /srv/shared"}
 
-# Lines that begin with + are left out for the preview, which lacks those commands.
+# A line that begins with + needs 0.1.0, one with ++ needs 0.2.0.
 FILL = """
 guest set web --tags prod,eu --notes 'Grüße: "quoted" text' --description 'the shop'
 guest set mail --tags test
@@ -73,6 +74,26 @@ cluster settings --description 'a small cluster' --move-bandwidth 50 --drain-par
 +notify add ops http://127.0.0.1:9/hook --severity warning
 +token add robot --role operator
 +ha add made --priority 3 --restarts 2
+++guest create vm mirrored --memory 32M --disk 8M --storage local --node node1
+++replica add mirrored node2 --every 1h
+++vnet add lan --subnet 10.9.0.0/24 --nat
+++vnet add red --kind vxlan --subnet 10.20.0.0/24
+++guest create ct inner --template /tmp/root.tar.gz --storage local --bridge lan --node node1
+++vnet forward lan 8080 inner:80
+++firewall alias-add cluster office 192.0.2.0/24
+++firewall ipset-add cluster admins office,!192.0.2.99
+++firewall group-add managed
+++firewall add group/managed 'IN SSH(ACCEPT) -source +admins'
+++firewall add inner 'GROUP managed'
+++firewall add inner 'IN Web(ACCEPT) # the shop'
+++firewall enable inner
+++rule add home prefer made --nodes node1:2,node2:1
+++rule add spread apart web db
+++storage add vault dir --path /srv/shared/vault --shared --content backup
+++backup key-create main
+++backup encrypt vault main
+++backup run inner --storage vault
+++backup run mirrored --storage vault
 -H node3 node drain node3 --targets node2 --yes
 """
 # Answers that must come again, value for value.
@@ -101,6 +122,15 @@ guest definition box
 +notify ls
 +token ls
 +ha ls
+++replica ls
+++vnet ls
+++vnet forwards
+++vnet addresses lan
+++zone ls
+++firewall ls inner
+++firewall show cluster
+++rule ls
+++backup keys
 """
 # A program, run afterwards: each line must end with the same status and the same fields.
 PROGRAM = """
@@ -138,6 +168,13 @@ role remove rita
 +schedule run weekly
 +ha remove made
 +token remove robot
+++replica run mirrored
+++firewall check 192.0.2.7 inner tcp/22
+++firewall remove inner 0
+++vnet unforward lan 8080
+++rule remove spread
+++backup verify --storage vault
+++backup run inner --storage vault
 """
 KEPT = ["etc/corosync/authkey", "etc/corosync/corosync.conf", "etc/gantry/gantryd.yaml", "etc/libvirt/qemu",
         "etc/libvirt/libvirtd.conf", "etc/subuid", "etc/subgid", "var/lib/corosync", "var/lib/gantry",
@@ -145,7 +182,8 @@ KEPT = ["etc/corosync/authkey", "etc/corosync/corosync.conf", "etc/gantry/gantry
 
 
 def commands(text):
-    return [line.lstrip("+") for line in text.strip().splitlines() if NAME != "preview" or line[0] != "+"]
+    too_new = {"preview": ("+",), "0.1.0": ("++",)}.get(NAME, ())
+    return [line.lstrip("+") for line in text.strip().splitlines() if not line.startswith(too_new)]
 
 
 def must(lab, line):
@@ -157,8 +195,8 @@ def must(lab, line):
 
 def fill(lab):
     """Returns the load that node1's history has."""
-    for node, script in GUESTS.items():
-        lab.sh(BY_HAND + script, node=node)
+    for node, guests in GUESTS.items():
+        lab.sh(BY_HAND + guests, node=node)
     lib.until(lambda: len(must(lab, "cluster guests")) == 5, "the cluster knows the guests")
     lab.run("gantry", "cluster", "console-settings", "set", "/srv/shared/console.yaml")
     for line in commands(FILL):
@@ -183,9 +221,15 @@ def pack(lab, target):
         shutil.make_archive(str(target), "xztar", directory)
 
 
-def record(lab):
+def record_script(lab):
+    steps = script.run(lab, script.commands(NAME))
+    for step in steps:
+        lib.note(f"{step['status']} {step['command']} {step['said']}")
+    (HERE / NAME / "script.json").write_text(json.dumps(steps, indent=1, ensure_ascii=False) + "\n")
+
+
+def record_data(lab):
     target = HERE / NAME
-    target.mkdir(exist_ok=True)
     load = fill(lab)
     same = {line: must(lab, line) for line in commands(SAME)}
     same["audit ls"] = [entry for entry in same["audit ls"] if "id" in entry]  # without the store's copies
@@ -201,4 +245,8 @@ def record(lab):
     lib.check(f"{NAME} is recorded", subprocess.run(["xz", "-t", target / "data.tar.xz"], check=False).returncode == 0)
 
 
-lib.run(record, nodes=3, cluster=True)
+(HERE / NAME).mkdir(exist_ok=True)
+if PART == "script":
+    lib.run(record_script)
+else:
+    lib.run(record_data, nodes=3, cluster=True)

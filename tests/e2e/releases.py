@@ -5,22 +5,30 @@ import subprocess
 
 import lib
 
-COMMITS = {"0.1.0": "c2e9899", "preview": "1d850a4"}
+COMMITS = {"0.2.0": "1d4fb629", "0.1.0": "c2e9899", "preview": "1d850a4"}
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "gantry-lab"
 BUILD_RELEASE = """
-git -C "$1" archive "$2" | tar -x
 meson setup build -Doptimization=0 -Ddebug=false -Dtests=false
 ninja -C build
 """
 
 
-def build(commit):
+def once(commit, mark, script):
     tree = CACHE / "releases" / commit
-    if not (tree / "built").exists():
+    if not (tree / mark).exists():
         tree.mkdir(parents=True, exist_ok=True)
-        ended = subprocess.run(["sh", "-ec", BUILD_RELEASE, "sh", f"{lib.HERE}/../..", commit], cwd=tree,
+        ended = subprocess.run(["sh", "-ec", script, "sh", f"{lib.HERE}/../..", commit], cwd=tree,
                                capture_output=True, text=True, check=False)
         if ended.returncode:
-            raise lib.Failed(f"{commit} is not built (a shallow clone lacks it): {ended.stdout[-2000:]}{ended.stderr}")
-        (tree / "built").touch()
-    return tree / "build"
+            raise lib.Failed(f"{commit} is not {mark} (a shallow clone lacks it): {ended.stdout[-2000:]}{ended.stderr}")
+        (tree / mark).touch()
+    return tree
+
+
+def source(commit):
+    return once(commit, "unpacked", 'git -C "$1" archive "$2" | tar -x')
+
+
+def build(commit):
+    source(commit)
+    return once(commit, "built", BUILD_RELEASE) / "build"

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""test_releases.py - the data of a cluster as each release wrote it opens whole, and its programs still run.
+"""test_releases.py [RELEASE] - the data of a cluster as each release wrote it opens whole, and its programs still run.
 
 tests/compat has the data and the answers. Agents drop old tasks, events and history, and make up for missed
 schedules. So the stored times and those in the answers are moved to today, schedules to an hour that the test does not
@@ -123,15 +123,16 @@ def commands_of_the_preview(lab, name):
          [operator.refusal("guest.console", guest="box", what=what).code for what in ["console", "shell"]])
 
 
-def restored(lab):
-    for guest, name in [("made", "made2"), ("tiny", "tiny2")]:
+def restored(lab, release, storage, vm, container):
+    for guest in [vm, container]:
         backup = min(row["id"] for row in ask(lab, "backup ls")[1] if row["name"] == guest)
-        lib.holds(f"0.1.0: the backup of {guest} has a configuration", f"name: {guest}\n",
-                  lab.run("pvesm", "extractconfig", f"common:backup/{backup}"))
-        status, _, said = ask(lab, f"backup restore {backup} --storage common --name {name} --to local")
-        check(f"0.1.0: the backup of {guest} is restored", status == 0, said)
-    same("0.1.0: with the container's files", "precious",
-         lab.sh("cat $(sed -n 's/^lxc.rootfs.path *= *\\(dir:\\)\\?//p' /var/lib/lxc/tiny2/config)/srv/data"))
+        lib.holds(f"{release}: the backup of {guest} has a configuration", f"name: {guest}\n",
+                  lab.run("pvesm", "extractconfig", f"{storage}:backup/{backup}"))
+        status, _, said = ask(lab, f"backup restore {backup} --storage {storage} --name {guest}2 --to local")
+        check(f"{release}: the backup of {guest} is restored from {storage}", status == 0, said)
+    same(f"{release}: with the container's files", "precious",
+         lab.sh("cat $(sed -n 's/^lxc.rootfs.path *= *\\(dir:\\)\\?//p' /var/lib/lxc/$1/config)/srv/data",
+                f"{container}2"))
 
 
 def open_release(lab, release):
@@ -145,6 +146,9 @@ def open_release(lab, release):
     for node in NODES:
         lab("fault", "on", node)
     lib.until(lambda: whole(lab), f"the cluster of {release.name} is whole")
+    lib.becomes(f"{release.name}: compat is on only after an upgrade from before 0.2.0",
+                "0.1" if release.name in ("preview", "0.1.0") else "none",
+                lambda: ask(lab, "cluster settings")[1]["settings"]["compat"])
     compare(lab, release.name, recorded)
     task = max(recorded["same"]["task ls"], key=lambda row: row["log_size"])
     same(f"{release.name}: a task's log is whole", task["log_size"],
@@ -154,8 +158,10 @@ def open_release(lab, release):
          [lab.try_run("test", "-s", "/var/lib/gantry/store.db.v2", node=node).returncode == 0 for node in NODES])
     run_program(lab, release.name, recorded)
     commands_of_the_preview(lab, release.name)
+    if "backup keys" in recorded["same"]:
+        restored(lab, release.name, "vault", "mirrored", "inner")
     if "backup ls" in recorded["same"]:
-        restored(lab)
+        restored(lab, release.name, "common", "made", "tiny")
     else:
         lab("fault", "diskfull", "node2")
         ask(lab, "cluster settings --notes " + "x" * 60000)
@@ -214,7 +220,7 @@ def later_release(lab):
 
 
 def test(lab):
-    for answers in sorted(COMPAT.glob("*/answers.json")):
+    for answers in sorted(COMPAT.glob(f"{sys.argv[1] if sys.argv[1:] else '*'}/answers.json")):
         open_release(lab, answers.parent)
     later_release(lab)
 

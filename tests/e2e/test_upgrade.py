@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # long: it builds the earlier releases
-"""test_upgrade.py - a cluster of three is upgraded node by node from each earlier release, while it works."""
+"""test_upgrade.py - a cluster of three is upgraded node by node from 0.1.0 and the preview, while it works."""
 import contextlib
 import json
 import subprocess
@@ -227,7 +227,7 @@ def afterwards(site):
 
 
 def test(lab):
-    for name in COMMITS:
+    for name in ["0.1.0", "preview"]:  # test_upgrade_compat.py has 0.2.0
         site = Site(lab, name)
         fill(site)
         upgrade(site)

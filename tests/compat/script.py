@@ -1,0 +1,204 @@
+"""script.py - one script of gantry, qm, pct, pvesm, pvesh and HTTPS on a new node, and how two runs of it differ.
+
+record.py keeps what a release printed, as it was printed. All that varies between runs is masked when two are compared.
+"""
+import json
+import re
+from xml.etree import ElementTree
+
+import lib
+import making
+import proxmox
+from answers import missing
+
+PRELUDE = r"""
+get() { pvesh get "$@" --output-format json; }
+https() {
+    path=$1; shift
+    status=$(curl -ksS -o /tmp/body -w '%{http_code}' -H "Authorization: PVEAPIToken=$(cat /root/token)" "$@" \
+        "https://node1:8006/api2/json$path")
+    upid=$(grep -o 'UPID:[^"]*' /tmp/body) && task=$(finished "$upid") || task=none
+    printf '{"http": %s, "task": "%s", "body": %s}' "$status" "$task" "$(cat /tmp/body)"
+}
+finished() {
+    until get "/nodes/node1/tasks/$1/status" >/tmp/task && grep -q '"stopped"' /tmp/task; do sleep 0.2; done
+    grep -q '"OK"' /tmp/task && echo OK || echo failed
+}
+vm() { virsh -q dumpxml --inactive "$1"; }
+ct() { cat "/var/lib/lxc/$1/config"; }
+heads() { "$@" >/tmp/table && head -n 1 /tmp/table | xargs; }
+backup_of() { gantry backup ls | awk -v name="$1" '$2 == name {print $1; exit}'; }
+macs() { vm "$1" | grep -o "mac address='[^']*'"; }
+quietly() { "$@" >/dev/null; }
+template=local:vztmpl/busybox.tar.gz
+"""
+# Lines that begin with + are left out for 0.1.0, which lacks those commands.
+SCRIPT = """
+quietly gantry storage add zeta dir --path /srv/shared --content images,rootdir,backup
+quietly qm create 310 --scsi0 local:1 --net0 virtio,bridge=vmbr0
+vm VM310
+qm config 310
+get /nodes/node1/qemu/310/config
+get /nodes/node1/qemu/310/pending
+quietly qm create 311 --name win --ostype win10 --cores 2 --sata0 zeta:1 --ide2 local:iso/tiny.iso,media=cdrom
+vm win
+qm config 311
+quietly qm create 312 --name cloud --scsi0 local:0,import-from=local:import/tiny.qcow2 --ide2 local:cloudinit
+quietly qm set 312 --ciuser ada --net0 virtio,bridge=vmbr0 --ipconfig0 ip=dhcp --scsi1 local:1
+vm cloud
+qm config 312
+quietly pct create 313 $template --rootfs local:1
+ct CT313
+pct config 313
+quietly pct create 314 $template --hostname box --features keyctl=1 --net0 name=eth0,bridge=vmbr0
+ct box
+get /nodes/node1/lxc/314/config
+gantry -o json guest create vm plain --number 315 --memory 32M --disk 8M --storage zeta
+vm plain
+get /nodes/node1/qemu/315/config
+gantry -o json guest create ct crate --number 316 --template local:busybox.tar.gz --address 192.0.2.7/24
+ct crate
+gantry -o json guest create ct tiny --number 317 --template local:busybox.tar.gz
+pct config 317
+quietly gantry guest disk-add plain 8M
+qm config 315
+quietly qm clone 310 318 --name twin --full 1
+vm twin
+https /nodes/node1/qemu -d vmid=319 -d name=remote -d virtio0=local:1
+vm remote
+https /nodes/node1/qemu/319/config
+https /nodes/node1/qemu/319/config -X PUT -d memory=96
+https /nodes/node1/qemu/999/config
+quietly qm start 315 && get /nodes/node1/qemu/315/status/current
+qm status 315
+get /nodes/node1/qemu
+quietly qm stop 315
+quietly pct start 316 && get /nodes/node1/lxc/316/status/current
+until get /nodes/node1/lxc/316/interfaces | grep -q 192.0.2.7; do sleep 0.2; done; get /nodes/node1/lxc/316/interfaces
+SECRET=told pct exec 316 -- sh -c 'echo "secret: $SECRET"'
+pct exec 316 -- sh -c 'exit 7'
+quietly pct stop 316
+get /nodes/node1/status
+get /nodes/node1/storage
+get /nodes/node1/storage/local/content
+get /cluster/nextid
+https /version
+https /nodes
+https /cluster/resources
+https /cluster/status
+pvesm list zeta | awk '{print $1, $2, $3, $5}'
+pvesm path zeta:images/vm-315-disk-0.qcow2
+pvesm path zeta:nosuch
+pvesh create /nodes/node1/storage/zeta/content --vmid 310 --filename vm-310-disk-7 --size 8M --output-format json
+find /srv/shared /var/lib/libvirt/images -name 'vm-*' | sort
+echo one >/tmp/up.iso; https /nodes/node1/storage/local/upload -F content=iso -F filename=@/tmp/up.iso
+echo two >/tmp/up.iso; https /nodes/node1/storage/local/upload -F content=iso -F filename=@/tmp/up.iso
+cat /var/lib/libvirt/images/template/iso/up.iso
+quietly gantry backup run plain --storage zeta
+heads gantry backup ls
+macs plain >/tmp/macs; quietly gantry guest delete plain --confirm plain --all-disks
+quietly gantry backup restore "$(backup_of plain)" --storage zeta --name again
+vm again
+macs again | cmp -s - /tmp/macs
+gantry guest ls | awk '$2 == "again" {print $1}'
+quietly gantry backup all --storage zeta --tags nosuch
+quietly gantry backup all --storage zeta --guests tiny,gone
+quietly gantry guest create vm early --number 320 --memory 32M --disk 0 --bridge later0
+quietly qm set 310 --net1 virtio,bridge=later0
+quietly gantry storage add later dir --path /mnt/later --mountpoint
+heads gantry node ls
+heads gantry guest ls
+heads gantry storage ls
+heads gantry volume ls
+heads gantry image ls
+heads gantry task ls
+heads gantry audit ls
+heads pvesm status
+heads qm list
+heads pct list
+quietly qm destroy 310
+qm status 310
++quietly vzdump 317 --storage zeta
++quietly pct clone 317 321 --hostname sibling --full 1
++ct sibling
++quietly gantry import /var/lib/libvirt/images/import/tiny.qcow2 --name imported --storage zeta --yes
++vm imported
+"""
+
+MASKS = [(r"\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b", "UUID"),
+         (r"\b([0-9A-F]{2}:){5}[0-9A-F]{2}\b(?<![0-9:]{17})", "MAC"),
+         (r"\b([0-9a-f]{2}:){5}[0-9a-f]{2}\b(?<![0-9:]{17})", "mac"),
+         (r"\b([0-9]{2}:){5}[0-9]{2}\b", "caseless"),
+         (r"UPID:[^\"]*", "UPID"), (r"\b[0-9a-f]{40}\b", "DIGEST"), (r"\b10\.77\.\d+\.", "NET."),
+         (r"fe80:[0-9a-f:]+", "fe80"), (r"pc-(q35|i440fx)-[\d.]+", r"pc-\1")]
+# What is measured, or tells of the machine. Its presence and type still count.
+MEASURED = re.compile("avail|available|cpu|cpuinfo|created|ctime|disk|diskread|diskwrite|ended|free|id|kversion|"
+                      "loadavg|log_size|maxcpu|maxdisk|mem|message|native|netin|netout|pid|release|ssl_fingerprint|"
+                      "started|total|uptime|used|used_fraction|wait|size")
+
+
+def commands(release):
+    return [line.lstrip("+") for line in SCRIPT.strip().splitlines() if line[0] != "+" or release != "0.1.0"]
+
+
+def run(lab, lines):
+    """[{command, status, output}], on a lab of one node."""
+    making.media(lab)
+    proxmox.serve(lab)
+    lab.sh("gantry token add script --role admin >/root/token")
+    steps = []
+    for line in lines:
+        ended = lab.try_run("timeout", int(lib.SLOW), "sh", "-c", PRELUDE + line)
+        steps.append({"command": line, "status": ended.returncode, "output": ended.stdout,
+                      "said": ended.stderr[-300:] if ended.returncode else ""})
+    return steps
+
+
+def masked(text):
+    for pattern, mask in MASKS:
+        text = re.sub(pattern, mask, text)
+    return text
+
+
+def unmeasured(value, key=""):
+    if isinstance(value, dict):
+        return {name: unmeasured(item, key if key == "cpuinfo" else name) for name, item in value.items()}
+    if isinstance(value, list):
+        return [unmeasured(item, key) for item in value]
+    if MEASURED.fullmatch(key) and not (isinstance(value, str) and key == "cpu"):
+        return "a text" if isinstance(value, str) else "a number"
+    return value
+
+
+def hardware(element, path=""):
+    """A VM's definition as a set of facts, without what libvirt numbers and what Gantry notes for itself."""
+    if element.tag in ("metadata", "address", "alias") or element.get("model") == "pcie-root-port":
+        return set()
+    target = element.find("target[@dev]")
+    name = target.get("dev") if target is not None else element.get("type") if element.tag == "controller" else None
+    path += f"/{element.tag}" + (f"[{name}]" if name else "")
+    facts = {path} | {f"{path}@{key}={value}" for key, value in element.items()}
+    if (element.text or "").strip():
+        facts.add(f"{path}={element.text.strip()}")
+    return facts.union(*(hardware(child, path) for child in element))
+
+
+def settings(config):
+    """The same of a container's. Which CPUs it gets depends on the machine."""
+    return {re.sub(r"(cpuset.cpus) *=.*", r"\1", line) for line in config.splitlines() if line.startswith("lxc.")}
+
+
+def differences(recorded, present):
+    """What a script would notice. An answer may have more fields and lines; a guest must be the same."""
+    if recorded["status"] != present["status"]:
+        return [f"status: was {recorded['status']}, is {present['status']}"]
+    old, new = masked(recorded["output"]), masked(present["output"])
+    if "caseless" in old + new:  # a random address without letters
+        old, new = (re.sub(r"\b(MAC|mac)\b(?![\" ])|caseless", "mac", text) for text in (old, new))
+    kind = recorded["command"].split()[0]
+    if kind in ("vm", "ct") and recorded["status"] == 0:
+        old, new = (hardware(ElementTree.fromstring(text)) if kind == "vm" else settings(text) for text in (old, new))
+        return [f"no {fact}" for fact in sorted(old - new)] + [f"new {fact}" for fact in sorted(new - old)]
+    if old.startswith(("{", "[")) and new.startswith(("{", "[")):
+        return missing(unmeasured(json.loads(old)), unmeasured(json.loads(new)), momentary=())
+    return [f"no {line}" for line in old.splitlines() if line not in new.splitlines()]
