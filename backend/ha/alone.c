@@ -38,7 +38,7 @@ HaAloneAct ha_alone_plan(const HaAloneView *view, gint64 *span)
     return act != HA_ALONE_NOTHING ? act : plan_hold(view, span);
 }
 
-/* Two clocks differ by less than one in 256. */
+/* The rates of two clocks differ by less than 1/256. */
 gint64 ha_hold_end(gint64 read, gint64 span)
 {
     return read + (ha_has_fault(HA_FAULT_NO_WAIT) ? 0 : span + span / 256) + LEASE_AFTER;

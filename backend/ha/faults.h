@@ -1,36 +1,35 @@
-/* ha/faults - the rule of leases broken on purpose, for the simulator, which must notice.
+/* ha/faults - faults injected into the lease protocol, which the simulator must detect.
  *
- * Compiled in only with -DHA_MUTANTS; else every question is a constant FALSE.
- */
+ * Compiled in only with -DHA_MUTANTS; otherwise ha_has_fault() is a constant FALSE. */
 #pragma once
 
 #include <glib.h>
 
 typedef enum {
-    HA_FAULT_LONG_LEASE = 1 << 0,  /* the holder takes a lease for longer than it said */
+    HA_FAULT_LONG_LEASE = 1 << 0,  /* the holder uses a lease for longer than it requested */
     HA_FAULT_MINORITY = 1 << 1,    /* one node less than a majority renews a lease */
     HA_FAULT_FEED_ALWAYS = 1 << 2, /* the watchdog is fed without a renewal */
-    HA_FAULT_IMPATIENT = 1 << 3,   /* the others wait only until guests are being ended */
-    HA_FAULT_NOT_QUIET = 1 << 4,   /* a voter that began anew speaks at once */
+    HA_FAULT_IMPATIENT = 1 << 3,   /* other nodes wait only until the killing starts */
+    HA_FAULT_NOT_QUIET = 1 << 4,   /* a restarted voter skips its quiet period */
     HA_FAULT_OLD_PROOF = 1 << 5,   /* a guest is taken by a proof older than its claim */
     HA_FAULT_NO_CLAIM = 1 << 6,    /* a guest is started without a claim in the store */
-    HA_FAULT_ANY_SESSION = 1 << 7, /* a start of an earlier lease is let through */
-    HA_FAULT_ONE_END = 1 << 8, /* a guest that moves is taken when one of its nodes is out */
+    HA_FAULT_ANY_SESSION = 1 << 7, /* a start claimed under an earlier lease is allowed */
+    HA_FAULT_ONE_END = 1 << 8, /* a migrating guest is taken when one of its nodes is out */
     HA_FAULT_SAME_SESSIONS = 1 << 9, /* leases are counted from 0 after each start */
-    HA_FAULT_EARLY_GIFT = 1 << 10, /* who shuts down gives guests away before they have ended */
-    HA_FAULT_NO_RETURN = 1 << 11,  /* that a node restarts is not heeded */
-    HA_FAULT_STRETCH = 1 << 12,    /* a lease is as long as is wanted, not as was renewed */
+    HA_FAULT_EARLY_GIFT = 1 << 10, /* at shutdown, guests are reassigned before they stop */
+    HA_FAULT_NO_RETURN = 1 << 11,  /* a node's planned reboot is ignored */
+    HA_FAULT_STRETCH = 1 << 12,    /* a lease lasts the wanted time, not the granted one */
     HA_FAULT_SHORT_MEMORY = 1 << 13, /* a new keeper forgets that it renewed longer leases */
     HA_FAULT_EARLY_DISARM = 1 << 14, /* a process that was killed counts as gone */
     HA_FAULT_NO_FLUSH = 1 << 15,   /* the watchdog is disarmed while writes are in the cache */
     HA_FAULT_TWO_SOLE = 1 << 16,   /* a node becomes sole voter although the other one is */
     HA_FAULT_EARLY_GIVE = 1 << 17, /* the store is told before the keeper has stepped down */
-    HA_FAULT_UNLISTED = 1 << 18,   /* one becomes sole voter of a list that the other lacks */
+    HA_FAULT_UNLISTED = 1 << 18,   /* a node becomes sole voter of a list its peer lacks */
     HA_FAULT_NO_WAIT = 1 << 19,    /* the span of a hold is not waited for */
     HA_FAULT_EARLY_THAW = 1 << 20, /* a hold is released before a majority renews the lease */
-    HA_FAULT_LONG_HOLD = 1 << 21,  /* a lease may begin, not end, when the hold ends */
-    HA_FAULT_OLD_HOLD = 1 << 22,   /* a guest is taken by an old reading of its node's hold */
-    HA_FAULT_OLD_SOLE = 1 << 23,   /* a new keeper is sole voter as the last one once was */
+    HA_FAULT_LONG_HOLD = 1 << 21,  /* a lease may extend beyond the end of the hold */
+    HA_FAULT_OLD_HOLD = 1 << 22,   /* a guest is taken by a stale read of its node's hold */
+    HA_FAULT_OLD_SOLE = 1 << 23,   /* a new keeper inherits a stale sole-voter state */
 } HaFault;
 
 #ifdef HA_MUTANTS

@@ -1,54 +1,52 @@
-/* ha/keeper - `gantry-keeper`: looks after this node's lease, and ends its guests without one.
+/* ha/keeper - `gantry-keeper`: maintains this node's lease and kills HA guests without one.
  *
- * A small process of its own beside the agent, started by init. It drives the rule of
- * backend/ha/lease.h: speaks with the keepers of the other nodes by sealed datagrams on all
- * links of the cluster, feeds the watchdog while the lease is renewed, and kills the processes
- * of the guests under high availability when it is not. It needs no disk, no store, no libvirt
- * and no agent for that; its memory is locked, and it runs before all that has no real-time
- * priority.
+ * A small process separate from the agent, started by init. It drives the state machine in
+ * backend/ha/lease.h: it exchanges encrypted datagrams with the other nodes' keepers on all
+ * cluster links, feeds the watchdog while the lease is renewed, and kills the processes of HA
+ * guests when it is not. It needs no disk, store, libvirt or agent for that. Its memory is
+ * locked, and it is scheduled ahead of all processes without real-time priority.
  *
- * What the agent tells it (ha/keeper_client.h) it keeps in KEEPER_DIRECTORY, which is in
- * memory: a keeper that was killed goes on where it was.
- */
+ * The state sent by the agent (ha/keeper_client.h) is saved in KEEPER_DIRECTORY, which is in
+ * memory, so a keeper that was killed resumes where it stopped. */
 #pragma once
 
 #define KEEPER_DIRECTORY "/run/gantry-keeper"
 #define KEEPER_SOCKET    KEEPER_DIRECTORY "/socket"
-#define KEEPER_TOLD      KEEPER_DIRECTORY "/told" /* the last value of each key of a question */
+#define KEEPER_TOLD      KEEPER_DIRECTORY "/told" /* the last value of each request key */
 
-/* Packets of JSON on a SOCK_SEQPACKET socket, one question, one answer. Both sides pass over
- * keys that they do not know. Times are microseconds of CLOCK_BOOTTIME where nothing else is
- * said. A question has any of
+/* The protocol is JSON packets on a SOCK_SEQPACKET socket, one reply per request. Both sides
+ * ignore unknown keys. Times are microseconds of CLOCK_BOOTTIME unless stated otherwise. A
+ * request has any of
  *
- *   members   {"version","own","port","authkey","lease","longest","watchdog","pair",
- *             "nodes":[{"id","name","addresses":[...]}]}: the cluster's; times in seconds
- *   lease     {"wanted","usual","allowed","before"}: LeaseTimes, in seconds. It replaces
- *             lease and longest of the members, which are all that version 0.1.0 knows
- *   guests    [{"native","kind","session","runs","stray"}]: those whose processes may be
- *             here. session: under which it was claimed, or 0. When runs changes the keeper
- *             looks for its cgroup. A stray runs here and is another node's: it is killed
- *   paths     directories that those of this node write to
- *   need      whether they need a lease
- *   watch     names of nodes of which the agent wants to know whether they hold one
+ *    members   {"version","own","port","authkey","lease","longest","watchdog","pair",
+ *              "nodes":[{"id","name","addresses":[...]}]}: the cluster's; times in seconds
+ *    lease     {"wanted","usual","allowed","before"}: LeaseTimes, in seconds. Overrides
+ *              lease and longest in members, which are all that version 0.1.0 knows
+ *    guests    [{"native","kind","session","runs","stray"}]: guests that may have processes
+ *              here. session: the session of the claim, or 0. When runs changes, the keeper
+ *              looks up the cgroup. A stray runs here but belongs elsewhere, and is killed
+ *    paths     directories that this node's guests write to
+ *    need      whether these guests need a lease
+ *    watch     names of the nodes whose lease state the agent wants to know
  *
- * and these, which count once and are not kept in KEEPER_TOLD:
+ * and these, which apply once and are not saved in KEEPER_TOLD:
  *
- *   may       the native identifier of a guest that is about to start
- *   sole      LEASE_SOLE, if the members have this version
- *   hold      LEASE_HOLD until then
+ *    may       the native identifier of a guest that is about to start
+ *    sole      LEASE_SOLE, if members has this version
+ *    hold      LEASE_HOLD until this time
  *
- * The answer has the following; version 0.1.0 lacks those from idle on.
+ * The reply has the following keys; version 0.1.0 lacks those from idle on.
  *
- *   held, session
- *   calm      nothing of it is about to change
- *   out       {NODE:TIME}: lease_out_at()
- *   trouble   why guests can't run under high availability here, or null
- *   may, known   of the guest that is about to start: it may; it is one of `guests`
- *   idle      there is no lease, and nothing is left of the last one
- *   lease, longest   the length of the present one, and lease_longest(), in seconds
- *   pinned    the watchdog refused the wanted length
- *   lingering   guests that have processes although the agent says that they do not run
- *   standing  {"version","settled","paired","unanswered","sole","hold","time"}:
- *             LeaseStanding, under that version of the members
+ *    held, session
+ *    calm      no change is imminent
+ *    out       {NODE:TIME}: lease_out_at()
+ *    trouble   why HA guests cannot run here, or null
+ *    may, known   whether the guest in the request may start, and is listed in `guests`
+ *    idle      there is no lease, and the last one has fully ended
+ *    lease, longest   the length of the current lease, and lease_longest(), in seconds
+ *    pinned    the watchdog refused the wanted length
+ *    lingering   guests that have processes although the agent reports them as stopped
+ *    standing  {"version","settled","paired","unanswered","sole","hold","time"}:
+ *              LeaseStanding, under that version of members
  */
 #define KEEPER_PACKET_MAX (1U << 20)

@@ -97,7 +97,8 @@ void keeper_client_free(KeeperClient *client)
     g_free(client);
 }
 
-/* NULL: it does not answer; *runs: there is one. */
+/* Sends one blocking request. Returns NULL if there is no reply; *runs tells whether a keeper
+ * is running. */
 static json_t *ask_once(const char *native, gboolean *runs)
 {
     const struct timeval patience = {PATIENCE, 0};
@@ -121,7 +122,8 @@ gboolean keeper_lets_start(const char *native, GError **error)
     gboolean runs;
     g_autoptr(json_t) answer = ask_once(native, &runs);
     gboolean known = wire_get_boolean(answer, "known", FALSE);
-    /* Of others the keeper knows nothing; nor does a new one, until the agent has told it. */
+    /* The keeper does not know non-HA guests. A new keeper knows none until the agent tells
+     * it. */
     if ((answer || !runs) && !known && !ha_roll_has(native))
         return TRUE;
     if ((known && wire_get_boolean(answer, "may", FALSE)) || ha_gate_is_open(native))

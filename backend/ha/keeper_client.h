@@ -1,6 +1,6 @@
-/* ha/keeper_client - how the agent, and who starts a guest, speak to the keeper (keeper.h).
+/* ha/keeper_client - client of the keeper (keeper.h), for the agent and for guest starts.
  *
- * The agent's questions never wait for the keeper: it may be stopped. */
+ * The agent's requests are asynchronous, because the keeper process may be stopped. */
 #pragma once
 
 #include <glib.h>
@@ -8,14 +8,15 @@
 
 typedef struct KeeperClient KeeperClient;
 
-/* answer: as keeper.h has it, borrowed; NULL: the keeper does not run. */
+/* answer: the reply described in keeper.h, borrowed; NULL if the keeper is not running. */
 typedef void (*KeeperAnswered)(const json_t *answer, gpointer user);
 
 KeeperClient *keeper_client_new(KeeperAnswered answered, gpointer user);
 void keeper_client_free(KeeperClient *client);
-/* Steals the question. FALSE, and nothing is asked: the last one has not been answered. */
+/* Sends a request. Takes ownership of question. Returns FALSE and sends nothing if the previous
+ * request is still pending. */
 gboolean keeper_client_ask(KeeperClient *client, json_t *question);
 
-/* Whether a guest may start now. WIRE_ERROR_STATE when it runs under high availability and this
- * node may not run it. Blocks for some seconds at most: for tasks. */
+/* Checks whether a guest may start now. Fails with WIRE_ERROR_STATE if it is an HA guest that
+ * this node may not run. Blocks for a few seconds at most: use it in tasks. */
 gboolean keeper_lets_start(const char *native, GError **error);

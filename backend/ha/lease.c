@@ -9,7 +9,7 @@ static guint majority(const Lease *lease)
     return lease->voters.count / 2 + 1 - (ha_has_fault(HA_FAULT_MINORITY) ? 1 : 0);
 }
 
-/* What so many votes reach at least: the votes-th largest. */
+/* Returns the largest value that at least `votes` entries reach: the votes-th largest. */
 static gint64 majority_value(const gint64 *values, guint count, guint votes)
 {
     gint64 sorted[LEASE_NODES_MAX] = {0};
@@ -41,8 +41,8 @@ gboolean lease_is_held(const Lease *lease, gint64 now)
     return lease->phase == LEASE_HELD && now < lease_end(lease);
 }
 
-/* First of all at every event: whatever it brings comes too late for a lease that ran out while
- * the keeper did not get to run. */
+/* Runs first for every event. If the lease expired while the keeper was not scheduled, the
+ * event must not renew it. */
 static void notice_end(Lease *lease, gint64 now)
 {
     if (lease->phase == LEASE_HELD && now >= lease_end(lease))
@@ -53,8 +53,8 @@ static gboolean extend(Lease *lease, gint64 begin, gint64 now, LeaseActs *acts)
 {
     if (begin <= lease->begin || lease->phase == LEASE_ENDING)
         return FALSE;
-    /* One that is older could not feed the watchdog, which has to begin its wait, or a wait of
-     * another length, now. */
+    /* An older renewal could not feed the watchdog, which must be armed, or get its new
+     * timeout, now. */
     if ((lease->phase == LEASE_SEEK || lease->asking != lease->time) &&
         now - begin > LEASE_FRESH)
         return FALSE;
@@ -68,7 +68,8 @@ static gboolean extend(Lease *lease, gint64 begin, gint64 now, LeaseActs *acts)
     return TRUE;
 }
 
-/* This node may have renewed its lease itself, by the question that a majority answers now. */
+/* Renews the lease from the newest request that a majority has granted. This node may already
+ * have renewed it by itself with that request. */
 static void renew(Lease *lease, gint64 now, LeaseActs *acts)
 {
     gint64 renewed[LEASE_NODES_MAX];
@@ -119,7 +120,8 @@ static gboolean wants_lease(const Lease *lease)
     return lease->phase == LEASE_SEEK || lease->phase == LEASE_HELD;
 }
 
-/* What all voters allow, not only a majority: else the loss of one would end the lease. */
+/* Returns a lease time that all voters allow, not only a majority. Otherwise losing one voter
+ * would end the lease. */
 static gint64 time_to_ask(const Lease *lease, gint64 now)
 {
     gint64 time = lease->times.wanted;
@@ -131,7 +133,8 @@ static gint64 time_to_ask(const Lease *lease, gint64 now)
     return time;
 }
 
-/* An answer does not say which time it renews, so those to earlier questions count no more. */
+/* Updates the requested lease time. A reply does not name the time it renews, so replies to
+ * earlier requests no longer count. */
 static void adapt(Lease *lease, gint64 now)
 {
     gint64 time = wants_lease(lease) ? time_to_ask(lease, now) : 0;
@@ -143,7 +146,7 @@ static void adapt(Lease *lease, gint64 now)
         lease->nodes[node].renewed = 0;
 }
 
-/* ---- the others' leases ---- */
+/* ---- other nodes' leases ---- */
 
 gint64 lease_longest(const Lease *lease, gint64 now)
 {
@@ -189,15 +192,15 @@ static void answer(Lease *lease, const LeaseEvent *event, LeaseActs *acts)
                                   .is_settled = is_settled(lease)};
 }
 
-/* ---- who is out ---- */
+/* ---- proving that a node is out ---- */
 
 gint64 lease_out_at(const Lease *lease, guint node)
 {
     return lease->nodes[node].out_at;
 }
 
-/* A majority says that the node can't hold a lease by its word, and all of them said so within
- * LEASE_SPREAD: then it held none when the oldest of these questions was asked. */
+/* Updates the node's out_at. If a majority reports within LEASE_SPREAD that the node cannot
+ * hold a lease granted by them, it held none when the oldest of these requests was sent. */
 static void prove(Lease *lease, guint node, gint64 now)
 {
     gint64 asked[LEASE_NODES_MAX] = {0};
@@ -262,9 +265,9 @@ static void hear(Lease *lease, const LeaseEvent *event, LeaseActs *acts)
         answer(lease, event, acts);
 }
 
-/* ---- asking ---- */
+/* ---- requests ---- */
 
-/* The last question has not been answered by a majority. */
+/* Returns TRUE if a majority has not answered the last request yet. */
 static gboolean is_waiting(const Lease *lease)
 {
     guint answers = 1;
@@ -273,7 +276,7 @@ static gboolean is_waiting(const Lease *lease)
     return answers < majority(lease) && !is_alone(lease, lease->asked);
 }
 
-/* A node that is sought is about to be out, so that answers are wanted close together. */
+/* Returns TRUE if a watched node is about to be out, so replies must arrive close together. */
 static gboolean is_close(const Lease *lease)
 {
     for (guint node = 0; node < lease->voters.count; node++)
@@ -284,8 +287,7 @@ static gboolean is_close(const Lease *lease)
     return FALSE;
 }
 
-/* The first moment at which one of the nodes that are sought may be out by this voter's word.
- */
+/* Returns the earliest time at which this voter may report a watched node as out. */
 static gint64 first_out(const Lease *lease)
 {
     gint64 first = G_MAXINT64;
@@ -295,8 +297,9 @@ static gint64 first_out(const Lease *lease)
     return first;
 }
 
-/* Who wants no lease has no question while all nodes that are sought renew theirs here. One
- * of a pair has: it must notice that the other is silent, and that it is back. */
+/* Returns when the next request is due. A node that needs no lease sends none while all watched
+ * nodes renew theirs here. A node of a pair does: it must notice when its peer goes silent and
+ * when it returns. */
 static gint64 next_question(const Lease *lease)
 {
     gboolean hurries = lease->phase == LEASE_SEEK || is_waiting(lease) || is_close(lease) ||
@@ -380,7 +383,7 @@ void lease_step(Lease *lease, const LeaseEvent *event, LeaseActs *acts)
         acts->feed = held_time(lease);
 }
 
-/* ---- beginning ---- */
+/* ---- initialization ---- */
 
 void lease_set_times(Lease *lease, const LeaseTimes *times, gint64 now)
 {
@@ -400,7 +403,7 @@ void lease_init(Lease *lease, const LeaseVoters *voters, guint64 run, const Leas
     memset(lease, 0, sizeof *lease);
     lease->voters = *voters;
     lease->run = run;
-    /* Claims of before this machine started must not count as made under a new lease. */
+    /* Claims made before this host booted must not count as made under a new lease. */
     lease->session = ha_has_fault(HA_FAULT_SAME_SESSIONS) ? 0 : (guint)(run >> 34);
     lease_set_times(lease, times, now);
     lease->time = lease->times.wanted;
@@ -428,12 +431,12 @@ void lease_set_voters(Lease *lease, const LeaseVoters *voters, const int *places
     lease->sought = 0;
     lease->unanswered = 0;
     lease->is_backed = FALSE;
-    /* Only if no list of other nodes can have come between. */
+    /* Stay sole voter only if no list with other nodes can have come in between. */
     lease->is_sole = before.is_sole && voters->is_pair && places[0] >= 0 && places[1] >= 0 &&
                      voters->version == before.voters.version + 1;
     memset(lease->nodes, 0, sizeof lease->nodes);
     for (guint node = 0; node < voters->count; node++) {
-        /* Renewals and answers count with the list that they were made by. */
+        /* Renewals and replies are valid only for the voter list they were made under. */
         if (places[node] >= 0)
             lease->nodes[node].until = before.nodes[places[node]].until;
     }

@@ -1,19 +1,18 @@
-/* ha/lease - who may run guests under high availability now: the rule, as a pure machine.
+/* ha/lease - pure state machine that decides which nodes may run HA guests.
  *
- * A node may run such guests only while it holds a lease, which a majority of the cluster's
- * nodes renews. Each node has this machine in its keeper. It plays three parts: it renews this
- * node's lease, it renews those of others, and it finds out for the agent which nodes hold
- * none. SAFETY.md beside this file has the times and the argument why no guest runs twice.
- * In two cases a node renews its lease by itself: alone.h says when.
+ * A node may run HA guests only while it holds a lease, which a majority of the cluster's nodes
+ * renews. Each node's keeper runs this state machine, which has three roles: it renews this
+ * node's lease, renews the leases of other nodes, and determines for the agent which nodes hold
+ * none. SAFETY.md in this directory gives the timing and the argument that no guest runs twice.
+ * In two cases a node renews its own lease: see alone.h.
  *
- * Events go in, each with the time; acts come out. Nothing here waits, allocates or looks at a
- * clock: the keeper (backend/ha/keeper.h) and the simulator (tests/sim/ha) drive the same code.
- * A machine is plain memory without pointers.
+ * The input is timestamped events, the output is actions. Nothing here blocks, allocates or
+ * reads a clock, so the keeper (backend/ha/keeper.h) and the simulator (tests/sim/ha) drive the
+ * same code. The state is plain memory without pointers.
  *
- * Times are microseconds of a clock that also counts while the machine sleeps
- * (CLOCK_BOOTTIME). Nodes are known by their place in the list of voters, which is the same on
- * all nodes that have the same version of it.
- */
+ * Times are in microseconds of a clock that includes suspend (CLOCK_BOOTTIME). Nodes are
+ * identified by their index in the voter list, which is the same on all nodes that have the
+ * same version of the list. */
 #pragma once
 
 #include <glib.h>
@@ -25,91 +24,92 @@
 
 #define LEASE_SHORTEST LEASE_S(5)
 #define LEASE_LONGEST  LEASE_S(60)
-#define LEASE_EVERY    LEASE_MS(500) /* a lease is renewed so often, */
-#define LEASE_HURRY    LEASE_MS(100) /* and so often while the answers are missing */
-#define LEASE_KILLING  LEASE_S(1)    /* the guests are ended so long before the lease's end */
+#define LEASE_EVERY    LEASE_MS(500) /* renewal interval */
+#define LEASE_HURRY    LEASE_MS(100) /* retry interval while replies are missing */
+#define LEASE_KILLING  LEASE_S(1)    /* guests are killed this long before the lease ends */
 #define LEASE_FRESH    LEASE_MS(400) /* an older renewal does not feed the watchdog */
-#define LEASE_AFTER    LEASE_S(1)    /* the others wait for so much more than the lease */
-#define LEASE_CALM     LEASE_S(3)    /* before a node may be out, its silence is noticed */
-#define LEASE_SPREAD   LEASE_MS(400) /* answers that are to prove something are as close */
-#define LEASE_SILENCE  LEASE_S(2)    /* one of a pair is then taken not to answer */
+#define LEASE_AFTER    LEASE_S(1)    /* other nodes wait this much longer than the lease */
+#define LEASE_CALM     LEASE_S(3)    /* silence is noticed this long before a node is out */
+#define LEASE_SPREAD   LEASE_MS(400) /* maximum spread of the replies in one proof */
+#define LEASE_SILENCE  LEASE_S(2)    /* timeout after which a pair's peer is unresponsive */
 
 typedef struct {
-    guint64 version; /* of the list: corosync.conf's; who has another one is not heard */
+    guint64 version; /* of corosync.conf; nodes with another version are ignored */
     guint count, own;
     gboolean is_pair; /* two nodes with a quorum device */
 } LeaseVoters;
 
 typedef enum {
-    LEASE_REST,   /* no guest here needs it */
-    LEASE_SEEK,   /* one does, and a majority has not renewed it yet */
+    LEASE_REST,   /* no local guest needs a lease */
+    LEASE_SEEK,   /* a lease is needed, but a majority has not granted it yet */
     LEASE_HELD,   /* guests may run */
-    LEASE_ENDING, /* it ran out: whatever runs is being ended */
+    LEASE_ENDING, /* expired: running guests are being killed */
 } LeasePhase;
 
-/* What keepers say to each other. run and at come back in the answer as they were sent. */
+/* A message between keepers. The reply echoes run and at. */
 typedef struct {
     guint64 version;
-    guint64 run; /* a random number of the asker's start */
-    gint64 at;   /* when it was asked, by the asker's clock */
-    /* Of a question: the lease that is to be renewed; 0: none. Of an answer: the longest that
-     * the voter wants to be asked for; 0: it does not say, as in version 0.1.0. */
+    guint64 run; /* random number drawn when the requester started */
+    gint64 at;   /* time of the request, by the requester's clock */
+    /* In a request: the lease time to renew; 0: none. In a reply: the longest lease time that
+     * the voter wants requested; 0: not stated, as in version 0.1.0. */
     gint64 time;
-    guint32 out; /* of an answer: bits of the nodes that can't hold a lease of this voter's */
+    guint32 out; /* reply: bitmask of the nodes that cannot hold a lease from this voter */
     gboolean is_answer;
-    gboolean renewed;    /* of an answer */
-    gboolean is_settled; /* of an answer: see LeaseStanding. Version 0.1.0 never says so */
+    gboolean renewed;    /* reply only */
+    gboolean is_settled; /* reply only: see LeaseStanding. Never set by version 0.1.0 */
 } LeaseMessage;
 
-/* How long leases are. They may differ between nodes and change at any time: a holder asks for
- * no more than every voter allows, and goes by the time of the question that was answered. */
+/* Lease times. They may differ between nodes and change at any time: a holder requests no more
+ * than every voter allows, and uses the time of the request that was answered. */
 typedef struct {
     gint64 wanted;  /* for this node's lease */
-    gint64 usual;   /* what to ask of a voter that refuses, and does not say what it allows */
-    gint64 allowed; /* for the others' */
+    gint64 usual;   /* requested from a voter that refuses without stating its limit */
+    gint64 allowed; /* for other nodes' leases */
 } LeaseTimes;
 
 typedef struct {
     LeaseVoters voters;
     guint64 run;
     LeaseTimes times;
-    gint64 time;        /* how long the present lease is */
-    gint64 asking;      /* what the questions ask for; 0: no lease */
-    gint64 changed;     /* questions up to then asked for something else */
-    gboolean is_pinned; /* it asks for `time`, whatever is wanted or allowed */
-    /* More than is allowed now, and renewed for as long as somebody keeps asking for it. */
+    gint64 time;        /* duration of the current lease */
+    gint64 asking;      /* duration being requested; 0: no lease */
+    gint64 changed;     /* requests until then asked for another duration */
+    gboolean is_pinned; /* request `time`, regardless of what is wanted or allowed */
+    /* A lease time above the current limit, renewed as long as some node keeps requesting
+     * it. */
     gint64 longer, longer_until;
-    gint64 quiet; /* until then it says of nobody that it is out */
+    gint64 quiet; /* no node is reported as out before this time */
     LeasePhase phase;
-    guint session;    /* counts the leases that began anew, from a number drawn with the run */
-    gint64 begin;     /* of the present lease: when what a majority renewed was asked */
-    gint64 asked;     /* the last question */
-    gint64 ending;    /* LeaseActs.end was said last */
-    guint32 sought;   /* bits of the nodes of which the agent wants to know */
-    gboolean is_sole; /* it is the pair's only voter, until the other has renewed its lease */
-    gint64 hold; /* it renews its lease by itself, to end no later than this; 0: it does not */
-    gboolean is_backed; /* a majority of the present list has renewed the present lease */
-    gint64 unanswered;  /* the first question since any answer came; 0: there was none */
+    guint session;    /* counts new leases, starting from a number derived from run */
+    gint64 begin;     /* start of the lease: send time of the request a majority granted */
+    gint64 asked;     /* time of the last request */
+    gint64 ending;    /* when LeaseActs.end was last set */
+    guint32 sought;   /* bitmask of the nodes that the agent watches */
+    gboolean is_sole; /* the pair's only voter, until the peer has renewed its lease */
+    gint64 hold; /* latest end of a self-renewed lease; 0: no self-renewal */
+    gboolean is_backed; /* a majority of the current list has renewed the current lease */
+    gint64 unanswered;  /* time of the first request since the last reply; 0: none */
     struct {
-        gboolean is_settled; /* by its last answer */
-        gint64 renewed;      /* the newest question of this node for a lease that it answered */
-        gint64 until;        /* it may hold a lease by this voter's word until then */
-        gint64 limit;        /* the longest lease that it is asked for; 0: not known */
-        gint64 asked;        /* the newest question that it answered at all, */
-        gint64 answered;     /* when that answer came, */
-        guint32 out;         /* and what it said */
+        gboolean is_settled; /* according to its last reply */
+        gint64 renewed;      /* time of our newest lease request that it granted */
+        gint64 until;        /* it may hold a lease granted by this voter until then */
+        gint64 limit;        /* the longest lease to request from it; 0: unknown */
+        gint64 asked;        /* time of the newest request that it answered at all */
+        gint64 answered;     /* when that reply arrived */
+        guint32 out;         /* the `out` mask of that reply */
         gint64 out_at;       /* see lease_out_at() */
     } nodes[LEASE_NODES_MAX];
 } Lease;
 
 typedef enum {
-    LEASE_TICK,  /* time has passed: lease_next() says when it is due */
+    LEASE_TICK,  /* timer; lease_next() returns when it is due */
     LEASE_HEARD, /* a message came from a node */
-    LEASE_NEED,  /* guests under high availability are to run here, or none any more */
-    LEASE_ENDED, /* none of their processes is left, after LeaseActs.end */
+    LEASE_NEED,  /* HA guests start or cease to need a lease here */
+    LEASE_ENDED, /* no guest process is left after LeaseActs.end */
     LEASE_WATCH, /* the agent wants to know whether these nodes hold a lease */
     LEASE_SOLE,  /* the store says that this node is the pair's sole voter */
-    LEASE_HOLD,  /* it says that this node keeps its lease until then */
+    LEASE_HOLD,  /* the store says that this node keeps its lease until `until` */
 } LeaseEventKind;
 
 typedef struct {
@@ -118,52 +118,54 @@ typedef struct {
     guint from;                  /* HEARD */
     const LeaseMessage *message; /* HEARD */
     gboolean need;               /* NEED */
-    guint32 nodes;               /* WATCH: bits */
-    gint64 until;                /* HOLD; 0: no longer */
+    guint32 nodes;               /* WATCH: bitmask */
+    gint64 until;                /* HOLD; 0 ends the hold */
 } LeaseEvent;
 
 typedef struct {
-    gboolean ask; /* send the question to all others */
+    gboolean ask; /* send `question` to all other nodes */
     LeaseMessage question;
-    gboolean reply; /* send the answer to the node `to` */
+    gboolean reply; /* send `answer` to node `to` */
     guint to;
     LeaseMessage answer;
-    gint64 feed;  /* the watchdog, which is to wait for so long from now; 0: don't */
-    gboolean end; /* the guests' processes, and say LEASE_ENDED when there is none */
+    gint64 feed;  /* feed the watchdog, with this timeout from now; 0: do not feed */
+    gboolean end; /* kill the guests' processes; report LEASE_ENDED when none is left */
 } LeaseActs;
 
-/* What alone.h decides by. */
+/* Input for the decisions in alone.h. */
 typedef struct {
-    gboolean is_settled; /* it has no lease, or one that a majority of its list has renewed */
-    gboolean is_paired;  /* so have both nodes of a pair */
-    gboolean is_unanswered; /* the other one of a pair has been silent for LEASE_SILENCE */
+    gboolean is_settled; /* no lease, or one renewed by a majority of the current list */
+    gboolean is_paired;  /* both nodes of a pair are settled */
+    gboolean is_unanswered; /* the pair's other node has been silent for LEASE_SILENCE */
     gboolean is_sole;
     gint64 hold;
-    gint64 time; /* the longer of the present lease and the next */
+    gint64 time; /* the longer of the current lease and the next */
 } LeaseStanding;
 
-/* Begins when the keeper does. before: no less than lease_longest() of the keeper before it,
- * also over a loss of power. */
+/* Initializes the state when the keeper starts. before: at least lease_longest() of the
+ * previous keeper, even across a power loss. */
 void lease_init(Lease *lease, const LeaseVoters *voters, guint64 run, const LeaseTimes *times,
                 gint64 before, gint64 now);
-/* The keeper began again while guests ran here under a lease of that time, which began then. */
+/* Restores the lease, with its start and duration, after the keeper restarted while guests were
+ * running here. */
 void lease_resume(Lease *lease, guint session, gint64 begin, gint64 time);
-/* The present lease stays as it is: the next questions ask for the new time. */
+/* Sets the times for future requests. The current lease is unchanged. */
 void lease_set_times(Lease *lease, const LeaseTimes *times, gint64 now);
-/* The longest lease that this voter renews, or that somebody may still hold by its word. */
+/* Returns the longest lease that this voter renews, or that it granted and a node may still
+ * hold. */
 gint64 lease_longest(const Lease *lease, gint64 now);
-/* The list of voters is another one; places[i] is where its i-th node was before, or -1. */
+/* Replaces the voter list. places[i] is the previous index of the i-th node, or -1. */
 void lease_set_voters(Lease *lease, const LeaseVoters *voters, const int *places, gint64 now);
 
 void lease_step(Lease *lease, const LeaseEvent *event, LeaseActs *acts);
-/* When the next LEASE_TICK is due; G_MAXINT64: not before something else happens. */
+/* Returns when the next LEASE_TICK is due, or G_MAXINT64 if none is until another event. */
 gint64 lease_next(const Lease *lease);
 
 gboolean lease_is_held(const Lease *lease, gint64 now);
 LeaseStanding lease_standing(const Lease *lease, gint64 now);
-/* Nothing is about to change: all nodes that are sought renew their leases here, and this one
- * has its own or needs none. */
+/* Returns TRUE if no change is imminent: all watched nodes renew their leases here, and this
+ * node has a lease or needs none. */
 gboolean lease_is_calm(const Lease *lease, gint64 now);
-/* A moment at which that node certainly held no lease, so that none of the guests that it had
- * until then runs there any more: the newest that is known, 0: none is. */
+/* Returns the latest known time at which the node certainly held no lease, or 0 if none is
+ * known. None of the guests that the node had until then still runs there. */
 gint64 lease_out_at(const Lease *lease, guint node);

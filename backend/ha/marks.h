@@ -1,5 +1,5 @@
-/* ha/marks - the files of a node that say, beside its keeper, whether a guest may start. The
- * agent writes them (agent/ha/roll.h, agent/ha/gate.h); whoever starts a guest reads them. */
+/* ha/marks - local files that decide, together with the keeper, whether a guest may start. The
+ * agent writes them (agent/ha/roll.h, agent/ha/gate.h); code that starts a guest reads them. */
 #pragma once
 
 #include <glib.h>
@@ -7,10 +7,12 @@
 #define HA_ROLL      "/var/lib/gantry/ha-guests"
 #define HA_GATE_OPEN 600 /* s */
 
-/* Whether the guest is under high availability, by the file; and by its text. */
+/* Returns TRUE if HA_ROLL lists the guest as an HA guest. The second form searches given
+ * text. */
 gboolean ha_roll_has(const char *native);
 gboolean ha_roll_text_has(const char *text, const char *line);
 
-/* The file by which a person lets a guest start for HA_GATE_OPEN. The caller frees it. */
+/* Returns the path of the override file with which a user allows a guest to start for
+ * HA_GATE_OPEN. The caller frees it. */
 char *ha_gate_mark(const char *native);
 gboolean ha_gate_is_open(const char *native);

@@ -47,6 +47,6 @@ gboolean ha_message_read(const guint8 *bytes, gsize size, LeaseMessage *message)
     message->is_answer = bytes[0] == ANSWER;
     message->renewed = bytes[1] == 1;
     message->is_settled = size > SHORTEST && bytes[SHORTEST] == 1;
-    /* Nobody holds a lease for ever by a number that came from outside. */
+    /* Bound the times, so that a value from the network cannot create an endless lease. */
     return message->time >= 0 && message->time <= LEASE_LONGEST && message->at >= 0;
 }

@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-/* The view's cluster, with the guests that this plan has given away so far. */
+/* The view's cluster, including the assignments this plan has made so far. */
 typedef struct {
     const HaView *view;
     PlacementCluster cluster;
@@ -20,10 +20,10 @@ gboolean ha_guest_has_failed(const HaView *view, const HaGuest *guest)
            !(placement_choose(&view->cluster, &needs).suitable & ~needs.tried);
 }
 
-/* So long a node that was given its first guest may take to get a lease. */
+/* Time allowed for a node to get a lease after it is assigned its first guest. */
 #define TO_LEASE LEASE_S(1)
 
-/* That node has no lease, and no claim that came later. */
+/* Returns TRUE if the node is proven to have held no lease, and has made no later claim. */
 static gboolean is_out(const HaView *view, const HaGuest *guest, guint node)
 {
     if (node >= view->cluster.count || node == view->own ||
@@ -50,8 +50,9 @@ static gboolean place(Plan *plan, const HaGuest *guest, HaAct *act)
     return act->node != PLACEMENT_NONE;
 }
 
-/* This is the node that it leaves, or goes to. While the task that moves it is at work only
- * that knows where it is, unless the other node is out: then it can be here only. */
+/* Plans for a migrating guest whose source or target is this node. While the migration task
+ * runs, only the task knows where the guest is, unless the other node is out: then the guest
+ * can only be here. */
 static gboolean plan_end_of_move(const HaView *view, const HaGuest *guest, HaAct *act)
 {
     guint own = view->own, other = own == guest->to ? guest->node : guest->to;
@@ -71,7 +72,8 @@ static gboolean plan_end_of_move(const HaView *view, const HaGuest *guest, HaAct
     return guest->runs || own == guest->node;
 }
 
-/* It claims those that are not to run, too, so that somebody may start them. */
+/* Plans for a guest that this node owns. Guests that should not run are claimed too, so that
+ * they can be started later. */
 static gboolean plan_own(Plan *plan, const HaGuest *guest, HaAct *act)
 {
     const HaView *view = plan->view;

@@ -1,24 +1,23 @@
-/* ha/plan - what a node's manager does now for the guests under high availability.
+/* ha/plan - decides the next actions of a node's manager for HA guests.
  *
- * Pure: what is known goes in, a list of acts comes out. The same function answers what would
- * happen if a node were lost: give it that view.
+ * Pure: takes a view of the known state and returns a list of actions. To predict the effect of
+ * losing a node, pass a view in which that node is lost.
  *
- * Each node starts its own guests; which are its own, the store says. One node (the one that
- * leads the store) gives the guests of lost nodes to others; to which, placement.h says. Three
- * rules keep a guest from running twice, and SAFETY.md tells why they do:
+ * Each node starts the guests that the store assigns to it. One node (the store leader)
+ * reassigns the guests of lost nodes; placement.h chooses the targets. Three rules keep a guest
+ * from running twice, and SAFETY.md explains why they suffice:
  *
- *   - a node starts a guest only after it has claimed it in the store under its present lease;
- *   - a guest is taken from a node only when that held no lease at a moment since the present
- *     claim was known here;
- *   - every write has the revision that was read as its condition.
+ *    - a node starts a guest only after claiming it in the store under its current lease;
+ *    - a guest is taken from a node only if that node held no lease at some time after the
+ *      current claim became known here;
+ *    - every write is conditional on the revision that was read.
  *
- * A guest that moves has two nodes, the one that it leaves and the one that it goes to, and may
- * run on either: so it is taken from both or not at all. The moves themselves are people's
- * tasks (agent/move); when one is over, the store is told where the guest is.
+ * A migrating guest has a source and a target node and may run on either, so it is taken from
+ * both or not at all. Migrations themselves are user tasks (agent/move); when one ends, the
+ * guest's location is written to the store.
  *
- * The caller sees to the last one. An act is tried again until the view has changed, so nothing
- * is lost when one fails.
- */
+ * The caller enforces the last rule. An action is retried until the view changes, so a failed
+ * action loses nothing. */
 #pragma once
 
 #include "backend/ha/lease.h"
@@ -26,11 +25,11 @@
 
 G_STATIC_ASSERT(LEASE_NODES_MAX == PLACEMENT_NODES_MAX);
 
-/* A node whose machine goes down on purpose. */
+/* State of a node with respect to a planned shutdown. */
 typedef enum {
     HA_STAYS,
-    HA_RETURNS, /* its guests wait for it, */
-    HA_LEAVES,  /* or are given away, each when it has ended */
+    HA_RETURNS, /* its guests wait for its return */
+    HA_LEAVES,  /* its guests are reassigned, each once it has stopped */
 } HaAway;
 
 typedef struct {
@@ -38,58 +37,58 @@ typedef struct {
     gint64 out_at; /* lease_out_at() */
 } HaNode;
 
-/* The caller fills `to` always: node 0 is one. */
+/* The caller must always set `to`, because 0 is a valid node. */
 typedef struct {
-    guint node;   /* whose it is, by the store; LEASE_NODES_MAX: of no voter */
-    guint to;     /* the node that it is on its way to; LEASE_NODES_MAX: none */
-    gint64 known; /* when this node had read that */
-    /* needs.runs: it is to run. needs.here has `node` and `to` at least. */
+    guint node;   /* owner according to the store; LEASE_NODES_MAX: not a voter */
+    guint to;     /* migration target; LEASE_NODES_MAX: none */
+    gint64 known; /* when this node read these values */
+    /* needs.runs: the guest should run. needs.here includes at least `node` and `to`. */
     PlacementGuest needs;
-    /* of the node's own guests */
-    gboolean claimed; /* under the present lease */
+    /* only for this node's own guests */
+    gboolean claimed; /* under the current lease */
     gboolean runs;
-    gboolean lingers;   /* it does not run, and still has processes */
-    gboolean undefined; /* it was given to this node, which has not defined it yet */
-    gboolean waits;     /* for the pause after a failure to end */
-    gboolean gone;      /* it moves, and was given up here */
-    gboolean moving;    /* the task that moves it, here, is not over */
-    gboolean busy;      /* an act for it is under way */
-    guint failures;     /* to start here, */
-    guint restarts;     /* and how many of them are borne */
-    guint moved;        /* to other nodes after such failures, */
-    guint moves;        /* and how often that may be */
+    gboolean lingers;   /* not running, but still has processes */
+    gboolean undefined; /* assigned to this node, but not defined here yet */
+    gboolean waits;     /* in the back-off delay after a failure */
+    gboolean gone;      /* migrating, and already released here */
+    gboolean moving;    /* the local migration task has not finished */
+    gboolean busy;      /* an action on it is in progress */
+    guint failures;     /* failed starts on this node */
+    guint restarts;     /* number of failed starts that are tolerated */
+    guint moved;        /* relocations after such failures */
+    guint moves;        /* maximum number of relocations */
 } HaGuest;
 
 typedef struct {
     guint own;
-    gboolean manages; /* this node gives the guests of lost nodes to others */
+    gboolean manages; /* this node reassigns the guests of lost nodes */
     gboolean leased;
     gboolean
-        frozen; /* for work on the network: only a node that shuts down gives guests away */
+        frozen; /* for network maintenance: only a node that shuts down reassigns guests */
     gboolean
-        unable; /* to get a lease, for want of a watchdog, and nothing is left of the last */
+        unable; /* cannot get a lease (no watchdog), and the last one has fully ended */
     PlacementCluster cluster;
-    HaNode nodes[LEASE_NODES_MAX]; /* of the same index */
+    HaNode nodes[LEASE_NODES_MAX]; /* indexed like `cluster` */
     guint guest_count;
     const HaGuest *guests;
 } HaView;
 
 typedef enum {
-    HA_CLAIM,  /* say in the store that this node runs it under its present lease */
-    HA_START,  /* define it here, and start it if it is wanted */
-    HA_PLACE,  /* say in the store that it is that node's from now on */
-    HA_ARRIVE, /* the same after a move: it is there already, under the claim that was made */
+    HA_CLAIM,  /* record in the store that this node runs the guest under its current lease */
+    HA_START,  /* define the guest here, and start it if it should run */
+    HA_PLACE,  /* record in the store that `node` now owns the guest */
+    HA_ARRIVE, /* the same after a migration: it is there already, under its existing claim */
 } HaActKind;
 
 typedef struct {
     HaActKind kind;
     guint guest, node;
-    Placement placement; /* of HA_PLACE */
+    Placement placement; /* for HA_PLACE */
 } HaAct;
 
-/* At most one for each guest, the most urgent first; acts has room for guest_count. Returns how
- * many there are. */
+/* Fills acts with at most one action per guest, most urgent first, and returns their number.
+ * acts must hold guest_count entries. */
 guint ha_plan(const HaView *view, HaAct *acts);
-/* It could not be started here as often as is borne, and may not try another node or has none
- * left to try. */
+/* Returns TRUE if the guest has used up its start attempts here, and either may not be
+ * relocated again or has no node left to try. */
 gboolean ha_guest_has_failed(const HaView *view, const HaGuest *guest);
