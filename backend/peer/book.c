@@ -13,7 +13,7 @@
 enum {
     CONNECT_MS = 5000,
     ANSWER_SECONDS = 90,
-    ROOT_PORT_FIRST = 954, /* to 988 nothing is assigned (RFC 6335's registry) */
+    ROOT_PORT_FIRST = 954, /* unassigned up to 988 (RFC 6335's registry) */
     ROOT_PORT_LAST = 988,
     ROOT_PORT_TRIES = 4,
 };
@@ -65,8 +65,8 @@ gboolean peer_book_knows(const PeerBook *book, const char *node)
     return find(book, node) != NULL;
 }
 
-/* A port that only root may have, of those that no service is known for: so the other end can
- * tell an agent from the other users of its machine before anything is proved. */
+/* Binds to an unassigned privileged port, so that the peer can tell an agent from other users
+ * of this host before authentication. */
 static void take_root_port(int socket, sa_family_t family)
 {
     int on = 1;
@@ -74,7 +74,7 @@ static void take_root_port(int socket, sa_family_t family)
     struct sockaddr_in four = {.sin_family = AF_INET, .sin_port = port};
     struct sockaddr_in6 six = {.sin6_family = AF_INET6, .sin6_port = port};
     (void)setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-    /* Where that is not to be had, any port will do. */
+    /* If the bind fails, any port will do. */
     (void)!(family == AF_INET6 ? bind(socket, (struct sockaddr *)&six, sizeof six)
                                : bind(socket, (struct sockaddr *)&four, sizeof four));
 }
@@ -109,7 +109,7 @@ static int connect_link(const char *text, guint port, int *reason)
     *reason = EHOSTUNREACH;
     for (guint i = 0; i < addresses->len && made < 0; i++) {
         const PeerAddress *to = &g_array_index(addresses, PeerAddress, i);
-        /* The same port may still be at work between these two. */
+        /* The same port may still be in use between these two hosts. */
         int tries = ROOT_PORT_TRIES;
         do
             made = connect_within(to, tries > 0, reason);
@@ -118,7 +118,7 @@ static int connect_link(const char *text, guint port, int *reason)
     return made;
 }
 
-/* Begins to connect to each address of the node that is there; how many. */
+/* Starts a connection to each resolvable address of the node. Returns their number. */
 static guint knock(const CorosyncNode *node, guint port, struct pollfd *waits, guint room)
 {
     guint count = 0;
@@ -141,7 +141,7 @@ static guint knock(const CorosyncNode *node, guint port, struct pollfd *waits, g
     return count;
 }
 
-/* What has become of a connection says whether somebody answered. */
+/* Returns TRUE if the host answered, by accepting or refusing the connection. */
 static gboolean has_answered(const struct pollfd *wait)
 {
     int reason = 0;
@@ -187,7 +187,7 @@ PeerStream *peer_book_dial(const PeerBook *book, const char *own, const char *na
                                     name);
     if (!peer_key_derive(book->authkey, own, name, &key, error))
         return NULL;
-    /* There may be no link 0, nor the one that is wished for. */
+    /* Neither link 0 nor the preferred link is certain to exist. */
     const char *tried = "no address";
     for (guint i = 0; i <= COROSYNC_LINKS_MAX && made < 0; i++) {
         guint link = i == 0 ? book->link : i - 1;
@@ -218,7 +218,7 @@ gboolean peer_answer_is_granted(const json_t *answer, const char *node, GError *
                      "%s: %s", node, wire_get_string(refusal, "message", "refused"));
 }
 
-/* *answer is granted, and a new reference. */
+/* Connects and sends the purpose. If it is granted, sets *answer to a new reference. */
 static PeerStream *exchange(const PeerBook *book, const char *own, const char *node, guint port,
                             const json_t *purpose, json_t **answer, GError **error)
 {

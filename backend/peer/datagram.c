@@ -15,13 +15,13 @@ enum {
     HEAD = 29,
     TAG = 16,
     NONCE = 12,
-    RETIRED = 64 /* salts of the sender's earlier starts that are remembered */
+    RETIRED = 64 /* number of salts remembered from the sender's earlier runs */
 };
 G_STATIC_ASSERT(PEER_DATAGRAM_MAX == PEER_DATAGRAM_PAYLOAD + HEAD + TAG);
 
 struct PeerSealer {
     EVP_CIPHER_CTX *cipher;
-    guint8 head[HEAD]; /* of the next datagram, but for its counter */
+    guint8 head[HEAD]; /* header of the next datagram, except for its counter */
     guint64 counter;
 };
 
@@ -29,9 +29,9 @@ struct PeerOpener {
     GBytes *authkey;
     guint32 number;
     char *from, *to;
-    EVP_CIPHER_CTX *cipher; /* NULL: nothing was opened yet */
-    guint8 salt[SALT];      /* whose key it has */
-    guint64 next;           /* the lowest counter that peer_open_once() takes */
+    EVP_CIPHER_CTX *cipher; /* NULL until a datagram has been decrypted */
+    guint8 salt[SALT];      /* the salt of cipher's key */
+    guint64 next;           /* the lowest counter that peer_open_once() accepts */
     guint8 retired[RETIRED][SALT];
     guint retirements;
 };
@@ -135,7 +135,8 @@ static gboolean open_with(EVP_CIPHER_CTX *cipher, const guint8 *datagram, gsize 
            EVP_DecryptFinal_ex(cipher, data + done, &rest) == 1;
 }
 
-/* The sender began anew, or somebody pretends: it is believed when the datagram opens. */
+/* Handles a new salt: the sender restarted, or the datagram is forged. The salt is adopted only
+ * if the datagram authenticates. */
 static gboolean open_anew(PeerOpener *opener, const guint8 *datagram, gsize size, guint8 *data)
 {
     PeerKey key;

@@ -1,50 +1,50 @@
-/* peer/datagram - small messages between two members of a cluster, each sealed by itself.
+/* peer/datagram - small, individually encrypted messages between two cluster members.
  *
- * AES-256-GCM under a key of the pair and the direction (peer/key), with a salt that the
- * sender draws when it begins: so a counter is enough for the nonce, and a sender that
- * starts again uses no key twice. Whoever opens one knows that a member of that name sealed
- * these very bytes for this node. Not that they are new: a datagram may come again, or late.
- * peer_open() is for messages to which that does no harm, peer_open_once() for the others.
+ * Uses AES-256-GCM with a key per node pair and direction (peer/key), and a salt that the
+ * sender draws at startup. A counter therefore suffices as the nonce, and a restarted sender
+ * never reuses a key. Successful decryption proves that the named member sent exactly these
+ * bytes to this node. It does not prove freshness: a datagram may be replayed or delayed. Use
+ * peer_open() where that is harmless, and peer_open_once() otherwise.
  *
- *     0   1   version, 1
- *     1   4   the sender's number, big-endian
- *     5  16   salt
- *    21   8   counter, big-endian
- *    29   -   sealed bytes, then the tag of 16; what stands before is authenticated with them
+ *      0   1   version, 1
+ *      1   4   the sender's number, big-endian
+ *      5  16   salt
+ *     21   8   counter, big-endian
+ *     29   -   ciphertext, then the 16-byte tag, which also authenticates the header
  *
- * Pure but for the random salt; a sealer or opener is for one thread.
- */
+ * Pure except for the random salt. A sealer or opener is for use by one thread. */
 #pragma once
 
 #include "backend/peer/key.h"
 
-#define PEER_DATAGRAM_PAYLOAD 1300 /* bytes, at most: no link splits it */
+#define PEER_DATAGRAM_PAYLOAD 1300 /* maximum in bytes; avoids fragmentation on any link */
 #define PEER_DATAGRAM_MAX     (PEER_DATAGRAM_PAYLOAD + 45)
 
 typedef struct PeerSealer PeerSealer;
 typedef struct PeerOpener PeerOpener;
 
-/* From one node, which has that number, to another. WIRE_ERROR_INTERNAL. */
+/* Creates a sealer for one direction; number is the sender's. Fails with
+ * WIRE_ERROR_INTERNAL. */
 PeerSealer *peer_sealer_new(GBytes *authkey, guint32 number, const char *from, const char *to,
                             GError **error);
 void peer_sealer_free(PeerSealer *sealer);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(PeerSealer, peer_sealer_free)
-/* The datagram's size; 0 when the bytes are too many, or the library fails. */
+/* Encrypts data. Returns the datagram's size, or 0 if data is too long or OpenSSL fails. */
 gsize peer_seal(PeerSealer *sealer, const void *data, gsize size,
                 guint8 datagram[PEER_DATAGRAM_MAX]);
 
 PeerOpener *peer_opener_new(GBytes *authkey, guint32 number, const char *from, const char *to);
 void peer_opener_free(PeerOpener *opener);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(PeerOpener, peer_opener_free)
-/* FALSE: it is not what that node sealed for this one. */
+/* Decrypts a datagram. Returns FALSE unless the opener's peer sealed it for this node. */
 gboolean peer_open(PeerOpener *opener, const void *datagram, gsize size,
                    guint8 data[PEER_DATAGRAM_PAYLOAD], gsize *data_size);
 
-/* The same, and each datagram opens once: FALSE also for one that came before, and for one that
- * a later one has overtaken. Where that can harm, a message needs more: what was sealed before
- * this opener began may still come for the first time. */
+/* Like peer_open(), but also rejects duplicates and datagrams overtaken by a later one. A
+ * datagram sealed before this opener was created can still be accepted once; messages for which
+ * that is harmful need further protection. */
 gboolean peer_open_once(PeerOpener *opener, const void *datagram, gsize size,
                         guint8 data[PEER_DATAGRAM_PAYLOAD], gsize *data_size);
 
-/* Who says to have sent it, not yet proven; 0: it is none of these. */
+/* Returns the claimed, unauthenticated sender number, or 0 if the format is wrong. */
 guint32 peer_datagram_sender(const void *datagram, gsize size);

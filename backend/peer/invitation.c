@@ -37,7 +37,7 @@ gboolean invitation_code_new(InvitationCode *code, GError **error)
     return TRUE;
 }
 
-/* 0 for what is none. */
+/* Returns the code symbol for a character, or 0 if the character is invalid. */
 static char symbol_of(gunichar letter)
 {
     static const char alike[] = "OILU", meant[] = "011V";
@@ -107,7 +107,8 @@ static gint64 deadline_in(guint seconds)
     return g_get_monotonic_time() + (gint64)seconds * G_USEC_PER_SEC;
 }
 
-/* The deadline is for all bytes, so a sender gains nothing by being slow. */
+/* Sends or receives size bytes. One deadline covers them all, so a slow sender cannot extend
+ * it. */
 static gboolean transfer(const InvitationChannel *channel, short direction, void *data,
                          gsize size, gint64 deadline, GError **error)
 {
@@ -217,7 +218,7 @@ WIRE_STRUCT(Failure, failure_of, FAILURE)
 
 void invitation_send_failure(InvitationChannel *channel, const GError *failure)
 {
-    /* So that it fits into a joiner's message, however JSON spells it. */
+    /* Truncate the text so that it fits into a joiner's message even after JSON escaping. */
     g_autofree char *cut = g_strndup(failure->message, INVITATION_REQUEST_MAX / 8);
     g_autofree char *valid = g_utf8_make_valid(cut, -1);
     const Failure told = {valid, wire_error_name(wire_error_code(failure)),
@@ -270,7 +271,7 @@ gboolean invitation_is_readable(const InvitationChannel *channel)
     return poll(&(struct pollfd){.fd = channel->socket, .events = POLLIN}, 1, 0) > 0;
 }
 
-/* ---- what a joiner asks ---- */
+/* ---- the join request ---- */
 
 static gboolean is_name(const char *text)
 {

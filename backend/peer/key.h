@@ -1,34 +1,34 @@
-/* peer/key - the keys under which members of a cluster speak to each other.
+/* peer/key - derives the keys for traffic between cluster members.
  *
- * corosync's authkey is the one secret that members share, so everything is derived from
- * it: HKDF-SHA256 (RFC 5869) with a label and the names of both ends. A key fits one
- * pair of nodes in one direction. Therefore whoever is let in has the cluster's key, and
- * meant this node by its name: a connection that reached another member by mistake, or
- * was led there, fails in the handshake. Members trust each other as the cluster does:
- * who has authkey could be any of them.
+ * corosync's authkey is the only secret that members share, so all keys are derived from it:
+ * HKDF-SHA256 (RFC 5869) with a label and the names of both ends. A key is valid for one pair
+ * of nodes in one direction. An accepted client therefore has the cluster key and addressed
+ * this node by name: a connection that reaches another member, by mistake or by redirection,
+ * fails the handshake. The trust model is the cluster's: anyone who has authkey can impersonate
+ * any member.
  *
- * The identity that goes before the key over the wire is "CLIENT>SERVER".
- */
+ * The identity sent on the wire to select the key is "CLIENT>SERVER". */
 #pragma once
 
 #include <glib.h>
 
 #define PEER_KEY_BYTES    32
-#define PEER_IDENTITY_MAX 127 /* two names of 63 and the mark between them */
+#define PEER_IDENTITY_MAX 127 /* two names of 63 bytes and the separator */
 
 typedef struct {
     guint8 bytes[PEER_KEY_BYTES];
 } PeerKey;
 
-/* authkey: as corosync_key_load() gives it. WIRE_ERROR_INTERNAL when the library fails. */
+/* Derives a key from authkey, as returned by corosync_key_load(). Fails with
+ * WIRE_ERROR_INTERNAL if OpenSSL fails. */
 gboolean peer_key_derive(GBytes *authkey, const char *client, const char *server, PeerKey *key,
                          GError **error);
-/* The key of datagrams (peer/datagram) under a salt, from one node to another. */
+/* Derives the salted key for datagrams (peer/datagram) from one node to another. */
 gboolean peer_key_derive_salted(GBytes *authkey, const guint8 *salt, gsize salt_size,
                                 const char *from, const char *to, PeerKey *key, GError **error);
 
-/* "CLIENT>SERVER"; caller frees. */
+/* Returns "CLIENT>SERVER". The caller frees it. */
 char *peer_identity(const char *client, const char *server);
-/* The client's name in an identity that is meant for this server; NULL when it is none.
- * Caller frees. Pure; text comes from the network. */
+/* Returns the client name from an identity, or NULL if the identity is malformed or for another
+ * server. The caller frees it. Pure; text comes from the network. */
 char *peer_identity_client(const char *text, size_t length, const char *server);

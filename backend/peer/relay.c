@@ -23,7 +23,7 @@ struct PeerRelay {
     GThread *thread;
     GMutex lock;
     GCond ended;
-    GHashTable *open; /* descriptors of the connections at work */
+    GHashTable *open; /* descriptors of the active connections */
 };
 
 static gboolean fill(struct sockaddr_un *address, const char *path, GError **error)

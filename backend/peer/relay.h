@@ -1,9 +1,8 @@
-/* peer/relay - a Unix socket here that leads to something on another node.
+/* peer/relay - forwards a local Unix socket to an endpoint on another node.
  *
- * Each connection to the socket becomes a connection of its own through peer/book with
- * the same purpose. Everything runs in threads of the calling process and ends with it,
- * so that the death of a task cuts what it carried.
- */
+ * Each connection to the socket opens its own peer connection through peer/book, all with the
+ * same purpose. The relay runs in threads of the calling process, so its connections close when
+ * the task dies. */
 #pragma once
 
 #include "backend/peer/book.h"
@@ -16,15 +15,16 @@ typedef struct {
     const json_t *purpose;
 } PeerRelayAsk;
 
-/* path must not exist; it is made with mode 0600 and owner uid:gid. book must outlive it. */
+/* Starts a relay. path must not exist; it is created with mode 0600 and owner uid:gid. book
+ * must outlive the relay. */
 PeerRelay *peer_relay_new(const PeerBook *book, const PeerRelayAsk *ask, const char *path,
                           uid_t uid, gid_t gid, GError **error);
-/* Cuts what it carries and waits for its threads. Accepts NULL. */
+/* Closes the relayed connections and waits for their threads. Accepts NULL. */
 void peer_relay_free(PeerRelay *relay);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(PeerRelay, peer_relay_free)
 
-/* Makes a listening Unix socket for the owner, in a directory where only root makes files. -1
- * on failure. */
+/* Creates a listening Unix socket owned by uid:gid, in a directory where only root can create
+ * files. Returns -1 on failure. */
 int peer_socket_listen(const char *path, uid_t uid, gid_t gid, GError **error);
-/* Connects to one. -1 on failure. */
+/* Connects to a Unix socket. Returns -1 on failure. */
 int peer_socket_connect(const char *path, GError **error);

@@ -7,7 +7,7 @@
 
 GArray *peer_address_look_up(const char *text, guint port)
 {
-    /* Without a type of socket each address would come once for every type. */
+    /* Without a socket type, each address would be returned once per type. */
     const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
     GArray *addresses = g_array_new(FALSE, TRUE, sizeof(PeerAddress));
     struct addrinfo *list = NULL;

@@ -18,7 +18,7 @@ struct PeerStream {
     int socket;
     SSL_CTX *context;
     SSL *ssl;
-    GString *input; /* read and not yet taken as lines */
+    GString *input; /* received, but not yet consumed as lines */
     /* during the handshake */
     const char *own;
     const char *identity; /* client */
@@ -28,9 +28,9 @@ struct PeerStream {
     char *client;
 };
 
-enum { SLICE = 200 /* ms between looks at patience */ };
+enum { SLICE = 200 /* ms between checks for cancellation */ };
 
-/* ---- the keys, as OpenSSL asks for them ---- */
+/* ---- OpenSSL's PSK callbacks ---- */
 
 static SSL_SESSION *session_of(SSL *ssl, const PeerKey *key)
 {
@@ -67,7 +67,7 @@ static int find_session(SSL *ssl, const unsigned char *identity, size_t length,
         g_free(stream->client);
         stream->client = g_steal_pointer(&client);
     }
-    return 1; /* without a session the handshake goes on to fail: there is no certificate */
+    return 1; /* without a session the handshake fails later: there is no certificate */
 }
 
 static SSL_CTX *make_context(gboolean server)
@@ -118,14 +118,14 @@ static gboolean wait_for(const PeerStream *stream, int result, gint64 deadline,
     }
 }
 
-/* OpenSSL did not do it now, as the socket is not ready; result: what its function gave. */
+/* Returns TRUE if the OpenSSL call that returned `result` must wait for the socket. */
 static gboolean peer_stream_is_waiting(const PeerStream *stream, int result)
 {
     int want = SSL_get_error(stream->ssl, result);
     return want == SSL_ERROR_WANT_READ || want == SSL_ERROR_WANT_WRITE;
 }
 
-/* What OpenSSL, or else errno, says of a connection that broke. */
+/* Sets the error for a broken connection from OpenSSL's error queue, or else from errno. */
 static void peer_stream_set_broken(GError **error)
 {
     int number = errno;
@@ -144,7 +144,7 @@ static gint64 deadline_in(guint seconds)
     return seconds ? g_get_monotonic_time() + (gint64)seconds * G_USEC_PER_SEC : 0;
 }
 
-/* ---- beginning and end ---- */
+/* ---- setup and teardown ---- */
 
 static void set_socket(int socket)
 {
@@ -176,7 +176,7 @@ static PeerStream *stream_new(int socket, gboolean server, GError **error)
     return NULL;
 }
 
-/* To OpenSSL 3 a peer that has given up waiting has broken the protocol. */
+/* Detects a disconnect. OpenSSL 3 reports a peer that gave up waiting as a protocol error. */
 static gboolean is_hang_up(unsigned long problem)
 {
     return ERR_GET_LIB(problem) == ERR_LIB_SYS ||
@@ -201,7 +201,7 @@ static gboolean shake_hands(PeerStream *stream, int (*step)(SSL *), GError **err
         if (!wait_for(stream, result, deadline, NULL, error))
             return FALSE;
     }
-    if (SSL_session_reused(stream->ssl)) /* by the key, and by nothing else */
+    if (SSL_session_reused(stream->ssl)) /* authenticated by the pre-shared key only */
         return TRUE;
     return wire_fail(error, WIRE_ERROR_AUTH, "the other node did not prove the cluster's key");
 }
@@ -323,20 +323,20 @@ json_t *peer_stream_receive(PeerStream *stream, guint seconds, const PeerPatienc
     return take_line(stream, error);
 }
 
-/* ---- bytes in both directions, after the lines ---- */
+/* ---- raw bytes in both directions, after the lines ---- */
 
-/* Many records of TLS, which has 16 KiB in each: waking the next process costs more than
- * encrypting one. */
+/* The buffer holds many TLS records of 16 KiB each, because waking the next process costs more
+ * than encrypting a record. */
 enum { PIECE = 256 << 10 };
 
 typedef struct {
     PeerStream *stream;
     int descriptor;
     const PeerPumpWatch *watch;
-    gboolean tls_wants_out;         /* what TLS waits for before it goes on writing */
-    gboolean out_ended, out_closed; /* descriptor -> TLS: no more input; and told */
+    gboolean tls_wants_out;         /* TLS waits for the socket to become writable */
+    gboolean out_ended, out_closed; /* descriptor -> TLS: EOF seen; EOF forwarded */
     gboolean in_ended, in_closed;   /* TLS -> descriptor */
-    GError *broken;                 /* of reading: told after what came before it */
+    GError *broken;                 /* read error, reported after the preceding data */
     size_t out_begin, out_end, in_begin, in_end;
     char out[PIECE], in[PIECE];
 } Pump;
@@ -372,7 +372,7 @@ static gboolean write_descriptor(Pump *pump)
     ssize_t put =
         write(pump->descriptor, pump->in + pump->in_begin, pump->in_end - pump->in_begin);
     if (put < 0)
-        return errno == EAGAIN || errno == EINTR; /* else: who is on this side has gone */
+        return errno == EAGAIN || errno == EINTR; /* otherwise the local reader has gone */
     tell_passed(pump, TRUE, pump->in + pump->in_begin, put);
     pump->in_begin += (size_t)put;
     return TRUE;
@@ -423,7 +423,7 @@ static void read_tls(Pump *pump)
         peer_stream_set_broken(&pump->broken);
 }
 
-/* What was read beyond the last line belongs to the bytes. */
+/* Moves data read beyond the last line into the byte stream. */
 static void take_rest(Pump *pump)
 {
     GString *input = pump->stream->input;
@@ -432,7 +432,7 @@ static void take_rest(Pump *pump)
     g_string_truncate(input, 0);
 }
 
-/* Passes ends on: a half-close to the one side is a half-close on the other. */
+/* Forwards a half-close from either side to the other. */
 static void pass_ends(Pump *pump)
 {
     if (pump->out_ended && pump->out_begin == pump->out_end && !pump->out_closed) {
@@ -464,7 +464,7 @@ static gboolean pump_once(Pump *pump, GError **error)
         !read_descriptor(pump, error))
         return FALSE;
     if (in_full && seen & (POLLOUT | POLLHUP | POLLERR) && !write_descriptor(pump)) {
-        pump->out_ended = pump->in_ended = TRUE; /* nobody takes what comes */
+        pump->out_ended = pump->in_ended = TRUE; /* nobody reads the incoming data */
         pump->in_begin = pump->in_end = pump->out_begin = pump->out_end = 0;
     }
     if (pump->out_begin < pump->out_end && !write_tls(pump, error))
