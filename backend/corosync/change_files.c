@@ -6,8 +6,8 @@
 
 #include <string.h>
 
-/* The new text, if it may be this node's. It may have another cluster name: it comes from a
- * member of this very cluster, which was renamed. */
+/* Parses the new text and checks that it lists this node. The cluster name may differ: the text
+ * comes from a member of this same cluster, which was renamed. */
 static CorosyncText *judge(const char *node, const char *text, GError **error)
 {
     g_autoptr(CorosyncText) fresh = corosync_conf_parse(text, strlen(text), error);

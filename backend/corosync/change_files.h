@@ -1,26 +1,26 @@
-/* corosync/change_files - what a change of corosync.conf does to one node's files.
+/* corosync/change_files - applies a change of corosync.conf to one node's files.
  *
- * The steps of change_message.h on disk, below the directory of files.h. Each may
- * be done again, and each leaves a whole and checked corosync.conf in force, with the key that
- * goes with it (key_change.h). All block.
- */
+ * These are the on-disk steps of change_message.h, in the directory of files.h. Each is
+ * idempotent and leaves a complete, validated corosync.conf active, with its matching key
+ * (key_change.h). All of them block. */
 #pragma once
 
 #include "backend/corosync/files.h"
 
-/* Checks the text against the file in force (whose hash must be base): the next version,
- * this node in it; and writes it beside. STATE when the file is another. */
+/* Validates text and stages it beside the active file. The active file's hash must be base, and
+ * text must have the next version and list this node. Fails with STATE if the active file
+ * differs. */
 gboolean change_files_prepare(int directory, const char *node, const char *text,
                               const char *base, GError **error);
-/* What was prepared comes into force, the file before it is kept. */
+/* Activates the staged file and keeps the previous one as a backup. */
 gboolean change_files_commit(int directory, GError **error);
-/* What lies beside the file and its key goes. */
+/* Removes the staged and backup files and the inactive key. */
 gboolean change_files_keep(int directory, GError **error);
-/* After the agent went away in the middle: the file in force stays until the others say what
- * came of the change. So does the key beside, which they may want back. */
+/* Recovers after the agent exited during a change. The active file stays until the other nodes
+ * report the outcome. So does the inactive key, which a rollback may need. */
 gboolean change_files_resume(int directory, GError **error);
-/* The file before comes back with this version, if the change came into force; *undone (may
- * be NULL) says whether it had. */
+/* If the change was committed, restores the previous file with the given version. *undone (may
+ * be NULL) tells whether it was. */
 gboolean change_files_undo(int directory, guint64 version, gboolean *undone, GError **error);
-/* Takes over a text of a higher version with this node in it. */
+/* Installs text, which must have a higher version and list this node. */
 gboolean change_files_adopt(int directory, const char *node, const char *text, GError **error);

@@ -1,35 +1,33 @@
-/* corosync/change_message - how nodes agree on a change of corosync.conf.
+/* corosync/change_message - the protocol by which nodes agree on a change of corosync.conf.
  *
- * All in the group "gantry/1/config", in which every agent is, and whoever makes a change
- * (the leader) while it does so. The order of messages is the same everywhere, so all
- * decide alike.
+ * All messages go to the group "gantry/1/config". Every agent is a member, and so is the
+ * process making a change (the leader) while it does so. Messages have the same order
+ * everywhere, so all members reach the same decision.
  *
- *     here       agent    on every change of members: its file's version and hash
- *     propose    leader   the new text, and the hash of the text it replaces
- *     prepared, refused   each agent: the text is checked and lies beside the file
- *     commit     leader   once all are prepared
- *     committed, refused  each agent: it is the file now, the old one is kept
- *     keep       leader   corosync runs with it and is quorate: the old one goes
- *     kept                each agent
- *     undo       leader   or the leader leaves the group before `keep`: each agent puts
- *     undone              the old text back, with a version above the new one's, and the
- *                         agent with the lowest node number makes corosync read it
- *     latest     agent    the text of the highest version, for agents that are behind
+ *      here       agent    on every membership change: its file's version and hash
+ *      propose    leader   the new text, and the hash of the text it replaces
+ *      prepared, refused   each agent: the text is validated and staged beside the file
+ *      commit     leader   once all are prepared
+ *      committed, refused  each agent: the text is active, the old file is kept
+ *      keep       leader   corosync has loaded it and is quorate: delete the old file
+ *      kept                each agent
+ *      undo       leader   or the leader leaves the group before `keep`: each agent restores
+ *      undone              the old text, with a version above the new one's, and the agent
+ *                          with the lowest node number makes corosync reload it
+ *      latest     agent    the text of the highest version, for agents that are behind
  *
- * Invariants: an agent takes part in one change at a time and refuses others; a file in
- * force is whole and was checked; versions only grow; an agent that missed the end of a
- * change (it was restarted, or cut off) has a lower version than the others and is brought
- * up to date by `latest`.
+ * Invariants: an agent takes part in one change at a time and refuses others; the active file
+ * is complete and validated; versions only grow; an agent that missed the end of a change (it
+ * was restarted or partitioned) has a lower version than the others and is updated by `latest`.
  *
- * With `without`, a node number, that node leaves: its agent changes no file, and the new
- * text is read by corosync once that node is gone, as corosync would go on expecting its
- * votes otherwise.
+ * `without` is the number of a node that is leaving. Its agent changes no file, and corosync
+ * loads the new text only once that node is gone; otherwise it would keep expecting its votes.
  *
- * `keep` without `commit` ends a dry run: each agent has checked the text, and drops it.
+ * `keep` without `commit` ends a dry run: each agent has validated the text and discards it.
  *
- * With `restores` the text brings back a link as it was, so agents take it although their
- * machine may have lost its address. Version 0.1.0 ignores the field, and checks the address.
- */
+ * `restores` marks a text that restores a link to its earlier state. Agents accept it even if
+ * their host no longer has the address. Version 0.1.0 ignores the field and checks the
+ * address. */
 #pragma once
 
 #include <glib.h>
@@ -54,21 +52,22 @@ typedef enum {
 
 typedef struct {
     ChangeKind kind;
-    char *change;    /* which one; "" in here and latest */
+    char *change;    /* ID of the change; "" in here and latest */
     char *hash;      /* of the sender's file, or of the one that is replaced; or "" */
-    char *text;      /* of propose and latest; or "" */
-    char *reason;    /* of refused and undo; or "" */
+    char *text;      /* in propose and latest; otherwise "" */
+    char *reason;    /* in refused and undo; otherwise "" */
     guint64 version; /* of the sender's file; 0: it has none */
     guint without;
-    gboolean restores; /* of propose */
+    gboolean restores; /* in propose */
 } ChangeMessage;
 
-/* Strings that are NULL are sent as "". The caller frees it. */
+/* Serializes a message; NULL strings are sent as "". The caller frees the result. */
 char *change_message_write(const ChangeMessage *message);
-/* WIRE_ERROR_PARSE: from another version of Gantry, or not of Gantry. */
+/* Parses a message. Fails with WIRE_ERROR_PARSE if it is from another version of Gantry or from
+ * another program. */
 ChangeMessage *change_message_read(const void *data, size_t size, GError **error);
 void change_message_free(ChangeMessage *message);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(ChangeMessage, change_message_free)
 
-/* Of a file's text; free with g_free. */
+/* Returns the hash of a file's text. Free with g_free. */
 char *change_hash(const char *text);

@@ -1,4 +1,4 @@
-/* What a corosync.conf may say. */
+/* Validation of corosync.conf. */
 #include "backend/corosync/conf.h"
 #include "backend/wire/error.h"
 
@@ -14,7 +14,7 @@ enum {
     HOST_MAX = 253
 };
 
-/* ---- words ---- */
+/* ---- names and addresses ---- */
 
 static gboolean is_name(const char *text, size_t max, const char *extra)
 {

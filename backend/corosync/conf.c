@@ -4,8 +4,9 @@
 
 #include <string.h>
 
-/* seqno_unchanged_const: the token goes round so often after each message before it rests. With
- * corosync's 30, the store's heartbeats alone keep it running a hundred times a second. */
+/* seqno_unchanged_const is the number of token rotations after each message before the token is
+ * held. With corosync's default of 30, the store's heartbeats alone cause a hundred rotations a
+ * second. */
 static const char template[] = "# made by Gantry, which changes only what it is asked to\n"
                                "totem {\n"
                                "    version: 2\n"
@@ -93,7 +94,7 @@ CorosyncText *corosync_conf_parse(const char *text, size_t length, GError **erro
     return conf && corosync_conf_check(conf, error) ? g_steal_pointer(&conf) : NULL;
 }
 
-/* ---- what it says ---- */
+/* ---- queries ---- */
 
 const char *corosync_conf_cluster(const CorosyncText *conf)
 {

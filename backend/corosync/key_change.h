@@ -1,30 +1,29 @@
-/* corosync/key_change - the cluster's key changes with corosync.conf.
+/* corosync/key_change - changes the cluster key together with corosync.conf.
  *
- * corosync reads its key whenever it reads its file, on all nodes at one moment. So the file
- * says which key goes with it: `key` of the section `gantry` is its name, a hash. A new key is
- * laid beside the one in force at each node, as COROSYNC_KEY_BESIDE; when a file comes into
- * force that names it, the two change places, and once more when that file is taken back. A
- * file that names no key goes with the one that is there.
+ * corosync rereads its key whenever it reloads its file, on all nodes at once. The file
+ * therefore identifies its key: `key` in the section `gantry` is the key's name, a hash. A new
+ * key is staged on each node as COROSYNC_KEY_BESIDE. When a file that names it becomes active,
+ * the two keys are swapped, and they are swapped back if that file is rolled back. A file that
+ * names no key uses the active one.
  *
- * Blocks. Errors are those of files.h.
- */
+ * Blocks. Errors are those of files.h. */
 #pragma once
 
 #include "backend/corosync/files.h"
 
 #define COROSYNC_KEY_BESIDE "authkey.gantry-beside"
 
-/* Caller frees it. */
+/* Returns the key's name. The caller frees it. */
 char *corosync_key_name(GBytes *key);
-/* NULL when the file names none. */
+/* Returns the name of the file's key, or NULL if it names none. */
 const char *corosync_conf_key(const CorosyncText *conf);
 void corosync_conf_set_key(CorosyncText *conf, const char *name);
 
-/* NOT_FOUND when the file names a key that this node does not have. */
+/* Fails with NOT_FOUND if the file names a key that this node does not have. */
 gboolean corosync_key_check(int directory, const CorosyncText *conf, GError **error);
-/* The key that the file names comes into force. May be done again. */
+/* Activates the key that the file names. Idempotent. */
 gboolean corosync_key_follow(int directory, const CorosyncText *conf, GError **error);
-/* Names the key in force in a file that names none yet. */
+/* Records the active key's name in conf, unless conf already names a key. */
 gboolean corosync_key_note(int directory, CorosyncText *conf, GError **error);
-/* The key that is not in force goes. */
+/* Removes the inactive key. */
 gboolean corosync_key_forget(int directory, GError **error);

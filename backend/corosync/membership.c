@@ -14,7 +14,7 @@ struct Membership {
     MembershipState state;
     gint64 since;
     MembershipView *view;
-    GSource *watch; /* for silence */
+    GSource *watch; /* timer that detects a silent corosync */
     guint lost[MEMBERSHIP_GROUPS_MAX];
 };
 
@@ -39,7 +39,7 @@ void membership_shared_unref(MembershipShared *shared)
     g_free(shared);
 }
 
-/* ---- what the thread tells ---- */
+/* ---- events from the thread ---- */
 
 static void enter(Membership *self, MembershipState state)
 {
@@ -152,7 +152,7 @@ static gboolean on_watch(gpointer user)
     return G_SOURCE_CONTINUE;
 }
 
-/* ---- from outside ---- */
+/* ---- public functions ---- */
 
 Membership *membership_new(const char *const *groups, const MembershipEvents *events,
                            gpointer user)
@@ -258,7 +258,7 @@ gboolean membership_send(Membership *self, guint group, const void *data, size_t
     return submit(self, order, error);
 }
 
-/* A command that found no place fails through its callback, like any other failure. */
+/* Reports a full queue through the command's callback, like any other failure. */
 static gboolean on_no_place(gpointer data)
 {
     Order *order = data;

@@ -1,4 +1,4 @@
-/* corosync/membership_private - what the parts of membership.h share. */
+/* corosync/membership_private - internals shared by the implementation of membership.h. */
 #pragma once
 
 #include "backend/corosync/membership.h"
@@ -9,12 +9,12 @@
 #include <corosync/quorum.h>
 #include <corosync/votequorum.h>
 
-/* What a person shall read instead of a number. */
+/* Returns a readable message for a corosync error code. */
 const char *membership_error_words(cs_error_t code);
 
 /* ---- membership_view.c ---- */
 
-/* The connections that a look needs. */
+/* The connections that membership_look() needs. */
 typedef struct {
     corosync_cfg_handle_t cfg;
     cmap_handle_t cmap, stats;
@@ -22,15 +22,16 @@ typedef struct {
     quorum_handle_t quorum;
 } MembershipHandles;
 
-/* What quorum's callbacks told last. */
+/* The state last reported by the quorum callbacks. */
 typedef struct {
     gboolean quorate;
-    guint losses; /* how often it was told not to be, since this connection */
+    guint losses; /* notifications of lost quorum since connecting */
     struct quorum_ring_id ring;
     GArray *members; /* of guint */
 } MembershipTold;
 
-/* Asks corosync for everything. NULL when a question failed, and its code. Blocks. */
+/* Queries corosync for a complete view. Returns NULL and sets *code if a query fails.
+ * Blocks. */
 MembershipView *membership_look(const MembershipHandles *handles, const MembershipTold *told,
                                 cs_error_t *code);
 
@@ -45,21 +46,20 @@ typedef struct {
     GBytes *data;
     MembershipDone done;
     gpointer user;
-    GError *error; /* how it went */
+    GError *error; /* the result */
 } Order;
 
-/* Common to the thread and its owner; the last of the two frees it. */
+/* Shared by the thread and its owner; freed with the last reference. */
 typedef struct {
     int references;
     char *groups[MEMBERSHIP_GROUPS_MAX + 1];
     GMainContext *context;
-    int wake; /* eventfd: there are orders, or it shall end */
+    int wake; /* eventfd: orders are queued, or the thread must exit */
     GMutex mutex;
     GQueue orders;     /* of Order; under mutex */
     gboolean ended;    /* under mutex */
     gboolean poked;    /* under mutex */
-    gint64 busy;       /* when it went into a call of corosync's; 0: in none. Atomic by
-                        * the mutex too */
+    gint64 busy;       /* start time of the pending corosync call, or 0; under mutex */
     Membership *owner; /* main context only; NULL once it is gone */
 } MembershipShared;
 
@@ -67,7 +67,7 @@ void membership_shared_unref(MembershipShared *shared);
 void membership_order_free(gpointer order);
 gpointer membership_thread(gpointer shared);
 
-/* What the thread tells; run in the main context, and freed there. */
+/* An event from the thread; handled and freed in the main context. */
 typedef struct {
     MembershipShared *shared;
     enum { TOLD_ABSENT, TOLD_VIEW, TOLD_MEMBERS, TOLD_MESSAGE, TOLD_DONE } kind;
@@ -75,7 +75,7 @@ typedef struct {
     guint group;
     MembershipPeer from;
     GArray *peers; /* of MembershipPeer */
-    guint lost;    /* others, with their nodes */
+    guint lost;    /* other members lost together with their nodes */
     GBytes *data;
     Order *order;
 } MembershipNews;

@@ -1,8 +1,8 @@
-/* Of a quorum device's registration. */
+/* Removes a stale quorum device registration. */
 #include "backend/corosync/membership_private.h"
 #include "backend/wire/error.h"
 
-/* As corosync-qdevice calls itself. */
+/* The name under which corosync-qdevice registers. */
 #define DEVICE_NAME "Qdevice"
 
 enum { TRIES = 50, AGAIN = 100000 /* microseconds */ };

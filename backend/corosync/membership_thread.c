@@ -1,4 +1,5 @@
-/* The thread: connects, dispatches, looks, sends. All that may hang happens here. */
+/* The corosync thread: connects, dispatches, polls and sends. All calls that can hang are
+ * here. */
 #include "backend/corosync/membership_private.h"
 #include "backend/wire/error.h"
 
@@ -7,10 +8,10 @@
 #include <unistd.h>
 
 enum {
-    PAUSE_FIRST = 200, /* ms, before corosync is tried again */
+    PAUSE_FIRST = 200, /* ms before reconnecting to corosync */
     PAUSE_MAX = 5000,
     LOOK_EVERY = 2000, /* ms */
-    SEND_AGAIN = 20,   /* ms, while corosync takes no more messages */
+    SEND_AGAIN = 20,   /* ms between retries while corosync accepts no messages */
     JOIN_TRIES = 100
 };
 
@@ -20,12 +21,12 @@ typedef struct {
     MembershipTold told;
     cpg_handle_t groups[MEMBERSHIP_GROUPS_MAX];
     guint group_count;
-    gboolean changed; /* quorum told something: look at once */
+    gboolean changed; /* a quorum notification arrived: refresh the view now */
     gboolean full;    /* a message could not be sent yet */
     gint64 looked;
 } Thread;
 
-/* ---- telling ---- */
+/* ---- reporting ---- */
 
 static MembershipNews *news_new(const Thread *self, int kind)
 {
@@ -141,7 +142,7 @@ static void disconnect(Thread *self)
         (void)corosync_cfg_finalize(h->cfg);
     *h = (MembershipHandles){0};
     g_array_set_size(self->told.members, 0);
-    self->told.losses++; /* nobody knows what was meanwhile */
+    self->told.losses++; /* quorum is unknown while disconnected */
     self->full = FALSE;
 }
 
@@ -161,7 +162,7 @@ static cs_error_t join_group(Thread *self, const char *name)
         code = cpg_join(handle, &group);
         if (code != CS_ERR_TRY_AGAIN)
             break;
-        set_busy(self, FALSE); /* it answers, and asks for patience */
+        set_busy(self, FALSE); /* corosync is responsive and asks for a retry */
         g_usleep(SEND_AGAIN * 1000UL);
         set_busy(self, TRUE);
     }
@@ -321,8 +322,8 @@ static gboolean take_poke(const Thread *self)
     return poked;
 }
 
-/* Until corosync goes away or this thread shall end. The first look waits until quorum
- * has told who is there. */
+/* Runs until corosync exits or this thread must stop. The first view waits for quorum to report
+ * the members. */
 static void serve(Thread *self)
 {
     cs_error_t code = CS_OK;
@@ -353,7 +354,7 @@ static void serve(Thread *self)
     }
 }
 
-/* Waits, or until it is poked or shall end. */
+/* Sleeps before reconnecting. Wakes early when poked or told to exit. */
 static void rest(Thread *self, int *pause)
 {
     struct pollfd wake = {.fd = self->shared->wake, .events = POLLIN};

@@ -101,7 +101,8 @@ static char *get_string(cmap_handle_t cmap, const char *key)
     return copy;
 }
 
-/* 0 when there is none. One question for any width: each wakes corosync. */
+/* Returns an integer value, or 0 if it is missing. Uses one query for any width, because each
+ * query wakes corosync. */
 static guint64 get_number(cmap_handle_t cmap, const char *key)
 {
     union {
@@ -119,7 +120,7 @@ static guint64 get_number(cmap_handle_t cmap, const char *key)
                                            : 0;
 }
 
-/* ---- a look ---- */
+/* ---- building a view ---- */
 
 static MembershipNode *find_or_add(MembershipView *view, guint id)
 {
@@ -135,7 +136,7 @@ static MembershipNode *find_or_add(MembershipView *view, guint id)
     return node;
 }
 
-/* The nodes of corosync.conf as it is loaded: nodelist.node.POSITION.KEY, without gaps. */
+/* Reads the nodes of the loaded corosync.conf: nodelist.node.POSITION.KEY, without gaps. */
 static void look_at_list(MembershipView *view, cmap_handle_t cmap)
 {
     char key[64];
@@ -158,7 +159,7 @@ static void look_at_list(MembershipView *view, cmap_handle_t cmap)
     }
 }
 
-/* Of a link: stats.knet.nodeNODE.linkLINK.WHAT */
+/* Reads a link's counter: stats.knet.nodeNODE.linkLINK.WHAT */
 static guint64 link_number(const MembershipHandles *handles, guint node, guint link,
                            const char *what)
 {
@@ -222,7 +223,7 @@ static gint by_id(gconstpointer a, gconstpointer b)
     return first->id < second->id ? -1 : first->id > second->id;
 }
 
-/* The first question fails when corosync is gone or not ready. */
+/* The first query fails if corosync is gone or not ready. */
 static cs_error_t look_at_votes(MembershipView *view, const MembershipHandles *handles)
 {
     struct votequorum_info info;

@@ -60,7 +60,8 @@ CorosyncQuorumDevice *corosync_quorum_device_read(const CorosyncText *conf)
     return device;
 }
 
-/* The votes of the device; 0 and why not when the number does not suit it. */
+/* Returns the device's votes, or 0 and an error if the node count does not suit the
+ * algorithm. */
 static guint votes_for(const char *algorithm, guint nodes, GError **error)
 {
     if (nodes < 2)

@@ -1,17 +1,16 @@
-/* corosync/quorum_device - the quorum device in corosync.conf: one more voter outside of
- * the cluster (corosync-qdevice(8), model net, to a corosync-qnetd on another machine). Pure.
+/* corosync/quorum_device - the quorum device in corosync.conf: an extra voter outside the
+ * cluster (corosync-qdevice(8), model net, with corosync-qnetd on another host). Pure.
  *
- * Which half of a split cluster goes on, or whether one node goes on when the other is gone,
- * is for the device to say. The algorithm decides for whom and with how many votes:
+ * The device decides which half of a split cluster continues, or whether one node continues
+ * when the other is gone. The algorithm determines who gets its votes, and how many:
  *
- *     ffsplit   one vote, to one half: for an even number of nodes. With an odd number no
- *               split leaves two halves, and the vote would only make the device needed
- *     lms       a vote less than there are nodes: the last one standing goes on, but without
- *               the device not a single node may be lost
+ *      ffsplit   one vote, for one half: for an even number of nodes. An odd number cannot
+ *                split evenly, and the vote would only add a dependency on the device
+ *      lms       one vote fewer than there are nodes: the last node standing continues, but
+ *                while the device is down no node may be lost
  *
- * TLS is required of both sides; corosync-qnetd knows the cluster by a certificate that has
- * the cluster's name.
- */
+ * Both sides must use TLS. corosync-qnetd identifies the cluster by a certificate with the
+ * cluster's name. */
 #pragma once
 
 #include "backend/corosync/conf.h"
@@ -20,24 +19,25 @@
 
 typedef struct {
     char *host;      /* name or address that the nodes reach it at */
-    char *algorithm; /* may be one that Gantry does not make */
-    char *model;     /* "net", or what somebody wrote by hand */
+    char *algorithm; /* may be one that Gantry does not configure */
+    char *model;     /* "net", or a manually configured model */
     guint votes;
 } CorosyncQuorumDevice;
 
 void corosync_quorum_device_free(CorosyncQuorumDevice *device);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(CorosyncQuorumDevice, corosync_quorum_device_free)
 
-/* NULL when there is none; conf may be NULL too. */
+/* Returns the configured device, or NULL if there is none. conf may be NULL. */
 CorosyncQuorumDevice *corosync_quorum_device_read(const CorosyncText *conf);
-/* Two nodes and a device; conf may be NULL. */
+/* Returns TRUE for two nodes and a device. conf may be NULL. */
 gboolean corosync_conf_is_pair(const CorosyncText *conf);
-/* Milliseconds from the loss of a node until the device has voted for the other, at most. */
+/* Returns the maximum milliseconds from the loss of a node until the device votes for the
+ * other. */
 guint corosync_quorum_device_delay(const CorosyncText *conf);
-/* The votes are those that the algorithm wants for the nodes of the file. WIRE_ERROR_STATE
- * when there is one, or when the number of nodes does not suit the algorithm, in words;
- * WIRE_ERROR_CONFIG for a host that is none. */
+/* Adds a device with the votes that the algorithm requires for the file's nodes. Fails with
+ * WIRE_ERROR_STATE and an explanation if a device exists or the number of nodes does not suit
+ * the algorithm, and with WIRE_ERROR_CONFIG for an invalid host. */
 gboolean corosync_quorum_device_add(CorosyncText *conf, const char *host, const char *algorithm,
                                     GError **error);
-/* WIRE_ERROR_STATE when there is none. */
+/* Fails with WIRE_ERROR_STATE if there is no device. */
 gboolean corosync_quorum_device_remove(CorosyncText *conf, GError **error);

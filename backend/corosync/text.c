@@ -9,7 +9,7 @@ typedef enum { LINE_OTHER, LINE_OPEN, LINE_CLOSE, LINE_PAIR } LineKind;
 typedef struct {
     LineKind kind;
     char *raw;   /* as it is written, without newline */
-    char *key;   /* of a pair; the name of an opening */
+    char *key;   /* a pair's key, or a section's name */
     char *value; /* of a pair */
 } Line;
 
@@ -63,8 +63,8 @@ static gboolean is_word(const char *text)
     return TRUE;
 }
 
-/* corosync looks for a brace first, then for a colon: a brace in a value would be taken
- * for a section, so it is none of ours to write or to pass. */
+/* corosync looks for a brace before it looks for a colon, so it would read a brace in a value
+ * as a section. Such values are neither written nor accepted. */
 static gboolean read_line(Line *line, guint number, GError **error)
 {
     g_autofree char *bare = g_strstrip(g_strdup(line->raw));
@@ -173,7 +173,7 @@ CorosyncText *corosync_text_copy(const CorosyncText *self)
 
 /* ---- finding ---- */
 
-/* The line after the end of a section whose opening is at `open`. */
+/* Returns the line after the end of the section that starts at `open`. */
 static guint section_end(const CorosyncText *self, guint open)
 {
     guint depth = 0, i = open;
@@ -186,8 +186,8 @@ static guint section_end(const CorosyncText *self, guint open)
     return i;
 }
 
-/* The opening of the index-th section of that name among the lines from..to, counting
- * only those directly in it; *count is how many there are. */
+/* Finds the first line of the index-th section with that name in the lines from..to, ignoring
+ * nested sections. Sets *count to the number of matches. */
 static gboolean find_named(const CorosyncText *self, guint from, guint to, const char *name,
                            guint index, guint *open, guint *count)
 {
@@ -205,7 +205,7 @@ static gboolean find_named(const CorosyncText *self, guint from, guint to, const
     return found;
 }
 
-/* The same for a path. */
+/* Like find_named(), for a path. */
 static gboolean find_section(const CorosyncText *self, const char *section, guint index,
                              guint *open, guint *count)
 {
@@ -278,7 +278,7 @@ static void insert(CorosyncText *self, guint at, LineKind kind, const char *inde
     g_ptr_array_insert(self->lines, (gint)at, line);
 }
 
-/* A new pair goes after the last one of its section, indented as that is. */
+/* Inserts a pair after the last pair of its section, with the same indentation. */
 static void insert_pair(CorosyncText *self, guint open, const char *key, const char *value)
 {
     guint end = section_end(self, open) - 1, at = open + 1, like = open;

@@ -1,17 +1,15 @@
-/* corosync/text - the syntax of corosync.conf, kept as it stands.
+/* corosync/text - parses and edits corosync.conf while preserving its formatting.
  *
- * The file is lines: a comment, an empty one, "name {", "key: value" or "}". Sections
- * nest. What is not asked to change is written back byte for byte: order, indentation,
- * comments and keys that nobody here knows. Pure; knows no meaning of any key
- * (conf.h does).
+ * Each line is a comment, empty, "name {", "key: value" or "}". Sections nest. Everything that
+ * is not explicitly changed is written back byte for byte: order, indentation, comments and
+ * unknown keys. Pure; the meaning of keys is left to conf.h.
  *
- * A key is named by its path, "totem.cluster_name". Where a section stands more than
- * once ("nodelist.node"), its index selects it; on the way to it the first one counts.
+ * A key is named by its path, "totem.cluster_name". If a section occurs more than once
+ * ("nodelist.node"), an index selects it; for its parents the first occurrence is used.
  *
  * Limits, each with an error (WIRE_ERROR_CONFIG with the line, or WIRE_ERROR_LIMIT):
- * the whole COROSYNC_TEXT_MAX, a line 511 bytes as corosync itself has it, nesting 8,
- * no control character but the tab.
- */
+ * COROSYNC_TEXT_MAX for the file, 511 bytes per line as in corosync, 8 levels of nesting, and
+ * no control characters except tab. */
 #pragma once
 
 #include <glib.h>
@@ -27,22 +25,22 @@ CorosyncText *corosync_text_copy(const CorosyncText *self);
 void corosync_text_free(CorosyncText *self);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(CorosyncText, corosync_text_free)
 
-/* The file; the caller frees it. */
+/* Returns the file's text. The caller frees it. */
 char *corosync_text_dump(const CorosyncText *self);
 
-/* How many sections have this path. */
+/* Returns the number of sections with this path. */
 guint corosync_text_count(const CorosyncText *self, const char *section);
-/* The value of a key in the index-th section of that path, or NULL. Borrowed until the
- * next change. With *line (may be NULL) its number, from 1. */
+/* Returns the value of a key in the index-th section of that path, or NULL. Borrowed until the
+ * next change. *line (may be NULL) is set to its line number, from 1. */
 const char *corosync_text_get(const CorosyncText *self, const char *section, guint index,
                               const char *key, guint *line);
 
-/* Sets or (value NULL) removes it; a section that is not there is made at the end. A
- * value must have no newline and fit in a line. */
+/* Sets a key, or removes it if value is NULL. A missing section is appended. A value must have
+ * no newline and fit in a line. */
 void corosync_text_set(CorosyncText *self, const char *section, guint index, const char *key,
                        const char *value);
-/* Makes one more section of that path, after the last of them or at the end of its
- * parent; its index. */
+/* Adds a section with that path, after the last such section or at the end of its parent.
+ * Returns its index. */
 guint corosync_text_add(CorosyncText *self, const char *section);
-/* Takes the whole section out, with all that is in it. */
+/* Removes a section with all its contents. */
 void corosync_text_remove(CorosyncText *self, const char *section, guint index);
