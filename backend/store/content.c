@@ -4,17 +4,17 @@
 #include <zlib.h>
 
 enum {
-    DEFLATE_MIN = 512,       /* bytes; below, little would be won */
-    DEFLATE_MAX = 128 << 10, /* above, it would hold up the store; such documents are rare */
-    LEVEL = 1,               /* the fastest: it gains most of what there is in XML */
-    WINDOW = -13,            /* of 8 KiB, without zlib's own header and sum */
-    MEMORY = 6,              /* of 1 to 9: 32 KiB for the tables while it works */
+    DEFLATE_MIN = 512,       /* bytes; smaller content gains little */
+    DEFLATE_MAX = 128 << 10, /* larger documents are rare and would stall the store */
+    LEVEL = 1,               /* the fastest level; it achieves most of the gain on XML */
+    WINDOW = -13,            /* 8 KiB, without zlib's header and checksum */
+    MEMORY = 6,              /* range 1 to 9; 32 KiB of working tables */
 };
 
 struct StoreContent {
     gatomicrefcount references;
-    guint32 size; /* of the bytes; */
-    guint32 held; /* of data: less than size when they are deflated */
+    guint32 size; /* uncompressed size */
+    guint32 held; /* size of data; less than size if deflated */
     guint8 data[];
 };
 
@@ -29,7 +29,7 @@ static StoreContent *content_alloc(gsize size, const void *data, gsize held)
     return content;
 }
 
-/* Into out, of which it may fill `room`; 0: it does not fit. */
+/* Deflates into out, which holds `room` bytes. Returns the size, or 0 if it does not fit. */
 static gsize deflate_into(const void *data, gsize size, guint8 *out, gsize room)
 {
     z_stream stream = {.next_in = (Bytef *)data,
@@ -80,8 +80,7 @@ static gboolean is_deflated(const StoreContent *content)
     return content->held < content->size;
 }
 
-/* What was deflated here comes out as it was, or memory is broken and nothing can be
- * trusted any more. */
+/* Inflates the content. A failure means that memory is corrupt, so it aborts. */
 static guint8 *inflate_all(const StoreContent *content)
 {
     guint8 *data = g_malloc(content->size);
@@ -107,7 +106,7 @@ GBytes *store_content_bytes(StoreContent *content)
                                       store_content_ref(content));
 }
 
-/* The same bytes are always held in the same way. */
+/* Equal bytes always compress to the same representation. */
 gboolean store_content_equal(const StoreContent *a, const StoreContent *b)
 {
     return a->size == b->size && a->held == b->held && memcmp(a->data, b->data, a->held) == 0;

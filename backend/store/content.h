@@ -1,13 +1,12 @@
-/* store/content - the bytes of a document, as memory holds them.
+/* store/content - the in-memory representation of a document's bytes.
  *
- * Every node keeps every document in memory, so that reading goes on whatever becomes of
- * its disk. Most of those bytes are definitions of guests, some kilobytes of XML or of
- * settings each, which hardly anybody reads: what gets smaller by a quarter is therefore
- * held deflated (RFC 1951, by zlib), and inflated for whoever asks. How it is held is
- * nobody's business but this module's: files, messages and digests are of the bytes.
+ * Every node keeps all documents in memory, so that reads work even if its disk fails. Most of
+ * the data is guest definitions, a few kilobytes of XML or settings each, which are rarely
+ * read. Content that shrinks by a quarter is therefore stored deflated (RFC 1951, with zlib)
+ * and inflated on demand. Compression is private to this module: files, messages and digests
+ * use the plain bytes.
  *
- * Immutable, and counted; references may be taken and dropped in any thread.
- */
+ * Immutable and reference-counted; references may be taken and dropped in any thread. */
 #pragma once
 
 #include <glib.h>
@@ -21,10 +20,10 @@ StoreContent *store_content_ref(StoreContent *content);
 void store_content_unref(StoreContent *content);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(StoreContent, store_content_unref)
 
-/* How many bytes it is. */
+/* Returns the uncompressed size. */
 gsize store_content_size(const StoreContent *content);
-/* How many memory takes for them. */
+/* Returns the size in memory. */
 gsize store_content_held(const StoreContent *content);
-/* The bytes, as a new reference, which may outlive the content. */
+/* Returns the bytes as a new reference, which may outlive the content. */
 GBytes *store_content_bytes(StoreContent *content);
 gboolean store_content_equal(const StoreContent *a, const StoreContent *b);

@@ -7,7 +7,7 @@
 #define BATCH_MAX 256
 
 typedef struct {
-    DatabaseWork work; /* NULL in a notice of health, which has done only */
+    DatabaseWork work; /* NULL in a health notice, which only has done */
     DatabaseDone done;
     gpointer data;
     GDestroyNotify release;
@@ -28,16 +28,16 @@ struct Database {
     GMainContext *context;
     DatabaseHealthChanged changed;
     gpointer user;
-    DatabaseHealth health; /* as last told, in the main context */
+    DatabaseHealth health; /* as last reported in the main context */
     GError *reason;
 
-    GMutex lock; /* for all below */
+    GMutex lock; /* protects all fields below */
     GCond wake, ended;
     GQueue waiting;  /* of Job */
-    GQueue finished; /* of Job, to be told in the main context */
+    GQueue finished; /* of Job, awaiting their callbacks in the main context */
     gboolean closing, has_ended, is_abandoned, source_pending;
 
-    DatabaseFile file; /* the thread's own */
+    DatabaseFile file; /* used only by the thread */
 };
 
 static void job_free(Job *job)
@@ -160,7 +160,7 @@ static void reopen(Database *database)
     g_clear_error(&old);
 }
 
-/* Tries whether it is well again. */
+/* Checks whether the database has recovered. */
 static void retry(Database *database)
 {
     g_autoptr(GError) error = NULL;
@@ -172,7 +172,7 @@ static void retry(Database *database)
         set_health(database, DATABASE_READABLE, error);
 }
 
-/* TRUE when the job is done or failed by itself, FALSE when the whole batch is. */
+/* Runs one write. Returns TRUE if it succeeded or failed alone, FALSE if the batch failed. */
 static gboolean run_write(sqlite3 *handle, Job *job, GError **error)
 {
     g_autoptr(GError) failure = NULL;
@@ -234,7 +234,7 @@ static void run_read(Database *database, Job *job)
         (void)job->work(file->handle, job->data, &job->error);
 }
 
-/* With the lock held: all writes at the head of the queue, or one read. */
+/* Dequeues the writes at the head of the queue, or one read. Call with the lock held. */
 static void take_batch(Database *database, GQueue *batch)
 {
     gboolean writes = TRUE;
@@ -247,7 +247,7 @@ static void take_batch(Database *database, GQueue *batch)
     }
 }
 
-/* With the lock held; FALSE when it is time to end. */
+/* Call with the lock held. Returns FALSE when the thread must exit. */
 static gboolean wait_for_work(Database *database)
 {
     while (g_queue_is_empty(&database->waiting)) {

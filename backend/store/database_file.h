@@ -1,7 +1,6 @@
-/* store/database_file - opening an SQLite file, whatever state it is in.
+/* store/database_file - opens an SQLite file in any state.
  *
- * The blocking half of cluster/database, called in its thread only.
- */
+ * The blocking half of cluster/database, called only in its thread. */
 #pragma once
 
 #include "backend/store/database.h"
@@ -10,14 +9,14 @@ typedef struct {
     sqlite3 *handle; /* NULL when UNUSABLE */
     DatabaseHealth health;
     GError *reason;     /* NULL when WRITABLE */
-    gboolean permanent; /* trying again is of no use */
+    gboolean permanent; /* retrying cannot help */
 } DatabaseFile;
 
-/* Opens as far as it goes: for writing, else for reading, else not at all. */
+/* Opens the file for writing if possible, otherwise for reading, otherwise not at all. */
 void database_file_open(DatabaseFile *file, const DatabaseSettings *settings);
 void database_file_close(DatabaseFile *file);
 
-/* Writes something that changes nothing, to see whether writing works. */
+/* Performs a no-op write to test whether writes work. */
 gboolean database_file_probe(DatabaseFile *file, GError **error);
 
 /* Sets *error from the handle's last failure. */

@@ -2,7 +2,7 @@
 
 #include "backend/store/database.h"
 
-/* Of a thread: sql, by address -> sqlite3_stmt. */
+/* Per thread: address of the SQL -> sqlite3_stmt. */
 static GPrivate kept = G_PRIVATE_INIT((GDestroyNotify)g_hash_table_unref);
 
 static void finalize(gpointer statement)

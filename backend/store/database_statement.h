@@ -1,18 +1,17 @@
-/* store/database_statement - statements that are prepared once and kept.
+/* store/database_statement - a cache of prepared statements.
  *
- * For what is written again and again: preparing takes longer than running. They belong to
- * the thread that uses them (each Database has its own) and are to be dropped before the
- * handle is closed. The SQL must be a constant: statements are found by its address.
- */
+ * For frequent writes, where preparing takes longer than running. Statements belong to the
+ * thread that uses them (each Database has its own) and must be dropped before the handle is
+ * closed. The SQL must be a constant, because its address is the cache key. */
 #pragma once
 
 #include <glib.h>
 #include <sqlite3.h>
 
-/* Reset, without bindings; borrowed, until it is asked for again. For statements that
- * database_execute() runs to their end. NULL and the error as database_prepare(). */
+/* Returns the statement, reset and without bindings, borrowed until it is requested again. For
+ * statements that database_execute() runs to completion. Fails like database_prepare(). */
 sqlite3_stmt *database_statement(sqlite3 *handle, const char *sql, GError **error);
-/* Prepared, and run. */
+/* Executes a cached statement. */
 gboolean database_statement_run(sqlite3 *handle, const char *sql, GError **error);
-/* All of this thread's. */
+/* Drops all of this thread's cached statements. */
 void database_statements_drop(void);

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-/* A released row is never edited: files that it made are out there. */
+/* Never edit a released migration: files created by it exist. */
 const char *const store_migrations[] = {
     "CREATE TABLE document (path TEXT PRIMARY KEY NOT NULL, revision INTEGER NOT NULL,"
     "  content BLOB NOT NULL) STRICT;"
@@ -25,8 +25,8 @@ const char *const store_migrations[] = {
     NULL,
 };
 
-/* The preview's version 2 has another name for its last table. A version 3 would shut 0.1.0 out
- * of files that it can read. */
+/* In the preview release, schema version 2 has another name for its last table. A version 3
+ * would lock 0.1.0 out of files that it can read. */
 const DatabaseRepair store_repair = {
     .needed = "SELECT count(*) FROM sqlite_schema WHERE name = 'former'",
     .script = "ALTER TABLE former RENAME TO alone"};
@@ -86,7 +86,7 @@ static gboolean write_documents(sqlite3 *handle, const char *insert, const GArra
     return TRUE;
 }
 
-/* Not REPLACE, which would write the index of paths anew. */
+/* Not REPLACE, which would rewrite the path index. */
 #define INSERT_INTO(table)                                                                     \
     "INSERT INTO " table " (path, revision, content) VALUES (?, ?, ?)"                         \
     " ON CONFLICT (path) DO UPDATE SET revision = excluded.revision, content = "               \
@@ -356,10 +356,10 @@ static gboolean read_replica(sqlite3 *handle, StoreSnapshot *snapshot, GError **
 
 gboolean store_disk_read(sqlite3 *handle, StoreSnapshot *snapshot, GError **error)
 {
-    /* The preview's file is read as it is while it can't be repaired, as on a full disk. */
+    /* Read a preview release's file as it is if it cannot be repaired, as on a full disk. */
     gboolean former = sqlite3_table_column_metadata(handle, NULL, "former", NULL, NULL, NULL,
                                                     NULL, NULL, NULL) == SQLITE_OK;
-    /* By rowid: a damaged index then costs nothing. */
+    /* Read by rowid, so that a damaged index does no harm. */
     snapshot->whole =
         read_documents(handle, "SELECT path, revision, content FROM document NOT INDEXED",
                        snapshot->documents, error) &&

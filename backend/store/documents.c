@@ -152,7 +152,7 @@ static gboolean is_change(const StoreOperation *operation)
     return operation->kind == STORE_PUT || operation->kind == STORE_DELETE;
 }
 
-/* The last change of each path, by path; borrowed. */
+/* Returns a table from each path to its last change. Keys and values are borrowed. */
 static GHashTable *find_changes(const GArray *operations)
 {
     GHashTable *changes = g_hash_table_new(g_str_hash, g_str_equal);

@@ -1,10 +1,9 @@
-/* store/documents - the store's documents in memory, and what changes them.
+/* store/documents - the store's documents in memory, and applying transactions to them.
  *
- * A pure function of the transactions applied, in their order: nodes that applied the same
- * ones have the same documents, the same revision and the same digest. The digest is kept
- * up with each change (a sum of one hash a document, so its cost does not grow with their
- * number); it finds faults of disks, memory and programs, not forgery.
- */
+ * The state is a pure function of the applied transactions and their order: nodes that applied
+ * the same ones have the same documents, revision and digest. The digest is updated with each
+ * change (it is a sum of one hash per document, so its cost does not grow with their number).
+ * It detects disk, memory and software faults, not forgery. */
 #pragma once
 
 #include "backend/store/replica_log.h"
@@ -17,13 +16,13 @@ typedef struct {
     guint64 sum[4];
 } StoreDocuments;
 
-/* A document on its way to the disk, or from it. */
+/* A document to be written to disk, or read from it. */
 typedef struct {
     char *path;
     StoreContent *content; /* NULL: delete */
     guint64 revision;
 } StoreWrite;
-/* An array of StoreWrite that frees what they hold. */
+/* Returns an array of StoreWrite that frees the elements' contents. */
 GArray *store_writes_new(void);
 void store_writes_add(GArray *writes, const char *path, StoreContent *content,
                       guint64 revision);
@@ -33,23 +32,23 @@ void store_documents_clear(StoreDocuments *documents);
 
 /* Borrowed, until the document is changed. */
 const StoreDocument *store_documents_get(const StoreDocuments *documents, const char *path);
-/* Each at or below a path, in order, until each() returns FALSE. */
+/* Calls each() for the documents at or below a path, in order, until it returns FALSE. */
 void store_documents_each(const StoreDocuments *documents, const char *path,
                           gboolean (*each)(const StoreDocument *document, gpointer user),
                           gpointer user);
 void store_documents_put(StoreDocuments *documents, const char *path, StoreContent *content,
                          guint64 revision);
-/* FALSE when there was none. */
+/* Returns FALSE if the document did not exist. */
 gboolean store_documents_remove(StoreDocuments *documents, const char *path);
 
-/* Applies a transaction wholly, under the next revision, and adds to writes what it
- * changed, each path once, as it is then; or FALSE, nothing changed: WIRE_ERROR_CONFLICT,
- * or WIRE_ERROR_LIMIT when the store would be too large. */
+/* Applies a transaction atomically under the next revision, and appends the final state of each
+ * changed path to writes. On failure changes nothing and returns FALSE: WIRE_ERROR_CONFLICT, or
+ * WIRE_ERROR_LIMIT if the store would be too large. */
 gboolean store_documents_apply(StoreDocuments *documents, const StoreTransaction *transaction,
                                GArray *writes, GError **error);
 
 ReplicaHash store_documents_digest(const StoreDocuments *documents);
-/* All of them, in the order of their paths: shares their contents. */
+/* Returns all documents in path order, sharing their contents. */
 GArray *store_documents_list(const StoreDocuments *documents);
 
 /* "guest/1" covers "guest/1" and "guest/1/x", not "guest/10"; "" covers all. */

@@ -11,13 +11,13 @@ static guint64 random_number(void)
     do
         number = (guint64)g_random_int() << 32 | g_random_int();
     while (number == 0);
-    /* SQLite's integers have a sign, and people read it. */
+    /* SQLite's integers are signed, and users see this number. */
     return number & G_MAXINT64;
 }
 
-/* ---- beginning anew ---- */
+/* ---- reinitializing ---- */
 
-/* Takes the documents, which may be NULL. */
+/* Takes ownership of documents, which may be NULL. */
 static StoreBeginning *begin_alone(GArray *documents, guint64 revision)
 {
     StoreBeginning *beginning = g_new0(StoreBeginning, 1);
@@ -32,7 +32,7 @@ static StoreBeginning *begin_alone(GArray *documents, guint64 revision)
     return beginning;
 }
 
-/* In the group's cluster, without anything. */
+/* Returns an empty initial state in the group's cluster. */
 static StoreBeginning *begin_joining(const StoreGroup *group, GArray *alone)
 {
     StoreBeginning *beginning = g_new0(StoreBeginning, 1);
@@ -60,7 +60,7 @@ static gboolean run_begin(sqlite3 *handle, gpointer data, GError **error)
     return store_disk_begin(handle, ((Begin *)data)->beginning, error);
 }
 
-/* A file that cannot be begun anew is not used: it is tried again when it is well. */
+/* If the file cannot be reinitialized, it stays unused until the database recovers. */
 static void on_begun(const GError *error, gpointer data)
 {
     Store *store = ((Begin *)data)->store;
@@ -96,7 +96,7 @@ static gboolean run_begin_first(sqlite3 *handle, gpointer data, GError **error)
 
 /* ---- the group ---- */
 
-/* Nobody else is, or ever was, in this store. */
+/* Returns TRUE if no other node is or ever was a member of this store. */
 static gboolean is_own(const Store *store)
 {
     const ReplicaMembers *members = store_members(store);
@@ -139,7 +139,7 @@ static void refuse_foreign(Store *store)
         store->events.group(store->user);
 }
 
-/* Whether the store is, or will be, the group's. */
+/* Checks that the store belongs to the group. If not, reinitializes it or marks it foreign. */
 static void settle_in_group(Store *store)
 {
     g_clear_error(&store->foreign);
@@ -162,7 +162,7 @@ void store_join(Store *store, const StoreGroup *group)
     store->view = (ReplicaEvent){.kind = REPLICA_VIEW_CHANGED};
     if (store->reading || !store->replica)
         return;
-    /* What a founder is asked between this view and the group's waits. */
+    /* A founder's requests wait from this empty view until the group's first view. */
     if (!alone)
         store_view(store, 0, NULL, 0, 0, FALSE);
     settle_in_group(store);
@@ -202,7 +202,7 @@ gboolean store_resync(Store *store, GError **error)
     if (store->replica)
         return wire_fail(error, WIRE_ERROR_STATE,
                          "the store of this node is the cluster's: nothing is to be taken");
-    /* A foreign store's documents are put aside, a damaged one's are the cluster's. */
+    /* Set a foreign store's documents aside. A damaged store's are the cluster's anyway. */
     GArray *alone = store->foreign ? store_documents_list(&store->documents) : NULL;
     g_clear_error(&store->foreign);
     begin(store, begin_joining(&store->group, alone));
@@ -228,8 +228,8 @@ static gboolean run_read(sqlite3 *handle, gpointer data, GError **error)
     return store_disk_read(handle, ((Load *)data)->snapshot, error);
 }
 
-/* What memory has and a damaged file does not show is kept; so is what this node had
- * alone, until the group's documents come. */
+/* Loads the snapshot's documents. Keeps those in memory that a damaged file lacks, and keeps
+ * this node's standalone documents until the group's arrive. */
 static void take_documents(Store *store, const StoreSnapshot *snapshot, gboolean complete)
 {
     gboolean joining = snapshot->node != 0 && snapshot->durable.base.members.count == 0;

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #define TICK 100 /* ms; the replica's own times are in ticks */
-/* Ticks after which documents are shown though the log's end is not known to hold. */
+/* Ticks after which documents are served even if the end of the log is not confirmed. */
 #define LOADED_TICKS 20
 
 static const ReplicaSettings settings = {
@@ -63,7 +63,7 @@ static gboolean on_tick(gpointer user)
     return G_SOURCE_CONTINUE;
 }
 
-/* A cluster of one that works needs no sense of time. */
+/* Starts or stops the tick timer. A healthy single-node cluster needs no ticks. */
 static void keep_ticking(Store *store)
 {
     gboolean needed = store->replica && !store->closing &&
@@ -109,7 +109,7 @@ static gboolean run_write(sqlite3 *handle, gpointer data, GError **error)
     return store_disk_write(handle, &((Writing *)data)->batch, error);
 }
 
-/* What the file has now need not be kept for it. */
+/* Frees the pending changes that are now in the file. */
 static void forget_written(Store *store, const StoreBatch *batch)
 {
     if (batch->install == store->install)
@@ -134,8 +134,8 @@ static void on_written(const GError *error, gpointer data)
     store_drain(store);
 }
 
-/* Takes the batch. The documents' changes go with it as far as it says, those of
- * batches that failed among them. */
+/* Writes a batch and takes ownership of it. Includes the document changes up to its `applied`
+ * index, also those of batches that failed. */
 static void do_write(Store *store, ReplicaBatch *replica)
 {
     Writing *writing = g_new0(Writing, 1);
@@ -272,7 +272,7 @@ static void do_answer(Store *store, const ReplicaAction *action)
     store_answer(store, action->ticket, revision, error);
 }
 
-/* ---- documents for others, and from others ---- */
+/* ---- sending and receiving snapshots ---- */
 
 static void let_go(Store *store)
 {
@@ -315,7 +315,7 @@ static void do_keep_piece(Store *store, const ReplicaAction *action)
     const guint8 *data = g_bytes_get_data(action->bytes, &size);
     if (!store->kept)
         store->kept = g_byte_array_new();
-    /* Too large is not whole, and will not be read. */
+    /* Drop a piece that does not fit. The snapshot is then incomplete and is not loaded. */
     if (action->offset > store->kept->len || action->offset + size > STORE_PIECES_MAX)
         return;
     g_byte_array_set_size(store->kept, (guint)action->offset);
@@ -336,8 +336,8 @@ static gboolean note_if_gone(gpointer path, gpointer value, gpointer data)
     return FALSE;
 }
 
-/* Makes memory what the list says and tells the watches what differs. With keep, what is
- * not in the list stays. */
+/* Replaces the documents in memory with the list and notifies watches of the differences. With
+ * keep, documents that are not in the list stay. */
 void store_adopt(Store *store, const GArray *documents, guint64 revision, gboolean keep)
 {
     g_autoptr(GHashTable) found = g_hash_table_new(g_str_hash, g_str_equal);
@@ -361,8 +361,8 @@ void store_adopt(Store *store, const GArray *documents, guint64 revision, gboole
     }
 }
 
-/* Documents that cannot be read leave what there was: the next digest shows that they
- * differ, and this node stops. */
+/* Loads the received snapshot. If it cannot be parsed, the old documents stay: the next digest
+ * then differs, and this node stops. */
 static void do_load(Store *store)
 {
     g_autoptr(GBytes) whole = g_byte_array_free_to_bytes(
@@ -458,7 +458,7 @@ void store_machine_start(Store *store, const ReplicaDurable *durable)
                                      .node_count = 1};
     store->view.kind = REPLICA_VIEW_CHANGED;
     store_feed(store, &store->view);
-    /* What was wanted before has its turn after it. */
+    /* Deliver the view before the requests that are already queued. */
     g_queue_push_head(&store->inbox, g_queue_pop_tail(&store->inbox));
 }
 

@@ -7,10 +7,10 @@
 
 #define MAGIC "GNTY"
 
-/* A part of the string: a header that was made, or a document's content. */
+/* A part of the string: a generated header, or a document's content. */
 typedef struct {
     guint64 offset;
-    GBytes *header; /* NULL: */
+    GBytes *header; /* NULL if content is set */
     StoreContent *content;
 } Part;
 
@@ -26,7 +26,7 @@ static void part_clear(gpointer data)
     g_clear_pointer(&part->content, store_content_unref);
 }
 
-/* Takes the bytes. */
+/* Takes ownership of bytes. */
 static void add_header(StorePieces *pieces, GBytes *bytes)
 {
     Part part = {.offset = pieces->size, .header = bytes};
@@ -86,7 +86,7 @@ void store_pieces_free(StorePieces *pieces)
     g_free(pieces);
 }
 
-/* The part that the offset is in. */
+/* Returns the index of the part that contains offset. */
 static guint find_part(const GArray *parts, guint64 offset)
 {
     guint low = 0, high = parts->len;

@@ -1,15 +1,14 @@
-/* store/pieces - all documents as one string of bytes, cut into pieces, and back.
+/* store/pieces - serializes all documents as one byte string, read in pieces, and parses it.
  *
- * For a node that lags too far behind. Made of documents as they are at a moment, it shares
- * their contents and copies none; what it was made of may change meanwhile.
+ * This is the snapshot for a node that lags too far behind. It shares the documents' contents
+ * without copying them, and is unaffected by later changes to the documents.
  *
- *     "GNTY" revision (8) count (4), then for each document in the order of paths
- *     path revision (8) content, path and content with their length (4) before them;
- *     little-endian
+ *      "GNTY" revision (8) count (4), then for each document in the order of paths
+ *      path revision (8) content, path and content with their length (4) before them;
+ *      little-endian
  *
- * A reader takes the pieces in their order and refuses what is no such string, or larger
- * than a store may be.
- */
+ * The receiver takes the pieces in order and rejects a string that is malformed or larger than
+ * a store may be. */
 #pragma once
 
 #include "backend/store/documents.h"
@@ -20,12 +19,12 @@ StorePieces *store_pieces_new(const StoreDocuments *documents);
 void store_pieces_free(StorePieces *pieces);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(StorePieces, store_pieces_free)
 
-/* At most `size` bytes from an offset on; *last when the string ends with them. */
+/* Returns at most `size` bytes from offset. Sets *last if they end the string. */
 GBytes *store_pieces_read(const StorePieces *pieces, guint64 offset, gsize size,
                           gboolean *last);
 
-/* Most bytes that the whole string may have. */
+/* Maximum size of the whole string in bytes. */
 #define STORE_PIECES_MAX (STORE_TOTAL_MAX + (64ull << 20))
 
-/* The documents (of StoreWrite) and their revision; NULL: WIRE_ERROR_PARSE. */
+/* Returns the documents (of StoreWrite) and their revision, or NULL with WIRE_ERROR_PARSE. */
 GArray *store_pieces_parse(GBytes *whole, guint64 *revision, GError **error);

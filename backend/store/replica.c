@@ -90,13 +90,12 @@ void replica_diverge(Replica *replica)
         return;
     replica->diverged = TRUE;
     replica->fetching = FALSE;
-    /* Another must lead. */
+    /* Step down, so that another node leads. */
     if (replica->phase == REPLICA_LEADING)
         replica_round(replica, replica->round + 1);
 }
 
-/* Takes the entries over; FALSE when they or the documents cannot be what this program
- * wrote. */
+/* Copies the entries. Returns FALSE if they or the applied index are inconsistent. */
 static gboolean take_log(Replica *replica, const ReplicaDurable *durable)
 {
     gboolean sound = TRUE;
@@ -189,7 +188,7 @@ gboolean replica_sees_majority(const Replica *replica)
         const ReplicaPeer *peer = &replica->peers[i];
         const ReplicaMember *member =
             replica_members_find((ReplicaMembers *)&replica->log.members, peer->node);
-        /* One that has not spoken yet is taken for who it was. */
+        /* Until a peer has sent a message, assume that its birth is the recorded one. */
         gboolean unknown = peer->birth == 0 && member && !member->removed;
         votes += unknown ? member->votes : replica_votes(replica, peer);
     }

@@ -1,87 +1,87 @@
-/* store/replica - one node's part in a log that a majority has on disk.
+/* store/replica - one node's part in a log that is durable on a majority of nodes.
  *
- * A replica is a pure machine: its state and an event go in, its state and actions
- * come out. It does no I/O, reads no clock, keeps no secret randomness; the store
- * (or a simulator) feeds it and carries out what it asks for. PROTOCOL.md beside
- * this file says how it works and why that holds; in short:
+ * A replica is a pure state machine: it takes an event, updates its state and returns actions.
+ * It does no I/O, reads no clock and has no hidden randomness; the store (or a simulator) feeds
+ * it events and performs its actions. PROTOCOL.md in this directory describes the protocol and
+ * why it is correct. In short:
  *
- *   - Transactions get their place in one log. A leader gives the places, in the
- *     order in which the cluster engine delivers the requests; an epoch has one
- *     leader, and (epoch, place) one content.
- *   - An entry is committed once voters with a majority of the votes have it on
- *     disk in the same epoch. Committed entries are applied to the documents, in
- *     order, on every node; only then is whoever asked answered.
- *   - Each new membership begins a new epoch: the member with the best log proposes
- *     it, a majority promises on disk to serve no lower one, then the members make
- *     their logs equal to the leader's and say on disk that they adopted it. "Best"
- *     is the highest adopted epoch, then the longest log. What a majority acked is
- *     in every later leader's log.
- *   - A node that is behind fetches what it lacks, entries or the documents in
- *     pieces, while the others go on.
+ *    - Transactions are ordered in one log. A leader assigns the indexes, in the order in
+ *      which the cluster engine delivers the requests. An epoch has one leader, and each
+ *      (epoch, index) has one content.
+ *    - An entry is committed once voters with a majority of the votes have it on disk in
+ *      the same epoch. Committed entries are applied to the documents, in order, on every
+ *      node; only then is the requester answered.
+ *    - Each new membership begins a new epoch: the member with the best log proposes it,
+ *      a majority promises on disk to serve no lower one, then the members make their logs
+ *      equal to the leader's and record on disk that they adopted it. "Best" is the highest
+ *      adopted epoch, then the longest log. What a majority acked is in every later
+ *      leader's log.
+ *    - A lagging node fetches the missing entries, or a snapshot of the documents in
+ *      pieces, while the others continue.
  *
- * What holds whatever the network, the disks and the clocks do, as long as a disk
- * keeps what it said it has:
- *   - Log matching: two logs with the same hash at an index are equal up to it.
- *   - Committed entries are never lost, replaced or reordered.
- *   - All nodes that have applied an index have applied the same entries up to it.
- *   - A request is in the log at most once; one that was REFUSED never.
- * The network has to deliver for anything to go on, not for any of this to hold.
+ * These invariants hold regardless of network, disk and clock faults, provided that no disk
+ * loses an acknowledged write:
+ *    - Log matching: two logs with the same hash at an index are equal up to it.
+ *    - Committed entries are never lost, replaced or reordered.
+ *    - All nodes that have applied an index have applied the same entries up to it.
+ *    - A request is in the log at most once, and never if it was REFUSED.
+ * Message delivery is needed for progress, not for these invariants.
  *
- * What the caller must do:
- *   - carry out a step's actions in their order, before the next event;
- *   - carry out a WRITE as a unit (wholly or not at all), and tell WRITTEN only
- *     when it is on disk to stay. At most one is outstanding;
- *   - give a view a number that no other view has and that its members share;
- *   - be deterministic in applying, and tell the documents' digest when asked for.
+ * The caller must:
+ *    - perform a step's actions in order, before the next event;
+ *    - perform a WRITE atomically, and report WRITTEN only when it is durable. At most one
+ *      is outstanding;
+ *    - give each view a unique number that all its members share;
+ *    - apply entries deterministically, and report the documents' digest on request.
  *
- * When there is no majority: what is submitted is refused (UNAVAILABLE); what was
- * under way is held for REPLICA_DOUBT_TICKS, then answered: UNAVAILABLE when it had
- * never been sent, else IN_DOUBT: it may still be committed, now or later.
- */
+ * Without a majority, new submissions are refused (UNAVAILABLE). Pending ones are held for
+ * REPLICA_DOUBT_TICKS and then answered: UNAVAILABLE if never sent, otherwise IN_DOUBT, because
+ * they may still be committed, now or later. */
 #pragma once
 
 #include "backend/store/replica_log.h"
 #include "backend/wire/error.h"
 
 /* All times are in ticks: the caller gives about ten a second. */
-#define REPLICA_HEARTBEAT_TICKS 5  /* a leader shows that it is there */
+#define REPLICA_HEARTBEAT_TICKS 5  /* interval of the leader's heartbeat */
 #define REPLICA_GATHER_TICKS    5  /* how long a silent member is waited for */
-#define REPLICA_ROUND_TICKS     20 /* until an attempt to begin an epoch is given up */
-#define REPLICA_LEADER_TICKS    30 /* until a silent leader is given up */
-#define REPLICA_RETRY_TICKS     10 /* until something unanswered is asked again */
-#define REPLICA_SENDING_TICKS   50 /* until pieces for which nobody asks are let go */
-#define REPLICA_AGAIN_TICKS     2  /* until what had no effect is told again */
+#define REPLICA_ROUND_TICKS     20 /* timeout of an attempt to begin an epoch */
+#define REPLICA_LEADER_TICKS    30 /* timeout for a silent leader */
+#define REPLICA_RETRY_TICKS     10 /* until an unanswered request is resent */
+#define REPLICA_SENDING_TICKS   50 /* until an unrequested snapshot transfer is dropped */
+#define REPLICA_AGAIN_TICKS     2  /* until a message that had no effect is repeated */
 #define REPLICA_DOUBT_TICKS     50 /* how long requests are held without a leader */
 #define REPLICA_CHECK_INTERVAL  64 /* entries from one digest to the next */
-#define REPLICA_SHOW_ENTRIES    64 /* by which documents on disk may lag behind those here, */
-#define REPLICA_SHOW_SIZE       (1u << 20) /* and bytes of these entries */
-#define REPLICA_WINDOW          128        /* requests of a node that have no place yet */
+#define REPLICA_SHOW_ENTRIES    64 /* entries by which documents on disk may lag */
+#define REPLICA_SHOW_SIZE       (1u << 20) /* the same limit in bytes of entries */
+#define REPLICA_WINDOW          128        /* a node's requests that have no index yet */
 
 typedef struct Replica Replica;
 
-/* What the disk has; also what a new replica begins with. */
+/* The state on disk, from which a new replica starts. */
 typedef struct {
     guint64 cluster, birth; /* never change */
     guint64 incarnation;    /* counts the starts */
     guint64 promised;       /* no epoch below it is served */
-    guint64 adopted;        /* the last epoch whose leader's log this log was equal to */
+    guint64 adopted;        /* the last epoch whose leader's log this log matched */
     gboolean diverged;      /* the documents were found to differ: see RESYNC_ASKED */
     ReplicaBase base;
-    guint64 applied;    /* the documents show the entries up to here */
+    guint64 applied;    /* the documents reflect the entries up to here */
     GPtrArray *entries; /* of ReplicaEntry: those after the base, in order */
 } ReplicaDurable;
 
 typedef struct {
     guint32 node;
-    guint64 keep;     /* entries that are kept for those who lag behind */
-    gsize size_kept;  /* bytes of them; who is further behind gets the documents instead */
-    gsize size_max;   /* bytes of entries in memory: beyond, nothing new gets a place */
-    gsize piece_size; /* bytes in one answer to a node that is behind */
-    gsize batch_size; /* bytes of entries in one write, about */
+    guint64 keep;     /* entries retained for lagging nodes */
+    gsize size_kept;  /* bytes retained; a node further behind gets a snapshot */
+    gsize size_max;   /* bytes of entries in memory above which none is appended */
+    gsize piece_size; /* bytes in one reply to a lagging node */
+    gsize batch_size; /* approximate bytes of entries in one write */
 } ReplicaSettings;
 
-/* Copies what it needs; entries share their bytes. What cannot be (hashes that do not
- * follow from each other, documents beside the log) begins as REPLICA_DIVERGED. */
+/* Creates a replica from a copy of the state; entries share their bytes. If the state is
+ * inconsistent (a broken hash chain, or `applied` outside the log), it starts as
+ * REPLICA_DIVERGED. */
 Replica *replica_new(const ReplicaSettings *settings, const ReplicaDurable *durable);
 void replica_free(Replica *replica);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(Replica, replica_free)
@@ -89,14 +89,14 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(Replica, replica_free)
 typedef enum {
     REPLICA_VIEW_CHANGED,     /* view, nodes, node_count: the members now */
     REPLICA_RECEIVED,         /* node, bytes: a multicast message, also one's own */
-    REPLICA_SUBMITTED,        /* ticket, bytes: a transaction is wanted */
-    REPLICA_CHANGE_SUBMITTED, /* ticket, change: a change of the members is wanted */
+    REPLICA_SUBMITTED,        /* ticket, bytes: a transaction to commit */
+    REPLICA_CHANGE_SUBMITTED, /* ticket, change: a membership change to commit */
     REPLICA_WRITTEN,          /* token */
-    REPLICA_WRITE_FAILED,     /* token: nothing of it is there, as far as can be told */
+    REPLICA_WRITE_FAILED,     /* token: nothing was written, as far as is known */
     REPLICA_APPLIED,          /* index, digest: after each APPLY of a checked index */
     REPLICA_PIECE_READ,       /* node, base, digest, offset, last, bytes: see READ_PIECE */
-    REPLICA_RESYNC_ASKED,     /* take the documents of the others */
-    REPLICA_SETTLE_ASKED,     /* write the documents as far as the log on disk goes */
+    REPLICA_RESYNC_ASKED,     /* adopt the other nodes' documents */
+    REPLICA_SETTLE_ASKED,     /* write the documents up to the end of the log on disk */
     REPLICA_TICKED,
 } ReplicaEventKind;
 
@@ -105,8 +105,8 @@ typedef struct {
     guint64 view;
     const guint32 *nodes; /* at most REPLICA_MEMBERS_MAX */
     guint node_count;
-    guint electorate; /* 0, or: count as though all votes were so few. See PROTOCOL.md */
-    gboolean claim;   /* their log shall be worth more than any that is not here */
+    guint electorate; /* 0, or the total votes to assume. See PROTOCOL.md */
+    gboolean claim;   /* this view's log must outrank that of any absent node */
     guint32 node;
     GBytes *bytes;
     guint64 ticket, token, index, offset;
@@ -116,12 +116,12 @@ typedef struct {
     gboolean last;
 } ReplicaEvent;
 
-/* One unit of writing. In this order: when `install`, all documents and entries are
- * replaced by the pieces kept; entries from `first` on are removed; `entries` come in
- * their place; the documents' changes by the entries up to `applied` are written, not
- * those of later ones (the documents on disk are never ahead of the log there; they may
- * lag behind it, by REPLICA_SHOW_ENTRIES and while nothing ticks);
- * entries up to the base are removed; the rest is set. */
+/* One atomic write, performed in this order: if `install` is set, replace all documents and
+ * entries with the received snapshot; remove the entries from `first` on; write `entries` in
+ * their place; write the document changes of the entries up to `applied`, but no later ones;
+ * remove the entries up to the base; set the remaining fields. The documents on disk are never
+ * ahead of the log on disk. They may lag behind it, by REPLICA_SHOW_ENTRIES and while there are
+ * no ticks. */
 typedef struct {
     guint64 token, incarnation, promised, adopted;
     gboolean diverged, install;
@@ -129,28 +129,28 @@ typedef struct {
     GPtrArray *entries;
     ReplicaBase base;
     guint64 applied;
-    gboolean same_state; /* all but the entries is on the disk already */
+    gboolean same_state; /* everything except the entries is already on disk */
 } ReplicaBatch;
 void replica_batch_free(ReplicaBatch *batch);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(ReplicaBatch, replica_batch_free)
 
 typedef enum {
-    REPLICA_APPLIED_AT, /* it was applied at index; what came of it the caller knows */
+    REPLICA_APPLIED_AT, /* applied at index; the caller knows the result */
     REPLICA_REFUSED,    /* code; it is not in the log and will never be */
     /* It may have been applied, or be applied later. With the code STORAGE: this node is
-     * alone and its disk refused; it was taken back, and is lost unless the disk has it
-     * after all. */
+     * standalone and its write failed; the request was withdrawn, and is lost unless the write
+     * reached the disk after all. */
     REPLICA_IN_DOUBT,
 } ReplicaOutcome;
 
 typedef enum {
-    REPLICA_NO_MAJORITY, /* or no view at all: reading only */
-    REPLICA_ELECTING,    /* an epoch is being begun */
+    REPLICA_NO_MAJORITY, /* or no view at all: read-only */
+    REPLICA_ELECTING,    /* a new epoch is being established */
     REPLICA_SYNCING,     /* behind the others, catching up */
     REPLICA_WORKING,
     REPLICA_STRANGER, /* not a member (any more), or known with another birth */
-    REPLICA_DISK,     /* the disk refuses to write */
-    REPLICA_DIVERGED, /* has other documents than the others: it must be resynced */
+    REPLICA_DISK,     /* disk writes fail */
+    REPLICA_DIVERGED, /* its documents differ from the others': needs a resync */
 } ReplicaHealth;
 
 typedef enum {
@@ -160,14 +160,14 @@ typedef enum {
      * REPLICA_CHECK_INTERVAL, feed APPLIED. */
     REPLICA_APPLY,
     REPLICA_ANSWER, /* ticket, outcome, index, code */
-    /* node, index, offset, base: a piece of the documents, at most piece_size bytes,
-     * is wanted for that node. With offset 0, or when the documents of that index
-     * are not held for it any more: of the documents as they are now, which `base`
-     * describes and which are to be held. Else of those held, at the offset. */
+    /* node, index, offset, base: read a snapshot piece of at most piece_size bytes for that
+     * node. If offset is 0, or the snapshot of that index is no longer held, take and hold a
+     * new snapshot of the current documents, which `base` describes. Otherwise read the held
+     * snapshot at offset. */
     REPLICA_READ_PIECE,
-    REPLICA_KEEP_PIECE, /* offset, bytes: put aside; offset 0 drops what was before */
-    /* index, digest: the pieces kept are the documents now (and go to the disk with
-     * the next batch that has `install`). */
+    REPLICA_KEEP_PIECE, /* offset, bytes: buffer a piece; offset 0 drops earlier ones */
+    /* index, digest: the buffered pieces replace the documents (and are written with the next
+     * batch that has `install`). */
     REPLICA_LOAD,
     REPLICA_REPORT, /* health changed */
 } ReplicaActionKind;
@@ -186,15 +186,15 @@ typedef struct {
     ReplicaHealth health;
 } ReplicaAction;
 
-/* An array of ReplicaAction; the array frees what they hold. */
+/* Returns an array of ReplicaAction that frees the elements' contents. */
 GArray *replica_actions_new(void);
-/* Appends to actions. */
+/* Processes one event and appends the resulting actions. */
 void replica_step(Replica *replica, const ReplicaEvent *event, GArray *actions);
 
 /* For status and tests. */
 typedef struct {
     ReplicaHealth health;
-    guint64 epoch; /* being served, 0: none */
+    guint64 epoch; /* the epoch being served; 0: none */
     guint32 leader;
     guint64 promised, adopted, end, committed, applied, base;
     guint pending;   /* requests not yet answered */

@@ -17,7 +17,7 @@ GBytes *replica_codec_take(ReplicaCodec *codec)
     gsize size;
     guint8 *data = g_byte_array_steal(codec->output, &size);
     g_clear_pointer(&codec->output, g_byte_array_unref);
-    /* It grew by doubling, and may be kept for long. */
+    /* Shrink the buffer: it grew by doubling, and may be long-lived. */
     return g_bytes_new_take(g_realloc(data, size), size);
 }
 
@@ -26,7 +26,7 @@ gboolean replica_codec_end(const ReplicaCodec *codec)
     return !codec->bad && codec->offset == g_bytes_get_size(codec->input);
 }
 
-/* The next bytes of the input, or NULL. */
+/* Consumes and returns the next bytes of the input, or NULL. */
 static const guint8 *take(ReplicaCodec *codec, gsize size)
 {
     gsize length;

@@ -1,11 +1,9 @@
-/* store/replica_codec - values as bytes: little-endian, nothing between them.
+/* store/replica_codec - encodes values as packed little-endian bytes.
  *
- * One walk over a structure both writes and reads it, so that the two cannot
- * differ: each function here writes *value, or sets it from the input, by the
- * codec's direction. After the first thing that does not fit (too short, above
- * its limit) a reader is `bad`: it reads zeros from then on, and whoever began
- * the walk looks at replica_codec_end().
- */
+ * The same traversal of a structure both encodes and decodes it, so the two cannot differ: each
+ * function writes *value or sets it from the input, depending on the codec's direction. After
+ * the first error (input too short, or a value above its limit) a reader is `bad` and reads
+ * only zeros. The caller checks replica_codec_end() afterwards. */
 #pragma once
 
 #include <glib.h>
@@ -19,21 +17,21 @@ typedef struct {
 
 ReplicaCodec replica_codec_writer(void);
 ReplicaCodec replica_codec_reader(GBytes *input);
-/* What was written. */
+/* Returns the encoded bytes. */
 GBytes *replica_codec_take(ReplicaCodec *codec);
-/* Whether all was read, and nothing is left. */
+/* Returns TRUE if the whole input was read without error. */
 gboolean replica_codec_end(const ReplicaCodec *codec);
 
 void replica_code_u8(ReplicaCodec *codec, guint8 *value);
 void replica_code_u32(ReplicaCodec *codec, guint32 *value);
 void replica_code_u64(ReplicaCodec *codec, guint64 *value);
 void replica_code_flag(ReplicaCodec *codec, gboolean *value);
-/* A count of things that take at least `size` bytes each, at most `max`. */
+/* Codes a count of at most `max` items, each of which takes at least `size` bytes. */
 void replica_code_count(ReplicaCodec *codec, guint *count, guint max, gsize size);
-/* Bytes of a fixed number, and of any number up to `max` (their number first). What is
- * read is a copy: a part of the input would keep all of it, a message of a mebibyte for
- * the smallest document that came in it. */
+/* Code a fixed number of bytes, and a length-prefixed string of up to `max` bytes. Decoding
+ * copies the data, because a slice would keep the whole input alive: a mebibyte message for the
+ * smallest document in it. */
 void replica_code_raw(ReplicaCodec *codec, guint8 *data, gsize size);
 void replica_code_bytes(ReplicaCodec *codec, GBytes **bytes, gsize max);
-/* The same, but what is read is that part of the input. */
+/* Like replica_code_bytes(), but decoding returns a slice of the input. */
 void replica_code_part(ReplicaCodec *codec, GBytes **bytes, gsize max);

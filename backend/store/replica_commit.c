@@ -8,7 +8,7 @@ static ReplicaCheck *check_at(Replica *replica, guint64 index)
     return index > 0 && check->index == index ? check : NULL;
 }
 
-/* Stops this node when those who have its documents cannot be a majority. */
+/* Marks this node as diverged if the nodes that share its digest cannot be a majority. */
 static void compare_digests(Replica *replica, guint64 index)
 {
     const ReplicaCheck *own = check_at(replica, index);
@@ -19,7 +19,7 @@ static void compare_digests(Replica *replica, guint64 index)
         ReplicaPeer *peer = &replica->peers[i];
         if (peer->checked == index && !replica_hash_equal(&peer->digest, &own->digest))
             peer->differs = TRUE;
-        /* Not all tell of the same entries: what one has shown once is remembered. */
+        /* Peers report digests at different indexes, so remember any mismatch. */
         if (peer->differs)
             against += replica_members_votes(&replica->log.members, peer->node, peer->birth);
     }
@@ -39,8 +39,8 @@ void replica_checked(Replica *replica, guint64 index, const ReplicaHash *digest)
 
 /* Applying. */
 
-/* The last entry that this node can do without: it is in the documents, on disk, and
- * the others were told of its place (they may have fetched it before that). */
+/* Returns the last entry that can be discarded: it is applied, on disk, and its index was
+ * announced to the others (they may have fetched it before that). */
 static guint64 find_dispensable(const Replica *replica)
 {
     guint64 last = MIN(replica->applied, replica->disk.synced);
@@ -88,7 +88,7 @@ void replica_commit(Replica *replica, guint64 index)
         return;
     replica->owes_notice = TRUE;
     if (!replica_is_voter(replica) && replica->log.changed <= index)
-        replica_round(replica, replica->round + 1); /* its last act was its removal */
+        replica_round(replica, replica->round + 1); /* the leader has committed its own removal */
     else
         replica_order(replica);
 }
@@ -106,8 +106,8 @@ static guint count_acks(const Replica *replica, guint64 index)
     return votes;
 }
 
-/* The highest index that voters with a majority have on disk; FALSE when there is
- * none, as a majority has not even adopted the epoch. */
+/* Finds the highest index that a majority has on disk. Returns FALSE if a majority has not even
+ * adopted the epoch. */
 static gboolean find_majority(const Replica *replica, guint64 *index)
 {
     gboolean found = FALSE;
@@ -124,7 +124,7 @@ static gboolean find_majority(const Replica *replica, guint64 *index)
     return found;
 }
 
-/* It changes what all can do, so they hear of it at once. */
+/* Marks the epoch as in force. That affects all members, so they are notified at once. */
 static void note_force(Replica *replica)
 {
     replica->in_force = TRUE;
@@ -133,8 +133,8 @@ static void note_force(Replica *replica)
         replica->peers[i].owed = TRUE;
 }
 
-/* The leader's alone. One who settled by itself what the leader has not would not repeat the
- * ack that the leader lacks. */
+/* Only the leader counts acks. A follower that committed by itself, ahead of the leader, would
+ * not repeat an ack that the leader is missing. */
 void replica_count_acks(Replica *replica)
 {
     guint64 index = 0;
@@ -165,7 +165,7 @@ void replica_on_ack(Replica *replica, ReplicaPeer *peer, const ReplicaMessage *m
     replica_count_acks(replica);
 }
 
-/* Whether the disk's state may be told as an ack, and up to where. */
+/* Returns whether the state on disk may be acked, and sets the index to ack. */
 static gboolean find_ack(const Replica *replica, guint64 *index)
 {
     *index = replica->disk.synced;
@@ -192,7 +192,7 @@ static ReplicaMessage *make_ack(Replica *replica)
     return message;
 }
 
-/* It is the leader who counts; the others hear from it what is committed. */
+/* Acks to the leader, which counts the acks and tells the others what is committed. */
 void replica_ack(Replica *replica)
 {
     guint64 index;
@@ -211,8 +211,8 @@ void replica_ack(Replica *replica)
     replica_count_acks(replica);
 }
 
-/* To all, a digest that they have not heard of; and an ack that had no effect: it may be
- * lost, or stand in the way of nothing but slow disks. */
+/* Multicasts a digest that was not sent yet, and repeats an ack that had no effect: it may have
+ * been lost, or other disks may just be slow. */
 void replica_ack_tick(Replica *replica)
 {
     guint64 index;

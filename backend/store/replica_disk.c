@@ -38,7 +38,7 @@ static gboolean is_due(const Replica *replica)
     guint64 end = replica_log_end(&replica->log);
     if (disk->settle && disk->applied < MIN(replica->applied, disk->synced))
         return TRUE;
-    /* Who failed leads nothing: it must find out by itself that it could again. */
+    /* A node whose write failed cannot lead, so it must retry to detect recovery. */
     if (disk->failed)
         return TRUE;
     return disk->reset || disk->synced < end || disk->end > end ||
@@ -46,7 +46,7 @@ static gboolean is_due(const Replica *replica)
            disk->incarnation != replica->incarnation || disk->diverged != replica->diverged;
 }
 
-/* The entries that are to be written, as many as one batch takes. */
+/* Adds as many unwritten entries as fit into one batch. */
 static void fill(const Replica *replica, ReplicaBatch *batch)
 {
     batch->entries = g_ptr_array_new_with_free_func(replica_entry_unref);
@@ -59,15 +59,16 @@ static void fill(const Replica *replica, ReplicaBatch *batch)
     }
 }
 
-/* An epoch may be said to be adopted only with the whole log that makes it so. */
+/* An epoch may be recorded as adopted only once the whole adopted log is written with it. */
 static gboolean has_verified(const Replica *replica, guint64 last)
 {
     return last >= MIN(replica->verified, replica_log_end(&replica->log)) ||
            replica_has_fault(replica, REPLICA_FAULT_ADOPT_PART);
 }
 
-/* Documents need not go with every entry: the log has all. Many together cost little more
- * than one. Who is alone has no ticks, by which the last ones follow. */
+/* Decides whether the batch includes document changes. They can be deferred because the log has
+ * everything, and writing many costs little more than one. A standalone node cannot defer them:
+ * it has no ticks to write the last ones. */
 static gboolean is_time_for_documents(const Replica *replica, guint64 last)
 {
     const ReplicaDisk *disk = &replica->disk;

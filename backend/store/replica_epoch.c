@@ -1,7 +1,7 @@
 #include "backend/store/replica_state.h"
 
-/* An epoch is a counter and the node that would lead it, so no two nodes can ever
- * lead the same one; and a node leads none twice, since it promises it first. */
+/* An epoch consists of a counter and its leader's node number, so no two nodes can lead the
+ * same one. A node never leads one twice, because it promises it first. */
 #define EPOCH_COUNTER_SHIFT 32
 #define EPOCH_COUNTER_MAX   0xffffff00u
 /* No cluster begins so many epochs between two claims. */
@@ -18,8 +18,7 @@ static guint64 epoch_after(guint64 epoch, guint64 step, guint32 leader)
     return counter > EPOCH_COUNTER_MAX ? 0 : counter << EPOCH_COUNTER_SHIFT | leader;
 }
 
-/* What a log is worth: more than another when it was in line with a later epoch,
- * or longer in the same. */
+/* Compares the rank of two logs: the later adopted epoch wins, then the longer log. */
 static int compare_rank(const Replica *replica, guint64 adopted_a, guint64 end_a,
                         guint64 adopted_b, guint64 end_b)
 {
@@ -48,8 +47,8 @@ void replica_leave_epoch(Replica *replica)
     }
 }
 
-/* A voter; also one whose removal stands in its log and is not committed: it may have
- * the only log that is good enough, and then has to lead its own removal. */
+/* A voter may lead. So may a node whose removal is in its log but not committed: it may have
+ * the only log that is good enough, and must then lead its own removal. */
 static gboolean can_lead(const Replica *replica)
 {
     guint votes =
@@ -97,8 +96,8 @@ static gboolean has_promised(const ReplicaPeer *peer)
     return peer->has_promised;
 }
 
-/* How many of those who could lead come before this node. In the first round the
- * best log proposes; when that fails, the next best in the next round. */
+/* Returns TRUE if this node proposes in this round. The node with the best log proposes in the
+ * first round; if that fails, the next best proposes in the next. */
 static gboolean is_my_turn(const Replica *replica)
 {
     guint better = 0, candidates = 0;
@@ -191,8 +190,8 @@ static void send_propose(Replica *replica)
     replica_send(replica, message);
 }
 
-/* A majority serves no lower epoch any more: what has not been committed in those
- * never will be, except by way of the log that now leads. */
+/* A majority no longer serves lower epochs, so their uncommitted entries can be committed only
+ * through this leader's log. */
 static void begin_leading(Replica *replica)
 {
     replica->phase = REPLICA_LEADING;

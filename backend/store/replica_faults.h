@@ -1,7 +1,7 @@
-/* store/replica_faults - the protocol broken on purpose, for the simulator.
+/* store/replica_faults - faults injected into the protocol, for the simulator.
  *
- * Compiled in only with -DREPLICA_MUTANTS; else every question is a constant FALSE.
- */
+ * Compiled in only with -DREPLICA_MUTANTS; otherwise replica_has_fault() is a constant
+ * FALSE. */
 #pragma once
 
 #include <glib.h>
@@ -15,7 +15,7 @@ typedef enum {
     REPLICA_FAULT_ANY_EPOCH = 1 << 5,        /* take messages of every epoch and view */
     REPLICA_FAULT_KEEP_TAIL = 1 << 6,        /* keep own entries at sync */
     REPLICA_FAULT_VIEW_MAJORITY = 1 << 7,    /* a majority of the view is enough */
-    REPLICA_FAULT_NO_DEDUPE = 1 << 8,        /* give every request a place */
+    REPLICA_FAULT_NO_DEDUPE = 1 << 8,        /* append duplicate requests too */
     REPLICA_FAULT_APPLY_EARLY = 1 << 9,      /* apply before the commit */
     REPLICA_FAULT_ADOPT_PART = 1 << 10,      /* adopt before the log is complete */
     REPLICA_FAULT_CHANGE_ANYTIME = 1 << 11,  /* do not wait between changes of members */

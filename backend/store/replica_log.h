@@ -1,11 +1,9 @@
-/* store/replica_log - the entries that are in memory, and what precedes them.
+/* store/replica_log - the in-memory log entries and the base that precedes them.
  *
- * Entries are counted from 1. The base stands for all entries up to its index,
- * which are in the documents and have been let go; the entries after it follow
- * each other without a gap. Each entry has a running hash over itself and all
- * entries before it, so two logs that have the same hash at an index are the same
- * up to there.
- */
+ * Entries are numbered from 1. The base represents all entries up to its index, which have been
+ * applied to the documents and discarded; the entries after it have no gaps. Each entry has a
+ * running hash over itself and all earlier entries, so two logs with the same hash at an index
+ * are equal up to that index. */
 #pragma once
 
 #include "backend/store/replica_members.h"
@@ -28,8 +26,8 @@ typedef enum {
 /* Shared and, once it is in a log, never changed. */
 typedef struct {
     gatomicrefcount references;
-    guint64 index; /* 0: a request that has no place yet */
-    guint64 epoch; /* in which it got its place */
+    guint64 index; /* 0: a request that is not in the log yet */
+    guint64 epoch; /* the epoch in which it was appended */
     guint64 incarnation, sequence;
     guint32 origin;
     ReplicaEntryKind kind;
@@ -65,21 +63,22 @@ void replica_log_init(ReplicaLog *log, const ReplicaBase *base);
 void replica_log_clear(ReplicaLog *log);
 
 guint64 replica_log_end(const ReplicaLog *log);
-/* The entry, borrowed; NULL when it is not there. */
+/* Returns the entry, borrowed, or NULL if it is not in memory. */
 ReplicaEntry *replica_log_at(const ReplicaLog *log, guint64 index);
-/* The running hash at an index; FALSE when that is before the base or after the end. */
+/* Gets the running hash at an index. Returns FALSE if that is before the base or after the
+ * end. */
 gboolean replica_log_hash(const ReplicaLog *log, guint64 index, ReplicaHash *hash);
 gboolean replica_log_has(const ReplicaLog *log, guint64 index, const ReplicaHash *hash);
 
-/* Gives the entry the next place and its hash; takes the reference. */
+/* Appends the entry and sets its index and hash. Takes ownership of the reference. */
 void replica_log_append(ReplicaLog *log, ReplicaEntry *entry);
-/* Lets go of all entries after `last`. */
+/* Discards all entries after `last`. */
 void replica_log_truncate(ReplicaLog *log, guint64 last);
-/* Moves the base up to an entry. */
+/* Advances the base to index. */
 void replica_log_compact(ReplicaLog *log, guint64 index);
 
-/* What an entry does to the members: the origin's mark, and the change it is.
- * FALSE when it is a change that is refused. */
+/* Applies an entry to the members: updates the origin's mark and performs a membership change.
+ * Returns FALSE if the change is refused. */
 gboolean replica_members_enter(ReplicaMembers *members, const ReplicaEntry *entry);
 
 static inline gboolean replica_hash_equal(const ReplicaHash *a, const ReplicaHash *b)

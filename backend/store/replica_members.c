@@ -51,7 +51,7 @@ static gboolean is_allowed(ReplicaMembers *members, const ReplicaChange *change)
            (members->count < REPLICA_MEMBERS_MAX || find_ever(members, change->node));
 }
 
-/* A place for a node that was never there, in the order of their numbers. */
+/* Inserts a node that was never a member, keeping the list sorted by number. */
 static ReplicaMember *insert(ReplicaMembers *members, guint32 node)
 {
     guint place = 0;

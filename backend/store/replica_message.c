@@ -2,7 +2,7 @@
 
 #include "backend/wire/error.h"
 
-#define ENTRY_SIZE 33 /* bytes of an entry without its own, at the least */
+#define ENTRY_SIZE 33 /* minimum size of an entry, without its payload */
 #define MARK_SIZE  20
 #define PROBE_SIZE (8 + REPLICA_HASH_SIZE)
 
@@ -189,7 +189,7 @@ GBytes *replica_message_encode(const ReplicaMessage *message)
     ReplicaCodec codec = replica_codec_writer();
     guint8 version = REPLICA_VERSION;
     replica_code_u8(&codec, &version);
-    /* Writing changes nothing. */
+    /* Encoding does not modify the message. */
     code_message(&codec, (ReplicaMessage *)message);
     return replica_codec_take(&codec);
 }

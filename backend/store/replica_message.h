@@ -1,27 +1,26 @@
-/* store/replica_message - what replicas multicast, and its encoding.
+/* store/replica_message - the messages that replicas multicast, and their encoding.
  *
- * A message is a version, its kind, the cluster, the sender's birth, the view it
- * was sent in, and the fields of its kind in the order of the table in
- * replica_message.c, little-endian. A message of another version, with a count or
- * size over its limit, or with a byte too many or too few, is refused as a whole.
+ * A message consists of a version, its kind, the cluster, the sender's birth, the view it was
+ * sent in, and the fields of its kind in the order given in replica_message.c, little-endian. A
+ * message with another version, a count or size over its limit, or extra or missing bytes is
+ * rejected as a whole.
  *
- *     STATE     round epoch adopted end committed electable
- *               what the sender has (epoch: the highest it promised), to all, once
- *               a round
- *     PROPOSE   round epoch adopted end
- *               the sender would lead this epoch, and this is what its log is worth
- *     PROMISE   epoch: on the sender's disk stands that it serves no lower one
- *     REQUEST   epoch entry: a transaction or change that wants its place
- *     LEAD      round epoch start hash committed index check marks...
- *               the leader's log when the epoch began (start, hash), and the places
- *               of requests from index on; without marks a sign of life
- *     ACK       epoch index hash checked digest
- *               the sender's disk has the leader's log up to index; its documents at
- *               the entry `checked` have this digest
- *     FETCH     epoch probes... index offset: send me what follows the latest of
- *               these that you know; or go on with that snapshot
- *     ENTRIES   epoch to end committed index hash entries...: what follows index
- *     SNAPSHOT  epoch to base digest offset last bytes: a piece of the documents
+ *      STATE     round epoch adopted end committed electable
+ *                the sender's state (epoch: the highest it promised), to all, once per round
+ *      PROPOSE   round epoch adopted end
+ *                the sender offers to lead this epoch, and gives the rank of its log
+ *      PROMISE   epoch: the sender has recorded on disk that it serves no lower one
+ *      REQUEST   epoch entry: a transaction or change to be appended
+ *      LEAD      round epoch start hash committed index check marks...
+ *                the leader's log when the epoch began (start, hash), and the requests
+ *                appended from index on; without marks, a heartbeat
+ *      ACK       epoch index hash checked digest
+ *                the sender's disk has the leader's log up to index; its documents at
+ *                the entry `checked` have this digest
+ *      FETCH     epoch probes... index offset: asks for the entries after the latest probe
+ *                that the leader has, or for the next piece of that snapshot
+ *      ENTRIES   epoch to end committed index hash entries...: the entries after index
+ *      SNAPSHOT  epoch to base digest offset last bytes: a piece of the documents
  */
 #pragma once
 
@@ -29,7 +28,7 @@
 
 #define REPLICA_VERSION     1
 #define REPLICA_MESSAGE_MAX (10u << 20) /* bytes */
-#define REPLICA_MARKS_MAX   1024        /* requests that get their place in a LEAD */
+#define REPLICA_MARKS_MAX   1024        /* requests announced in one LEAD */
 #define REPLICA_ENTRIES_MAX 4096        /* entries in an ENTRIES */
 #define REPLICA_PROBES_MAX  48
 #define REPLICA_PIECE_MAX   (1u << 20) /* bytes of a SNAPSHOT */
@@ -49,7 +48,7 @@ typedef enum {
 typedef struct {
     guint32 origin;
     guint64 incarnation, sequence;
-} ReplicaMark; /* which request */
+} ReplicaMark; /* identifies a request */
 
 typedef struct {
     guint64 index;
@@ -77,6 +76,6 @@ void replica_message_free(ReplicaMessage *message);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(ReplicaMessage, replica_message_free)
 
 GBytes *replica_message_encode(const ReplicaMessage *message);
-/* NULL and WIRE_ERROR_PARSE, or WIRE_ERROR_VERSION when the sender speaks another
- * version. Entries and pieces are slices of the bytes, and keep them. */
+/* Decodes a message. Returns NULL with WIRE_ERROR_PARSE, or with WIRE_ERROR_VERSION if the
+ * sender uses another version. Entries and pieces are slices that keep bytes alive. */
 ReplicaMessage *replica_message_decode(GBytes *bytes, GError **error);

@@ -8,9 +8,9 @@ void replica_drop_waiting(Replica *replica)
     g_queue_clear_full(&replica->waiting, replica_entry_unref);
 }
 
-/* ---- the leader: what it tells ---- */
+/* ---- the leader's announcements ---- */
 
-/* What every LEAD says, and the places of so many entries after the announced ones. */
+/* Builds a LEAD message that announces the next `marks` entries. */
 static ReplicaMessage *make_lead(Replica *replica, guint marks)
 {
     ReplicaMessage *message = replica_message_new(REPLICA_LEAD);
@@ -31,7 +31,7 @@ static ReplicaMessage *make_lead(Replica *replica, guint marks)
     return message;
 }
 
-/* All who are told what is committed know it by this one. */
+/* The LEAD about to be sent tells all peers the commit index, so no notice is owed. */
 static void note_told(Replica *replica)
 {
     replica->owes_notice = FALSE;
@@ -45,8 +45,8 @@ void replica_show(Replica *replica)
     replica_send(replica, make_lead(replica, 0));
 }
 
-/* Tells places as long as few such tellings are on their way: what comes meanwhile then goes
- * together. One that is full does not wait. */
+/* Announces new entries while few announcements are in flight, so that entries arriving
+ * meanwhile are batched. A full batch is sent at once. */
 static void tell_places(Replica *replica)
 {
     guint64 end = replica_log_end(&replica->log), *leads = replica->leads;
@@ -73,7 +73,7 @@ void replica_notify(Replica *replica)
         replica_show(replica);
 }
 
-/* Whoever lacks a place that was told asks for it, as soon as it hears how far the log goes. */
+/* Sends heartbeats. A follower that missed an entry fetches it once it learns the log's end. */
 void replica_order_tick(Replica *replica)
 {
     if (replica->phase != REPLICA_LEADING)
@@ -85,7 +85,7 @@ void replica_order_tick(Replica *replica)
     tell_places(replica);
 }
 
-/* The log is the leader's up to where it now ends. */
+/* Records that the log matches the leader's up to its current end. */
 void replica_adopt(Replica *replica)
 {
     replica->adopted = replica->epoch;
@@ -96,7 +96,7 @@ void replica_adopt(Replica *replica)
     replica_count_acks(replica);
 }
 
-/* The leader: places for what waits. */
+/* The leader: appending the waiting requests. */
 
 static gboolean is_next(const Replica *replica, const ReplicaEntry *entry)
 {
@@ -111,8 +111,8 @@ static gboolean is_next(const Replica *replica, const ReplicaEntry *entry)
     return entry->incarnation > member->incarnation && entry->sequence == 1;
 }
 
-/* A change waits until the one before it is committed, and this epoch is in force:
- * else members of two configurations could decide without each other. */
+/* A change waits until the previous one is committed and this epoch is in force. Otherwise two
+ * configurations could form disjoint majorities. */
 static gboolean can_change(const Replica *replica)
 {
     return (replica->in_force && replica->log.changed <= replica->committed) ||
@@ -140,7 +140,7 @@ void replica_order(Replica *replica)
     tell_places(replica);
 }
 
-/* A node need not wait until it hears itself. What it hears later is passed over. */
+/* Queues this node's own request without waiting for the multicast copy, which is ignored. */
 void replica_take_own(Replica *replica, ReplicaEntry *entry)
 {
     if (replica->waiting.length < WAITING_MAX)
@@ -157,7 +157,7 @@ void replica_on_request(Replica *replica, ReplicaPeer *peer, const ReplicaMessag
     if ((message->epoch != replica->epoch && !any) || !replica->epoch ||
         peer->node == replica->settings.node || replica->waiting.length >= WAITING_MAX)
         return;
-    /* Whether the origin is a member is for the leader to say. */
+    /* Only the leader decides whether the origin is a member. */
     if (replica->phase == REPLICA_LEADING && (!member || member->birth != peer->birth))
         return;
     ReplicaEntry *entry = replica_entry_new(request->kind, peer->node, request->incarnation,
@@ -166,10 +166,10 @@ void replica_on_request(Replica *replica, ReplicaPeer *peer, const ReplicaMessag
     replica_order(replica);
 }
 
-/* The others: what the leader gave a place. */
+/* Followers: appending the entries that the leader announced. */
 
-/* The request, taken out of those that wait. They wait in the order in which the
- * leader saw them too, so it is at the front, behind those that got no place. */
+/* Removes and returns the waiting request with this mark. The leader saw the requests in the
+ * same order, so it is at the front, behind any that the leader did not append. */
 static ReplicaEntry *take_waiting(Replica *replica, const ReplicaMark *mark)
 {
     for (GList *node = replica->waiting.head; node; node = node->next) {
@@ -183,7 +183,7 @@ static ReplicaEntry *take_waiting(Replica *replica, const ReplicaMark *mark)
     return NULL;
 }
 
-/* Requests that came with a place in some other way, or will not get one. */
+/* Drops waiting requests that reached the log another way, or never will. */
 static void drop_placed(Replica *replica)
 {
     ReplicaEntry *entry;
@@ -223,7 +223,7 @@ static void append_marks(Replica *replica, const ReplicaMessage *message)
         replica_diverge(replica);
 }
 
-/* A leader that is new to this node. */
+/* Starts following a new leader. */
 static void follow(Replica *replica, const ReplicaMessage *message)
 {
     replica_leave_epoch(replica);

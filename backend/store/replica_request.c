@@ -42,14 +42,14 @@ static const ReplicaMember *find_self(const Replica *replica, const ReplicaMembe
     return member && member->birth == replica->birth ? member : NULL;
 }
 
-/* The last of this node's requests that has its place in the log. */
+/* Returns the sequence of this node's last request that is in the log. */
 static guint64 find_placed(const Replica *replica)
 {
     const ReplicaMember *self = find_self(replica, &replica->log.members);
     return self && self->incarnation == replica->incarnation ? self->sequence : 0;
 }
 
-/* Whether a request can be taken at all; else *code says why not. */
+/* Returns whether a request can be accepted. If not, sets *code to the reason. */
 static gboolean can_take(const Replica *replica, gsize size, WireErrorCode *code)
 {
     if (replica->diverged)
@@ -97,8 +97,8 @@ static void send_request(Replica *replica, ReplicaRequest *request)
     replica_take_own(replica, entry);
 }
 
-/* Sends what the window allows, in order. Those that have their place already, as
- * far as this node's log says, are not sent again. */
+/* Sends as many requests as the window allows, in order. Skips those that are already in this
+ * node's log. */
 void replica_send_requests(Replica *replica)
 {
     if (!replica->epoch || replica->disk.incarnation != replica->incarnation)
@@ -139,7 +139,7 @@ void replica_request_applied(Replica *replica, const ReplicaEntry *entry, gboole
         pop_head(replica, REPLICA_REFUSED, entry->index, WIRE_ERROR_CONFLICT);
 }
 
-/* Begins anew with what the others know of this node's requests. */
+/* Fails all pending requests and starts a new incarnation, to restart the request numbering. */
 static void new_session(Replica *replica)
 {
     while (replica->requests.length > 0) {
@@ -156,7 +156,7 @@ void replica_check_session(Replica *replica)
     const ReplicaMember *self = find_self(replica, &replica->members);
     gboolean known = self && self->incarnation == replica->incarnation;
     const ReplicaRequest *head;
-    /* They are in the documents that were loaded; what came of them is not told. */
+    /* These requests are included in the loaded snapshot, but their results are unknown. */
     while (known && (head = g_queue_peek_head(&replica->requests)) &&
            head->sequence <= self->sequence)
         pop_head(replica, REPLICA_IN_DOUBT, 0, 0);
@@ -166,7 +166,7 @@ void replica_check_session(Replica *replica)
         new_session(replica);
 }
 
-/* Nobody leads, and it takes long. */
+/* Answers the pending requests after a long time without a leader. */
 static void doubt(Replica *replica)
 {
     const ReplicaRequest *tail;
@@ -185,7 +185,7 @@ static void doubt(Replica *replica)
     }
 }
 
-/* Nobody but this node votes, or listens. */
+/* Returns TRUE if no other node votes or is in the view. */
 static gboolean is_alone(const Replica *replica)
 {
     const ReplicaMembers *members = &replica->log.members;
@@ -199,7 +199,7 @@ void replica_withdraw(Replica *replica)
     guint64 synced = replica->disk.synced, placed = find_placed(replica);
     if (!is_alone(replica) || replica->start > synced || replica->committed > synced)
         return;
-    /* One that is on its way to this node itself would get its place later. */
+    /* A request that is still in transit to this node itself would be appended later. */
     for (GList *node = replica->requests.head; node; node = node->next) {
         const ReplicaRequest *request = node->data;
         if (request->sent && request->sequence > placed)

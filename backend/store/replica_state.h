@@ -1,10 +1,9 @@
-/* store/replica_state - what a replica knows; for the files of the replica only.
+/* store/replica_state - the replica's internal state, for its own files only.
  *
- * Everything that is to be on disk is kept as it shall be (`promised`, `adopted`,
- * the log), and beside it what the disk is known to have (ReplicaDisk). A batch is
- * the difference of the two, so a write that failed is tried again by itself, and
- * whatever waits for the disk looks at ReplicaDisk only.
- */
+ * Persistent values are held twice: the desired state (`promised`, `adopted`, the log), and the
+ * state known to be on disk (ReplicaDisk). A batch is the difference between the two, so a
+ * failed write is retried automatically. Code that waits for the disk looks only at
+ * ReplicaDisk. */
 #pragma once
 
 #include "backend/store/replica.h"
@@ -12,11 +11,11 @@
 #include "backend/store/replica_message.h"
 
 typedef enum {
-    REPLICA_GATHERING, /* members tell each other what they have */
-    REPLICA_PROPOSING, /* this node would lead, and collects promises */
-    REPLICA_PROMISED,  /* another would lead; its epoch is promised, or will be */
-    REPLICA_CATCHING,  /* a leader is there, the log is not yet known to be its own */
-    REPLICA_FOLLOWING, /* the log is the leader's, as far as it goes */
+    REPLICA_GATHERING, /* members exchange their state */
+    REPLICA_PROPOSING, /* this node has proposed an epoch and collects promises */
+    REPLICA_PROMISED,  /* another node has proposed; its epoch is or will be promised */
+    REPLICA_CATCHING,  /* there is a leader, but the log is not yet known to match its log */
+    REPLICA_FOLLOWING, /* the log is a prefix of the leader's */
     REPLICA_LEADING,
 } ReplicaPhase;
 
@@ -32,8 +31,8 @@ typedef struct {
     guint64 acked;         /* its disk has the leader's log up to here */
     guint64 checked;       /* its digest at an entry, 0: none */
     ReplicaHash digest;
-    gboolean differs; /* a digest of its was not this node's */
-    gboolean owed;    /* the leader: it waits for the answer to its request */
+    gboolean differs; /* one of its digests differed from this node's */
+    gboolean owed;    /* leader only: this peer awaits the result of its request */
 } ReplicaPeer;
 
 typedef struct {
@@ -41,14 +40,14 @@ typedef struct {
     guint64 token;
     guint64 incarnation, promised, adopted, base; /* what the disk has */
     gboolean diverged;
-    guint64 applied;     /* its documents show the entries up to here */
-    gboolean settle;     /* they shall show all that its log has */
+    guint64 applied;     /* the documents on disk reflect the entries up to here */
+    gboolean settle;     /* bring the documents on disk up to the end of the log there */
     guint64 end;         /* the last entry that the disk has */
-    guint64 synced;      /* up to here they are those of the log */
+    guint64 synced;      /* the entries on disk match the log up to here */
     gboolean reset;      /* the log and the documents on disk are to be replaced */
     ReplicaBatch *batch; /* outstanding, without its entries */
     guint64 batch_end;
-    guint64 cut; /* the log was changed after this entry since then */
+    guint64 cut; /* the log was truncated to this entry since the batch began */
 } ReplicaDisk;
 
 /* A transaction or change of this node, from SUBMITTED to ANSWER. */
@@ -58,7 +57,7 @@ typedef struct {
     GBytes *bytes;
     gboolean sent;      /* in this epoch */
     gboolean ever_sent; /* a prefix of the queue */
-    gboolean answered;  /* IN_DOUBT; it keeps its place among its siblings */
+    gboolean answered;  /* answered IN_DOUBT, but keeps its position in the queue */
 } ReplicaRequest;
 
 typedef struct {
@@ -66,7 +65,7 @@ typedef struct {
     ReplicaHash digest;
 } ReplicaCheck;
 #define REPLICA_CHECKS 64 /* digests that are remembered */
-#define REPLICA_LEADS  2  /* tellings of places that are on their way at a time */
+#define REPLICA_LEADS  2  /* announcements in flight at a time */
 
 struct Replica {
     ReplicaSettings settings;
@@ -76,14 +75,14 @@ struct Replica {
     guint64 cluster, birth, incarnation, promised, adopted;
     gboolean diverged;
     ReplicaLog log;
-    guint64 verified; /* the log's end when it adopted: adopted goes to disk with it */
+    guint64 verified; /* the log's end at adoption; adopted is written only with it */
     guint64 committed, applied;
     ReplicaMembers members; /* as of applied */
     ReplicaDisk disk;
 
     guint64 view;
     guint electorate; /* 0: as the log says */
-    gboolean claims;  /* by a person's word: an epoch of this view is far above all others */
+    gboolean claims;  /* by user decision, this view's epoch is far above all others */
     guint peer_count;
     ReplicaPeer peers[REPLICA_MEMBERS_MAX];
     ReplicaPhase phase;
@@ -91,26 +90,26 @@ struct Replica {
     guint ticks;                         /* in this phase, or since the leader was heard */
     gboolean owes_propose, owes_promise; /* to be sent once the disk has the promise */
 
-    guint64 epoch; /* served, 0: none */
+    guint64 epoch; /* the epoch being served; 0: none */
     guint32 leader;
     guint64 start; /* the leader's log when the epoch began */
     ReplicaHash start_hash;
     gboolean in_force; /* a majority has adopted */
     guint64 acked;     /* what this node last acked, with `has_acked` */
     gboolean has_acked;
-    guint again_ticks;            /* since it did, or something more was committed */
-    guint64 announced;            /* the leader: places up to here were told, */
-    guint64 leads[REPLICA_LEADS]; /* and up to there by the tellings before */
-    gboolean owes_notice;         /* and the others not that more is committed, or in force */
-    GQueue waiting;               /* of ReplicaEntry: requests without a place */
+    guint again_ticks;            /* since the last ack or commit */
+    guint64 announced;            /* leader only: the last index announced */
+    guint64 leads[REPLICA_LEADS]; /* the last index of each recent announcement */
+    gboolean owes_notice;         /* a new commit index or in_force is not announced yet */
+    GQueue waiting;               /* of ReplicaEntry: requests not yet in the log */
 
-    gboolean fetching, resync; /* an answer is awaited; it shall be the documents */
+    gboolean fetching, resync; /* a fetch is pending; it must return a snapshot */
     guint fetch_ticks;
     guint64 matched;     /* the log is known to be the leader's up to here */
-    gboolean installing; /* pieces are coming: */
+    gboolean installing; /* a snapshot is being received: */
     guint64 install_index, install_offset;
-    gboolean sending; /* the leader: pieces are going out, the next is asked for soon: */
-    guint64 sent_index, sent_offset; /* it begins there; 0: one is being read */
+    gboolean sending; /* leader only: a snapshot is being sent: */
+    guint64 sent_index, sent_offset; /* start of the next piece; 0: one is being read */
     guint sending_ticks;
 
     GQueue requests; /* of ReplicaRequest: own, oldest first */
@@ -119,8 +118,8 @@ struct Replica {
     guint request_ticks, leaderless_ticks;
 
     ReplicaCheck checks[REPLICA_CHECKS];
-    guint64 checked; /* the last of them */
-    guint64 told;    /* the last that the others were told of */
+    guint64 checked; /* index of the latest check */
+    guint64 told;    /* index of the latest check sent to the others */
     ReplicaHealth health;
     guint foreign, senseless;
 };
@@ -128,23 +127,23 @@ struct Replica {
 /* replica.c */
 ReplicaPeer *replica_peer(Replica *replica, guint32 node);
 ReplicaAction *replica_act(Replica *replica, ReplicaActionKind kind);
-/* Sends a message, with its header filled in; takes it. */
+/* Fills in the header and sends the message. Takes ownership of it. */
 void replica_send(Replica *replica, ReplicaMessage *message);
 guint replica_votes(const Replica *replica, const ReplicaPeer *peer);
-/* The votes of the members of the view that are so. */
+/* Sums the votes of the view's members for which is_so() returns TRUE. */
 guint replica_count_votes(const Replica *replica, gboolean (*is_so)(const ReplicaPeer *peer));
 gboolean replica_is_majority(const Replica *replica, guint votes);
-/* Whether those who are in the view can be a majority. */
+/* Returns TRUE if the view's members can form a majority. */
 gboolean replica_sees_majority(const Replica *replica);
 gboolean replica_is_voter(const Replica *replica);
-/* The log is, as far as it goes, the leader's. */
+/* Returns TRUE if the log is a prefix of the leader's. */
 gboolean replica_is_in_line(const Replica *replica);
 void replica_diverge(Replica *replica);
 
 /* replica_disk.c */
 void replica_disk_init(Replica *replica);
 void replica_disk_flush(Replica *replica);
-/* Documents that lag behind on disk are written. */
+/* Schedules a write of the documents if those on disk lag behind. */
 void replica_disk_tick(Replica *replica);
 void replica_disk_done(Replica *replica, guint64 token, gboolean written);
 /* The log was, or will be, changed after this entry. */
@@ -165,11 +164,11 @@ guint32 replica_epoch_leader(guint64 epoch);
 
 /* replica_order.c */
 void replica_on_request(Replica *replica, ReplicaPeer *peer, const ReplicaMessage *message);
-/* A request of this node's, which is on its way to the others; takes it. */
+/* Queues a request that this node has just multicast. Takes ownership of entry. */
 void replica_take_own(Replica *replica, ReplicaEntry *entry);
-/* The leader: that it lives, how far its log goes, and how much of it is committed. */
+/* Leader only: sends a heartbeat with the log's end and the commit index. */
 void replica_show(Replica *replica);
-/* The leader: tells those who wait for an answer what is committed. */
+/* Leader only: sends the commit index if a peer awaits a result. */
 void replica_notify(Replica *replica);
 void replica_order_tick(Replica *replica);
 void replica_on_lead(Replica *replica, ReplicaPeer *peer, const ReplicaMessage *message);
@@ -183,7 +182,7 @@ void replica_ack(Replica *replica);
 void replica_ack_tick(Replica *replica);
 void replica_count_acks(Replica *replica);
 void replica_commit(Replica *replica, guint64 index);
-/* Lets go of entries that are on disk and in the documents, beyond what is kept. */
+/* Discards applied and written entries beyond the retention limits. */
 void replica_compact(Replica *replica);
 void replica_checked(Replica *replica, guint64 index, const ReplicaHash *digest);
 
@@ -192,9 +191,9 @@ void replica_submit(Replica *replica, guint64 ticket, ReplicaEntryKind kind, GBy
 void replica_send_requests(Replica *replica);
 void replica_resend_requests(Replica *replica);
 void replica_request_applied(Replica *replica, const ReplicaEntry *entry, gboolean accepted);
-/* The members are others, perhaps by documents that were loaded. */
+/* Rechecks this node's requests after the members changed, possibly through a snapshot. */
 void replica_check_session(Replica *replica);
-/* The disk refused. What nobody else has heard of is taken back. */
+/* After a failed write, withdraws the entries that no other node has seen. */
 void replica_withdraw(Replica *replica);
 void replica_request_tick(Replica *replica);
 void replica_requests_clear(Replica *replica);

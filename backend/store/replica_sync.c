@@ -1,6 +1,6 @@
 #include "backend/store/replica_state.h"
 
-/* Makes the log end at `last`, where it is known to be the leader's. */
+/* Truncates the log to `last`, up to which it is known to match the leader's. */
 static void cut_tail(Replica *replica, guint64 last)
 {
     if (replica_log_end(&replica->log) <= last ||
@@ -10,8 +10,8 @@ static void cut_tail(Replica *replica, guint64 last)
     replica_disk_cut(replica, last);
 }
 
-/* The log holds all that the leader's had when it began. What else it holds was
- * never committed: else the leader would have it. */
+/* Adopts the epoch once the log has everything that the leader's had when the epoch began. Any
+ * further entries were never committed, or the leader would have them. */
 static void fall_in_line(Replica *replica, guint64 last)
 {
     if (replica->committed > last) {
@@ -43,8 +43,8 @@ static void add_probe(const Replica *replica, ReplicaMessage *message, guint64 i
     message->probe_count++;
 }
 
-/* Asks the leader for what follows the latest entry that it has too: at the end, or
- * before it at growing distances. */
+/* Asks the leader for the entries after the latest one that both have. Probes the end of the
+ * log, then earlier indexes at growing distances. */
 void replica_fetch(Replica *replica)
 {
     if (replica->fetching || !replica->epoch || replica->leader == replica->settings.node)
@@ -64,7 +64,7 @@ void replica_fetch(Replica *replica)
         }
         add_probe(replica, message, lowest);
         add_probe(replica, message, replica->matched);
-        /* Not even what was committed is the leader's? Then say where it is not. */
+        /* Probe the base too, to locate a difference in the committed entries. */
         add_probe(replica, message, replica->log.base.index);
     }
     replica_send(replica, message);
@@ -94,8 +94,8 @@ static void send_entries(Replica *replica, guint32 to, const ReplicaProbe *after
     replica_send(replica, message);
 }
 
-/* All get every piece, so one at a time goes out, for all who follow: of many who begin
- * together, each asks for the next piece, and the first is answered. */
+/* Requests the next snapshot piece. Pieces are multicast, so only one is sent at a time, for
+ * all receivers: if several ask for the next piece, the first is answered. */
 static void read_piece(Replica *replica, const ReplicaPeer *peer, guint64 index, guint64 offset)
 {
     gboolean is_next =
@@ -156,7 +156,7 @@ void replica_piece(Replica *replica, const ReplicaEvent *event)
     replica_send(replica, message);
 }
 
-/* The side of who lags. */
+/* The lagging node's side. */
 
 static gboolean is_answer(const Replica *replica, const ReplicaPeer *peer,
                           const ReplicaMessage *message)
@@ -166,9 +166,9 @@ static gboolean is_answer(const Replica *replica, const ReplicaPeer *peer,
            (replica->phase == REPLICA_CATCHING || replica->phase == REPLICA_FOLLOWING);
 }
 
-/* Whether an answer is for this node: one to another serves too when it is a piece that
- * this one waits for, or the first of documents and this node has none, or only some of
- * which the leader has let go. */
+/* Returns TRUE if this node can use a reply. A reply to another node serves too if this node is
+ * waiting for that piece, or if it is a snapshot's first piece and this node has no documents,
+ * or only part of a snapshot that the leader has dropped. */
 static gboolean is_for_me(const Replica *replica, const ReplicaMessage *message)
 {
     gboolean is_fresh = replica->log.members.count == 0;
@@ -183,8 +183,8 @@ static gboolean is_same(const ReplicaEntry *a, const ReplicaEntry *b)
            g_bytes_equal(a->bytes, b->bytes);
 }
 
-/* Takes over what is not there or differs. What is the same stays untouched: this
- * node may have acked it. FALSE when something committed differs. */
+/* Adopts the entries that are missing or differ. Equal entries stay untouched, because this
+ * node may have acked them. Returns FALSE if a committed entry differs. */
 static gboolean take_entries(Replica *replica, const ReplicaMessage *message)
 {
     for (guint i = 0; i < message->entries->len; i++) {
@@ -224,8 +224,8 @@ void replica_on_entries(Replica *replica, ReplicaPeer *peer, const ReplicaMessag
         replica_fetch(replica);
 }
 
-/* The documents are complete, as of `base`. The entries after it stay when they
- * follow from it: they may have been acked. */
+/* Installs the complete snapshot as of `base`. Later entries that follow from it are kept,
+ * because they may have been acked. */
 static void install(Replica *replica, const ReplicaMessage *message)
 {
     const ReplicaBase *base = &message->base;
@@ -247,10 +247,10 @@ static void install(Replica *replica, const ReplicaMessage *message)
     replica_check_session(replica);
 }
 
-/* Documents that are older than what is committed here are of no use, unless histories differ
- * before them: then what is committed here is not the leader's, and is given up when somebody
- * asks for it. What this node acked of the leader's history ends before they parted, and so is
- * in them. */
+/* A snapshot older than the local commit index is useless, unless the histories diverge before
+ * it. In that case the local committed entries are not the leader's, and a resync discards
+ * them. Whatever this node acked of the leader's history precedes the divergence, so the
+ * snapshot contains it. */
 static gboolean is_useful(Replica *replica, const ReplicaMessage *message)
 {
     guint64 index = message->base.index;
@@ -294,7 +294,7 @@ void replica_on_snapshot(Replica *replica, ReplicaPeer *peer, const ReplicaMessa
 
 void replica_sync_tick(Replica *replica)
 {
-    /* Who asked for the pieces is gone. */
+    /* The node that requested the snapshot is gone. */
     if (replica->sending && ++replica->sending_ticks >= REPLICA_SENDING_TICKS)
         replica->sending = FALSE;
     if (replica->fetching && ++replica->fetch_ticks >= REPLICA_RETRY_TICKS) {

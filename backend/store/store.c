@@ -45,7 +45,7 @@ static gboolean is_covered(gpointer ticket, gpointer pending, gpointer data)
     return *(const guint64 *)ticket <= flush->ticket;
 }
 
-/* The flushes stand in the order of their tickets, so the first one ends first. */
+/* Flushes are queued in ticket order, so the first one ends first. */
 static void flushes_end_due(Store *store)
 {
     Flush *first;
@@ -54,7 +54,7 @@ static void flushes_end_due(Store *store)
         (void)flush_end(first);
 }
 
-/* The callback of this ticket has committed more, which continues what the ticket began. */
+/* This ticket's callback committed more transactions; its flushes must wait for those too. */
 static void flushes_extend(Store *store, guint64 ticket)
 {
     for (GList *node = store->flushes.head; node; node = node->next) {
@@ -137,8 +137,8 @@ static gboolean answer_rejected(gpointer data)
     return G_SOURCE_REMOVE;
 }
 
-/* What is wrong in itself has no place in the order and does not wait for the disk.
- * Takes the error. */
+/* Fails an invalid request without ordering it or waiting for the disk. Takes ownership of
+ * error. */
 static void reject(Store *store, StorePending *pending, GError *error)
 {
     pending->error = error;
@@ -179,8 +179,9 @@ void store_reject_taken(Store *store)
 
 /* ---- commits ---- */
 
-/* Whether something of this size can be taken now. A disk that fails is no reason while
- * there is a log: it is tried again, and in a group the others go on without it. */
+/* Checks whether a request of this size can be accepted now. While there is a log, a failing
+ * disk is no reason to refuse: the write is retried, and in a group the others continue without
+ * it. */
 static gboolean can_take(const Store *store, gsize size, GError **error)
 {
     const GError *reason = store->replica || store->reading ? NULL : store_reason(store);
@@ -196,7 +197,7 @@ static gboolean can_take(const Store *store, gsize size, GError **error)
                      database_path(store->database));
 }
 
-/* Takes the error, with which it is refused at once. */
+/* Submits a request, or rejects it at once if error is set. Takes ownership of error. */
 static void submit(Store *store, ReplicaEvent *event, gsize size, StoreDone done, gpointer user,
                    GError *error)
 {
@@ -377,7 +378,7 @@ void store_finish(Store *store)
 {
     if (store->closing)
         return;
-    /* So that whoever reads the file finds all in the documents. */
+    /* Bring the documents on disk up to date for other readers of the file. */
     store_feed(store, &(ReplicaEvent){.kind = REPLICA_SETTLE_ASKED});
     store_drain(store);
     store->closing = TRUE;

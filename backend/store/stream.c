@@ -68,8 +68,8 @@ gboolean store_hello_decode(const void *data, gsize size, StoreHello *hello)
 struct StorePacker {
     GQueue messages; /* of GBytes */
     gsize waiting;   /* bytes, with their lengths */
-    gsize sent;      /* of the first message, its length included */
-    guint64 offset;  /* in the string */
+    gsize sent;      /* bytes sent of the first message, including its length */
+    guint64 offset;  /* in the stream */
 };
 
 StorePacker *store_packer_new(void)
@@ -80,7 +80,7 @@ StorePacker *store_packer_new(void)
 void store_packer_drop(StorePacker *packer)
 {
     g_queue_clear_full(&packer->messages, (GDestroyNotify)g_bytes_unref);
-    /* A message that was begun will never end: no chunk stands at the next byte. */
+    /* Skip one offset, so that receivers discard a partly sent message. */
     packer->offset += packer->sent > 0 ? 1 : 0;
     packer->waiting = packer->sent = 0;
 }
@@ -153,7 +153,7 @@ GBytes *store_packer_take(StorePacker *packer)
 /* ---- receiving ---- */
 
 struct StoreUnpacker {
-    gboolean in_step; /* `part` is what precedes `next`, from the begin of a message on */
+    gboolean in_step; /* `part` runs from the start of a message up to `next` */
     guint64 next;
     GByteArray *part;
 };
@@ -172,7 +172,7 @@ void store_unpacker_free(gpointer data)
     g_free(unpacker);
 }
 
-/* The complete messages at the front. FALSE when there is one that nobody sends. */
+/* Delivers the complete messages at the front. Returns FALSE if a length is over the limit. */
 static gboolean take_messages(StoreUnpacker *unpacker,
                               void (*take)(GBytes *message, gpointer user), gpointer user)
 {

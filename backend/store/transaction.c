@@ -55,7 +55,7 @@ void store_transaction_free(StoreTransaction *transaction)
     g_free(transaction);
 }
 
-/* The operation to fill in, or NULL when the transaction is already wrong. */
+/* Returns the operation to fill in, or NULL if the transaction has an error. */
 static StoreOperation *add_operation(StoreTransaction *transaction, StoreOperationKind kind,
                                      const char *path, size_t size)
 {
@@ -105,7 +105,7 @@ void store_transaction_delete(StoreTransaction *transaction, const char *path)
     (void)add_operation(transaction, STORE_DELETE, path, 0);
 }
 
-/* Both ways. A path is text of the operation's own; content only a put has. */
+/* Encodes or decodes an operation. The operation owns its path; only a put has content. */
 static void code_operation(ReplicaCodec *codec, StoreOperation *operation)
 {
     guint8 kind = (guint8)operation->kind;

@@ -1,4 +1,4 @@
-/* store/transaction - what a StoreTransaction is made of; for the store. */
+/* store/transaction - the internals of StoreTransaction, for the store only. */
 #pragma once
 
 #include "backend/store/store.h"
@@ -20,11 +20,12 @@ typedef struct {
 struct StoreTransaction {
     GArray *operations; /* of StoreOperation */
     size_t size;
-    GError *error; /* the first thing wrong with it */
+    GError *error; /* the first error */
 };
 
-/* As bytes, and back: the number of operations, then each one's kind, path, revision and
- * content, little-endian. What store_transaction_new() and its siblings would refuse is
- * refused: NULL, WIRE_ERROR_PARSE. Contents are slices of the bytes, and keep them. */
+/* Encode and decode a transaction: the number of operations, then each one's kind, path,
+ * revision and content, little-endian. Decoding rejects what store_transaction_new() and the
+ * related functions would reject: NULL, WIRE_ERROR_PARSE. Decoded contents are slices that keep
+ * bytes alive. */
 GBytes *store_transaction_encode(const StoreTransaction *transaction);
 StoreTransaction *store_transaction_decode(GBytes *bytes, GError **error);
