@@ -88,7 +88,7 @@ void replica_commit(Replica *replica, guint64 index)
         return;
     replica->owes_notice = TRUE;
     if (!replica_is_voter(replica) && replica->log.changed <= index)
-        replica_round(replica, replica->round + 1); /* the leader has committed its own removal */
+        replica_round(replica, replica->round + 1); /* its own removal is committed */
     else
         replica_order(replica);
 }
