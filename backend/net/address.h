@@ -3,12 +3,13 @@
 
 #include <glib.h>
 
-/* Is it "192.0.2.1", "2001:db8::1/64"? *family is AF_INET or AF_INET6, *prefix that of a
- * single host where there is none. */
+/* Parses an address such as "192.0.2.1" or "2001:db8::1/64". Sets *family to AF_INET or
+ * AF_INET6. If the text has no prefix, *prefix is that of a single host. */
 gboolean net_address_parse(const char *text, int *family, guint8 bytes[16], guint *prefix);
-/* Is the address in the subnet of the other one, which has a prefix? */
+/* Returns whether `address` is in `subnet`, an address with a prefix. */
 gboolean net_address_in(const char *address, const char *subnet);
-/* However they are spelled. Prefixes count where both have one. */
+/* Compares two addresses regardless of notation. Prefixes are compared only if both have
+ * one. */
 gboolean net_address_equal(const char *a, const char *b);
-/* "inet" or "inet6". */
+/* Returns "inet" or "inet6". */
 const char *net_address_family(const char *address);

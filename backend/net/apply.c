@@ -38,7 +38,8 @@ static gboolean has_address(const NetConfig *config, const char *name)
 
 /* ---- ifup and ifdown ---- */
 
-/* Runs it for these networks, if there are any. ifupdown2 knows an alias only as its link. */
+/* Runs the command for the named networks, if any. For ifupdown2, an alias is replaced by its
+ * link. */
 static gboolean run_manager(const NetTransition *step, const char *const *command,
                             const GPtrArray *names, const char *input, GError **error)
 {
@@ -58,8 +59,8 @@ static gboolean run_manager(const NetTransition *step, const char *const *comman
     return TRUE;
 }
 
-/* The stanzas as ifupdown2 must get them. Unless told to condone them, it takes the ports of
- * guests out of a bridge. It rejects "inet6 auto", which is the kernel's default anyway. */
+/* Renders the stanzas for ifupdown2. Without bridge-ports-condone-regex it would remove guest
+ * ports from a bridge. It rejects "inet6 auto", which is the kernel's default anyway. */
 static char *render_for_ifupdown2(const NetConfig *config, gboolean (*keep)(const char *option))
 {
     g_autoptr(NetConfig) copy = net_config_copy(config);
@@ -84,7 +85,8 @@ static gboolean defines_link(const char *option)
     return g_regex_match_simple("^(bond-(?!slaves)|vlan-|vxlan-)", option, G_REGEX_RAW, 0);
 }
 
-/* The options of that sort, without the iface lines, whose method does not matter here. */
+/* Returns the options that define the link, without the iface lines: the method is
+ * irrelevant. */
 static char *link_definition(const NetConfig *config, const char *name)
 {
     g_autofree char *text = net_config_render(config, name, defines_link);
@@ -121,8 +123,9 @@ static gboolean must_stop(const NetTransition *step, const char *name)
     return is_classic(step) || dhcp_ends || must_delete(step, name);
 }
 
-/* Without ifupdown's scripts and ifupdown2's bridge options, which would delete a bridge. What
- * is half down already makes ifdown complain, which is no reason to stop. */
+/* Runs ifdown without ifupdown's scripts and ifupdown2's bridge options, which would delete a
+ * bridge. Errors are only logged: ifdown complains about networks that are already half
+ * down. */
 static void stop_networks(const NetTransition *step, GStrv names)
 {
     static const char *const classic[] = {
@@ -154,10 +157,11 @@ static gboolean start_networks(const NetTransition *step, GStrv names, GError **
     return run_manager(step, (const char *[]){"ifup", "-i", "-", NULL}, started, input, error);
 }
 
-/* ---- what must go before ifup ---- */
+/* ---- cleanup before ifup ---- */
 
-/* dhclient keeps its client identifier in a file for each link. Without it, the bridge would be
- * a stranger to the DHCP server and get another address. */
+/* Copies the port's lease files to its master. dhclient stores its client identifier per link;
+ * without it the DHCP server would not recognize the bridge and would assign another
+ * address. */
 static void hand_over_lease(const NetTransition *step, const char *port)
 {
     const char *master = net_config_master(step->to, port);
@@ -179,7 +183,7 @@ static void hand_over_lease(const NetTransition *step, const char *port)
     }
 }
 
-/* ifupdown fails on an address that is there; ifupdown2 leaves one that should go. */
+/* ifupdown fails on an address that already exists; ifupdown2 leaves obsolete ones in place. */
 static void remove_addresses(const NetTransition *step, const json_t *link, const char *name)
 {
     g_auto(GStrv) old = net_config_addresses(step->from, name, NULL);
@@ -197,8 +201,8 @@ static void remove_addresses(const NetTransition *step, const json_t *link, cons
     }
 }
 
-/* A default route that no file has stands in the way of the file's own, if their metrics are
- * the same: ifup only adds. */
+/* Removes default routes that are in no file and have the metric of the configured one. They
+ * would block it, because ifup only adds routes. */
 static void remove_rivals(const NetTransition *step, const json_t *state, const char *name,
                           const char *family)
 {
@@ -301,9 +305,10 @@ gboolean net_apply(const NetTransition *transition, GError **error)
            net_verify(transition, (const char *const *)names, error);
 }
 
-/* ---- what no file has ---- */
+/* ---- addresses and routes that are in no file ---- */
 
-/* The link that has this one's addresses now; NULL if they were meant to go. */
+/* Returns the link that took over this link's addresses, or NULL if they were dropped on
+ * purpose. */
 static const char *heir_of(const NetTransition *step, const char *name)
 {
     const char *master = net_config_master(step->to, name);
@@ -312,7 +317,7 @@ static const char *heir_of(const NetTransition *step, const char *name)
     return net_config_has(step->to, name) ? name : NULL;
 }
 
-/* Whether the configuration names that address or subnet, in a command too. */
+/* Returns whether the configuration mentions the address or subnet, hook commands included. */
 static gboolean is_mentioned(const NetConfig *config, const char *address)
 {
     g_autofree char *text = net_config_render(config, NULL, NULL);
@@ -382,7 +387,7 @@ static void carry_routes(const NetTransition *step, const json_t *state, const c
     }
 }
 
-/* The affected networks and the links directly below them. */
+/* Returns the affected networks and the links directly below them. */
 static GStrv involved_links(const NetTransition *step)
 {
     g_auto(GStrv) names = net_config_affected(step->from, step->to);

@@ -1,10 +1,9 @@
-/* net/apply - takes the kernel from one configuration to another, and checks that it got there.
+/* net/apply - moves the kernel from one network configuration to another, and verifies it.
  *
  * ifup and ifdown do the work, as they will at boot, but only on the networks that differ and
- * those built on them, however these are started (auto, allow-hotplug). What the programs leave
- * undone on a running system is done with ip. A bridge that stays is never deleted, so its
- * guests keep their ports and VLANs. Blocks; for a task.
- */
+ * those stacked on them, however these are started (auto, allow-hotplug). Settings that the two
+ * programs skip on a running system are applied with ip. A bridge that remains configured is
+ * never deleted, so its guests keep their ports and VLANs. Blocks; call it from a task. */
 #pragma once
 
 #include "backend/job/job.h"
@@ -19,13 +18,15 @@ typedef struct {
     const Job *job;
 } NetTransition;
 
-/* WIRE_ERROR_FAILED with ifup's output, or with what the kernel lacks; WIRE_ERROR_TIMEOUT. On
- * failure the links are anywhere between the two. */
+/* Applies the transition. Fails with WIRE_ERROR_FAILED (with ifup's output, or the settings
+ * that the kernel lacks) or WIRE_ERROR_TIMEOUT. On failure the links may be in any intermediate
+ * state. */
 gboolean net_apply(const NetTransition *transition, GError **error);
-/* Only the check, with repairs: do these networks of `to` exist in the kernel? */
+/* Verifies that the named networks of `to` exist in the kernel, and repairs mismatches. */
 gboolean net_verify(const NetTransition *transition, const char *const *names, GError **error);
-/* After net_apply(): puts back addresses and routes that no file has, on the bridge if their
- * link has become its port. Each is a warning of the job. */
+/* Restores, after net_apply(), the addresses and routes that are in no file. If their link has
+ * become a bridge port, they move to the bridge. Each one produces a job warning. */
 void net_carry_over(const NetTransition *transition);
-/* What net_kernel_restore() needs in order to undo the transition. A new reference. */
+/* Returns the snapshot that net_kernel_restore() needs to undo the transition (new
+ * reference). */
 json_t *net_transition_snapshot(const NetTransition *transition);

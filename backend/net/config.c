@@ -65,7 +65,7 @@ static gboolean load_file(NetConfig *config, const char *path, gboolean by_direc
     return text != NULL;
 }
 
-/* The files on the disk that a line names; none unless it is a source line. */
+/* Returns the files on disk that a source line matches; an empty list for any other line. */
 static GStrv sourced_by(const NetConfigFile *file, const InterfaceLine *line)
 {
     gboolean directory = strcmp(line->name, "source-directory") == 0;
@@ -195,7 +195,7 @@ gboolean net_config_uses_method(const NetConfig *config, const char *name, const
     return FALSE;
 }
 
-/* A netmask is dotted, or the prefix's length. */
+/* Appends the prefix to an address. The netmask is either dotted or a prefix length. */
 static char *with_prefix(const char *address, const char *netmask)
 {
     int family, bits = 0;
@@ -279,7 +279,7 @@ gboolean net_value_is_true(const char *value)
     return value && g_strv_contains((const char *const[]){"yes", "on", "1", NULL}, value);
 }
 
-/* ---- what is built on what ---- */
+/* ---- link stacking ---- */
 
 const char *net_config_kind(const NetConfig *config, const char *name)
 {
@@ -388,7 +388,7 @@ static gboolean is_on_any(const NetConfig *config, const char *name, const GPtrA
     return FALSE;
 }
 
-/* The names, borrowed, in no order. */
+/* Returns the names of the affected networks, borrowed and unordered. */
 static GPtrArray *find_affected(const NetConfig *before, const NetConfig *after)
 {
     GPtrArray *names = g_ptr_array_new();
@@ -425,7 +425,7 @@ GStrv net_config_affected(const NetConfig *before, const NetConfig *after)
 
 /* ---- editing ---- */
 
-/* Takes the text. */
+/* Takes ownership of the text. */
 static void set_text(NetConfigFile *file, char *text)
 {
     g_free(file->text);

@@ -15,12 +15,12 @@
 #include <time.h>
 #include <unistd.h>
 
-/* In the directory of a trial: the copies 0, 1, ... and these. The list has the path of each
- * copy, one a line; after "-" one that was not there, after "@" a symbolic link that is
- * removed, whose copy says where it led. */
+/* A trial directory holds the copies 0, 1, ... and the files below. LIST has the original path
+ * of each copy, one per line. The prefix "-" marks a file that did not exist; "@" marks a
+ * symbolic link that is removed, whose copy holds the link target. */
 #define LIST     "list"
-#define TASK     "task"     /* who makes the change */
-#define DEADLINE "deadline" /* once it is in force */
+#define TASK     "task"     /* the task that makes the change */
+#define DEADLINE "deadline" /* written once the change is applied */
 
 static gboolean failed(GError **error, const char *doing, const char *path)
 {
@@ -79,7 +79,7 @@ mode_t net_file_mode(const char *path, mode_t absent)
     return stat(path, &status) == 0 ? status.st_mode & 07777 : absent;
 }
 
-/* length -1: it is a text. mode: for a file that is not there. */
+/* Replaces a file atomically. length is -1 for a C string. mode applies if the file is new. */
 static gboolean write_whole(const char *path, const char *bytes, gssize length, mode_t mode,
                             GError **error)
 {
@@ -92,7 +92,7 @@ static gboolean write_whole(const char *path, const char *bytes, gssize length, 
                                   G_FILE_SET_CONTENTS_CONSISTENT | G_FILE_SET_CONTENTS_DURABLE,
                                   (int)mode, &failure))
         return wire_fail(error, WIRE_ERROR_STORAGE, "%s", failure->message);
-    /* The umask does not count for what people expect to read. */
+    /* Override the umask: users expect to be able to read these files. */
     if (chmod(real, mode) < 0)
         return failed(error, "writing", real);
     return io_sync_path(parent) || failed(error, "writing", parent);
@@ -133,14 +133,14 @@ static gboolean write_in(const char *directory, const char *name, const char *te
     return write_whole(path, text, -1, 0600, error);
 }
 
-/* NULL when it is not there or can't be read. */
+/* Returns NULL if the file is missing or unreadable. */
 static char *read_in(const char *directory, const char *name)
 {
     g_autofree char *path = g_build_filename(directory, name, NULL);
     return net_file_read(path, NULL);
 }
 
-/* Of any bytes: a crash leaves zeros in a file. */
+/* Copies arbitrary bytes, because a crash can leave zeros in a file. */
 static gboolean copy_file(const char *from, const char *to, GError **error)
 {
     gsize length = 0;

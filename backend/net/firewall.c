@@ -29,7 +29,7 @@ static void warn_of_network(const NetTransition *step, const char *rules, const 
 {
     g_auto(GStrv) ports = net_config_ports(step->to, name);
     if (matches_on_link(rules, name))
-        return; /* somebody has thought of it */
+        return; /* the rules already cover this network */
     for (char **port = ports; *port; port++)
         if (!net_config_master(step->from, *port) && matches_on_link(rules, *port))
             job_warn(step->job,

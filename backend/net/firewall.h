@@ -1,11 +1,10 @@
-/* net/firewall - what the node's own packet filter does to a new bridge. Gantry reads the rules
- * (nftables, and with that Debian's iptables) and never changes them.
- */
+/* net/firewall - checks how the node's own packet filter affects a new bridge. Gantry reads the
+ * rules (nftables, which includes Debian's iptables) and never changes them. */
 #pragma once
 
 #include "backend/net/apply.h"
 
-/* After net_apply(): warns of rules that no longer match because their link has become a port,
- * and of a policy that drops the traffic of a new bridge's guests. Blocks, and needs
- * CAP_NET_ADMIN. Without nft it only logs that. */
+/* Warns, after net_apply(), of rules that no longer match because their link has become a port,
+ * and of a policy that drops the guest traffic of a new bridge. Blocks and needs CAP_NET_ADMIN.
+ * If nft is missing, it only logs that the check was skipped. */
 void net_firewall_warn(const NetTransition *transition);

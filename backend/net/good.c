@@ -25,7 +25,7 @@ static char *record_path(const char *state)
     return g_build_filename(state, "network", "good.json", NULL);
 }
 
-/* An array; NULL when there is none that can be read. */
+/* Returns the record as an array, or NULL if it is missing or unreadable. */
 static json_t *read_record(const char *state)
 {
     g_autofree char *path = record_path(state);
@@ -89,7 +89,7 @@ gboolean net_good_keep(const char *state, const NetConfig *config, GError **erro
             json_array_append_new(record, json_deep_copy(kept));
     g_autofree char *path = record_path(state), *directory = g_path_get_dirname(path);
     char *text = json_dumps(record, WIRE_DUMP);
-    (void)g_mkdir_with_parents(directory, 0700); /* the next step says when it is not there */
+    (void)g_mkdir_with_parents(directory, 0700); /* the write below reports a failure */
     gboolean good = g_file_set_contents_full(
         path, text, -1, G_FILE_SET_CONTENTS_CONSISTENT | G_FILE_SET_CONTENTS_DURABLE, 0600,
         &failure);
@@ -97,7 +97,7 @@ gboolean net_good_keep(const char *state, const NetConfig *config, GError **erro
     return good || wire_fail(error, WIRE_ERROR_STORAGE, "%s", failure->message);
 }
 
-/* ---- whether one works ---- */
+/* ---- checking that a configuration works ---- */
 
 static gboolean is_in_kernel(const NetConfig *config, const json_t *kernel, const char *name)
 {
@@ -119,7 +119,7 @@ static gboolean is_in_kernel(const NetConfig *config, const json_t *kernel, cons
     return good;
 }
 
-/* Those that start at boot, without the loopback; borrowed. */
+/* Returns the networks that start at boot, except the loopback. The names are borrowed. */
 static GPtrArray *automatic_names(const NetConfig *config)
 {
     g_autoptr(GPtrArray) stanzas = net_config_stanzas(config, NULL, NULL);
@@ -180,9 +180,9 @@ gboolean net_good_works(const NetConfig *config, const json_t *kernel, const jso
     return reachable && answered == routed;
 }
 
-/* ---- the way back ---- */
+/* ---- restoring ---- */
 
-/* text NULL: the file, which is there, is removed. */
+/* Adds a file to the plan. If text is NULL, the existing file is removed. */
 static void plan_file(NetPlan *plan, const char *path, const char *text, mode_t mode)
 {
     g_autofree char *present = net_file_read(path, NULL);
@@ -212,10 +212,10 @@ static void plan_files(NetPlan *plan, const json_t *kept)
         plan_file(plan, *path, NULL, 0);
 }
 
-/* Only what differs between before and after is stopped and started, so a network that the
- * files have right but the kernel lacks gets an option in `before` that nothing knows. It must
- * stay there: without ifdown its commands and its DHCP client would run twice. One whose NIC is
- * gone cannot be helped. */
+/* Forces a restart of networks whose files are correct but which the kernel lacks. Only
+ * networks that differ between before and after are restarted, so these get a dummy option in
+ * `before`. They must stay in `before`: without ifdown, their commands and DHCP client would
+ * run twice. A network whose NIC is gone cannot be repaired. */
 static void plan_restarts(NetPlan *plan)
 {
     g_auto(GStrv) missing = net_good_missing(plan->after, plan->kernel);

@@ -6,7 +6,7 @@
 
 #define BLANKS " \t\r\f"
 
-/* The difference of longer texts is shown as one block. */
+/* Above this limit, the diff is shown as a single block. */
 enum { DIFFERENCE_CELLS_MAX = 1 << 20 };
 
 /* ---- reading ---- */
@@ -16,7 +16,7 @@ static gboolean is_among(const char *word, const char *const *list)
     return g_strv_contains(list, word);
 }
 
-/* It begins a block whose options are not those of a network. */
+/* Returns whether the word begins a block whose options do not belong to a network. */
 static gboolean is_block(const char *word)
 {
     return is_among(word, (const char *const[]){"mapping", "template", "vlan", NULL});
@@ -46,7 +46,7 @@ const char *interfaces_spelling(const char *option)
                                                    : option;
 }
 
-/* Of the physical line at that offset, before its line break. */
+/* Returns the end of the physical line at `start`, before its line break. */
 static gsize line_end(const char *text, gsize start)
 {
     gsize end = (gsize)(strchrnul(text + start, '\n') - text);
@@ -68,7 +68,7 @@ typedef struct {
     gboolean unfinished;
 } Reader;
 
-/* Reads one line with its continuations. FALSE for a blank line or a comment. */
+/* Reads one line with its continuations. Returns FALSE for a blank line or a comment. */
 static gboolean read_line(Reader *reader, InterfaceLine *line)
 {
     const char *text = reader->text;
@@ -126,7 +126,7 @@ void interfaces_free(Interfaces *interfaces)
     g_free(interfaces);
 }
 
-/* "iface NAME [FAMILY [METHOD]] [inherits OTHER]": how many words come before "inherits". */
+/* Counts the words before "inherits" in "iface NAME [FAMILY [METHOD]] [inherits OTHER]". */
 static guint head_length(char *const *words)
 {
     guint count = 1;
@@ -135,7 +135,7 @@ static guint head_length(char *const *words)
     return count;
 }
 
-/* Takes the head's strings. */
+/* Takes ownership of the head's strings. */
 static InterfaceStanza *stanza_new(const InterfaceLine *head)
 {
     g_auto(GStrv) words = interfaces_words(head->value);
@@ -235,7 +235,8 @@ static void replace(GString *text, gsize start, gsize end, const char *with)
     g_string_insert(text, (gssize)start, with);
 }
 
-/* Whole lines go with the break behind them or, at the end of the text, the one before. */
+/* Removes lines with their trailing line break or, at the end of the text, the preceding
+ * one. */
 static void remove_lines(GString *text, gsize start, gsize end)
 {
     if (strchr(text->str + end, '\n')) {
@@ -259,7 +260,7 @@ char *interfaces_set(const char *text, const InterfaceStanza *stanza, const char
     const InterfaceLine *last = last_line(stanza);
     gsize width = last == &stanza->head ? 0 : strspn(text + last->start, " \t");
     g_autofree char *indent = width ? g_strndup(text + last->start, width) : g_strdup("\t");
-    /* From the end, so that the offsets before stay valid. */
+    /* Edit from the end, so that earlier offsets stay valid. */
     for (guint i = count; i > present->len; i--) {
         g_autofree char *line = g_strconcat(
             line_break(text), indent, interfaces_spelling(option), " ", values[i - 1], NULL);
@@ -304,7 +305,7 @@ char *interfaces_add(const char *text, const InterfaceStanza *behind, const char
     return g_string_free(out, FALSE);
 }
 
-/* Leaves no two blank lines where the stanza was. */
+/* Removes the stanza without leaving two consecutive blank lines. */
 static void remove_stanza(GString *text, const InterfaceStanza *stanza)
 {
     gsize start = stanza->head.start;
@@ -354,7 +355,7 @@ char *interfaces_remove(const char *text, const char *name)
     return g_string_free(out, FALSE);
 }
 
-/* ---- what differs ---- */
+/* ---- diff ---- */
 
 static GPtrArray *split_lines(const char *text)
 {
@@ -364,7 +365,7 @@ static GPtrArray *split_lines(const char *text)
     return lines;
 }
 
-/* For each pair of positions, how many lines the rests have in common; rows of b_count + 1. */
+/* Returns the longest-common-subsequence table of all suffixes, in rows of b_count + 1. */
 static guint16 *count_common(char *const *a, gsize a_count, char *const *b, gsize b_count)
 {
     gsize row = b_count + 1;
@@ -393,7 +394,7 @@ char *interfaces_difference(const char *before, const char *after)
     for (gsize i = 0, j = 0; i < n || j < m;) {
         const guint16 *cell = common ? &common[i * (m + 1) + j] : NULL;
         if (i < n && j < m && cell && strcmp(a[i], b[j]) == 0) {
-            /* Between changes, the lines that stay show which stanza is meant. */
+            /* Unchanged lines between changes show which stanza is affected. */
             g_string_append_printf(out, " %s\n", a[i++]);
             j++;
         } else if (j == m || (i < n && (!cell || cell[m + 1] >= cell[1]))) {

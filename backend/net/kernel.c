@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-/* One repair can call for the next: an address takes its routes with it. */
+/* One repair can require another: deleting an address also deletes its routes. */
 enum { IP_SECONDS = 20, REPAIR_ROUNDS = 4, POLL_MS = 250 };
 
 /* ---- reading ---- */
@@ -270,7 +270,7 @@ gboolean net_kernel_converge(NetCompare compare, gconstpointer goal, const Job *
     }
 }
 
-/* ---- an earlier state ---- */
+/* ---- snapshots ---- */
 
 json_t *net_kernel_snapshot(const json_t *state, const char *const *names)
 {
@@ -285,7 +285,7 @@ json_t *net_kernel_snapshot(const json_t *state, const char *const *names)
         if (json_object_get(named, name)) {
             json_object_set(links, name, link);
         } else if (json_object_get(named, wire_get_string(link, "master", ""))) {
-            /* Guests come and go meanwhile: their ports are known by the index. */
+            /* Guests may start and stop meanwhile, so their ports are identified by index. */
             json_object_set_new(links, name,
                                 net_kernel_is_guest_kind(link)
                                     ? json_pack("{s:b,s:O,s:O,s:O}", "guest", TRUE, "ifindex",
@@ -315,8 +315,8 @@ static gboolean is_dynamic(const json_t *address)
     return wire_get_boolean(address, "dynamic", FALSE);
 }
 
-/* A DHCP server may hand out another address than before. Routers repeat theirs by themselves,
- * so dynamic IPv6 addresses do not count. */
+/* A DHCP server may assign a different address than before. Dynamic IPv6 addresses are ignored,
+ * because routers advertise them again. */
 static void compare_addresses(const char *name, const json_t *was, const json_t *is,
                               NetMismatches *list)
 {
@@ -391,7 +391,7 @@ static gboolean has_route(const json_t *state, const json_t *wanted)
     return FALSE;
 }
 
-/* The static routes of the snapshot's links that one state has and the other lacks. */
+/* Reports the static routes of the snapshot's links that `one` has and `other` lacks. */
 static void compare_routes(const json_t *snapshot, const json_t *one, const json_t *other,
                            NetMismatches *list)
 {

@@ -112,7 +112,7 @@ static void read_sysfs(int sysfs, struct rtnl_link *source, NetLink *link)
     link->type = net_link_type_from(rtnl_link_get_type(source), rtnl_link_get_arptype(source),
                                     has_device);
     if (link->type != NET_LINK_PHYSICAL || link->state != NET_LINK_UP)
-        return; /* the kernel knows no speed, or -1 */
+        return; /* the kernel reports no speed, or -1 */
     (void)g_snprintf(path, sizeof path, "%s/speed", link->name);
     gint64 speed = proc_attribute_number(sysfs, path, 0);
     link->speed = speed > 0 && speed < G_MAXINT ? (int)speed : 0;
@@ -126,7 +126,7 @@ static guint64 errors_of(struct rtnl_link *source)
            rtnl_link_get_stat(source, RTNL_LINK_TX_DROPPED);
 }
 
-/* NULL when there is no such link. */
+/* Returns NULL if there is no such link. */
 static char *name_of(NetCache *links, int index)
 {
     struct rtnl_link *link = index ? rtnl_link_get(links, index) : NULL;
@@ -158,7 +158,7 @@ static NetLink *make_link(struct rtnl_link *source, NetCache *links, GStrv addre
     return link;
 }
 
-/* index -> GPtrArray of "address/prefix". */
+/* Returns a table of link index -> GPtrArray of "address/prefix". */
 static GHashTable *sort_addresses(NetCache *cache)
 {
     GHashTable *by_index =
@@ -179,7 +179,7 @@ static GHashTable *sort_addresses(NetCache *cache)
         if (list->len >= ADDRESSES_MAX)
             continue;
         (void)nl_addr2str(local, text, sizeof text);
-        /* libnl leaves out the prefix of an address that stands for one host. */
+        /* libnl omits the prefix of a single-host address. */
         g_ptr_array_add(list,
                         strchr(text, '/')
                             ? g_strdup(text)

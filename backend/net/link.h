@@ -1,16 +1,14 @@
-/* net/link - the links of a node: what they are, and when they change.
+/* net/link - lists a node's links and monitors them for changes.
  *
- * Read over rtnetlink (libnl-route-3): two dumps, a few milliseconds with a hundred
- * links, no disk and no other program, so it may be called from a main loop. Names are
- * what the kernel allows: any bytes but '/', ':' and white space.
+ * Links are read over rtnetlink (libnl-route-3) in two dumps. That takes a few milliseconds for
+ * a hundred links and needs no disk or subprocess, so it may be called from a main loop. Names
+ * can be anything the kernel allows: any bytes but '/', ':' and white space.
  *
- * A monitor tells that something about a link or an address changed, and not what: the
- * caller reads the links again and compares. News within a fifth of a second come as
- * one, so that a guest's start costs one reading and a storm of changes five a second.
- * Between changes it never wakes up.
+ * A monitor reports that a link or an address changed, but not which: the caller reads the
+ * links again and compares. Events within a fifth of a second are coalesced, so a guest's start
+ * costs one read and a storm of changes five per second. It never wakes up between changes.
  *
- * What goes through a link is in net/rates.h.
- */
+ * Traffic rates are in net/rates.h. */
 #pragma once
 
 #include <glib.h>
@@ -28,7 +26,7 @@ typedef enum {
 
 typedef enum { NET_LINK_DOWN, NET_LINK_NO_CARRIER, NET_LINK_UP } NetLinkState;
 
-/* The link group by which the links of virtual networks are known. */
+/* The link group that identifies the links of virtual networks. */
 #define NET_VNET_GROUP 7368
 
 typedef struct {
@@ -38,38 +36,39 @@ typedef struct {
     NetLinkState state;
     char *mac; /* NULL when it has none */
     int mtu;
-    char *master;                   /* name; NULL when it is no port */
-    char *lower;                    /* of a VLAN: the link that it is on; else NULL */
+    char *master;                   /* name; NULL if the link is not a port */
+    char *lower;                    /* parent link of a VLAN; otherwise NULL */
     GStrv addresses;                /* "192.0.2.1/24", never NULL */
     int speed;                      /* Mbit/s of a physical link; 0: not known */
-    gboolean vnet;                  /* Gantry has made it, for a virtual network */
+    gboolean vnet;                  /* created by Gantry for a virtual network */
     guint64 received, sent, errors; /* as in rates.h */
 } NetLink;
 
 void net_link_free(NetLink *link);
-gboolean net_link_equal(const NetLink *a, const NetLink *b); /* counters left out */
-/* As in object.h: "physical", "no-carrier". */
+gboolean net_link_equal(const NetLink *a, const NetLink *b); /* ignores the counters */
+/* Return the names used in object.h, such as "physical" and "no-carrier". */
 const char *net_link_type_name(NetLinkType type);
 const char *net_link_state_name(NetLinkState state);
 
 #define NET_LINKS_MAX 10000
 
-/* Links of the calling thread's network namespace, by index. WIRE_ERROR_UNAVAILABLE. */
+/* Returns the links of the calling thread's network namespace, sorted by index. Fails with
+ * WIRE_ERROR_UNAVAILABLE. */
 GPtrArray *net_links_read(GError **error);
 
-/* The type from what netlink says: the kind of a software link ("bridge", NULL for
- * none), ARPHRD_* and whether it has a device. Pure. */
+/* Derives the type from netlink data: the kind of a software link ("bridge", NULL for none),
+ * ARPHRD_*, and whether the link has a device. Pure. */
 NetLinkType net_link_type_from(const char *kind, unsigned arp_type, gboolean has_device);
-/* The state from IFF_* flags. Pure. */
+/* Derives the state from IFF_* flags. Pure. */
 NetLinkState net_link_state_from(unsigned flags);
 
 typedef struct NetMonitor NetMonitor;
 typedef void (*NetMonitorChanged)(gpointer user);
 
-/* Calls changed in this main context (NULL: the default one), never from inside this
- * call. WIRE_ERROR_UNAVAILABLE. */
+/* Creates a monitor that calls `changed` in the given main context (NULL: the default one),
+ * never from inside this call. Fails with WIRE_ERROR_UNAVAILABLE. */
 NetMonitor *net_monitor_new(GMainContext *context, NetMonitorChanged changed, gpointer user,
                             GError **error);
-/* No call comes after it; it may be called from inside one. */
+/* Frees the monitor; no callback runs afterwards. May be called from the callback. */
 void net_monitor_free(NetMonitor *monitor);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(NetMonitor, net_monitor_free)

@@ -31,7 +31,8 @@ const char *net_manager_name(NetManager manager)
 
 /* ---- other managers ---- */
 
-/* Their state files outlive them, and containers run the same daemons. */
+/* Returns whether the daemon runs in this network namespace. State files outlive their daemons,
+ * and containers run the same daemons. */
 static gboolean runs_here(const char *command)
 {
     g_autofree char *own = g_file_read_link("/proc/self/ns/net", NULL);
@@ -70,7 +71,7 @@ static gboolean netplan_names(const char *name)
     return named;
 }
 
-/* It also lists links that others have configured, with a profile that it marks as external. */
+/* NetworkManager also lists links configured by others, with a profile marked as external. */
 static gboolean is_network_managers(const char *name, int index)
 {
     g_autofree char *device = g_strdup_printf("/run/NetworkManager/devices/%d", index);
@@ -136,7 +137,7 @@ NetConfig *net_manager_load(const json_t *kernel, GError **error)
                                       ": install the package ifupdown or ifupdown2");
 }
 
-/* ---- what the installed one can do ---- */
+/* ---- features of the installed manager ---- */
 
 static gboolean need(gboolean present, const char *name, const char *what, const char *remedy,
                      GError **error)

@@ -12,21 +12,21 @@
 
 typedef enum { NET_MANAGER_NONE, NET_MANAGER_IFUPDOWN, NET_MANAGER_IFUPDOWN2 } NetManager;
 
-/* The one that is installed. Only searches PATH. */
+/* Returns the installed manager. Only searches PATH. */
 NetManager net_manager_find(void);
-/* Its package; NULL for none. */
+/* Returns the manager's package name, or NULL for none. */
 const char *net_manager_name(NetManager manager);
 
-/* WIRE_ERROR_UNAVAILABLE, with how to proceed, if another program manages that link. kernel: a
- * state of kernel.h. */
+/* Fails with WIRE_ERROR_UNAVAILABLE and advice if another program manages the link. kernel: a
+ * state from kernel.h. */
 gboolean net_manager_check_link(const json_t *kernel, const char *name, GError **error);
-/* The node's configuration. WIRE_ERROR_UNAVAILABLE if it defines no network but lo while
- * another program manages links, or if nothing is installed that applies it. */
+/* Loads the node's configuration. Fails with WIRE_ERROR_UNAVAILABLE if it defines only lo while
+ * another program manages links, or if no installed program applies it. */
 NetConfig *net_manager_load(const json_t *kernel, GError **error);
-/* WIRE_ERROR_UNAVAILABLE, with the package to install, if the manager would skip a part of that
- * network's stanzas, or lacks a program for it. */
+/* Fails with WIRE_ERROR_UNAVAILABLE, naming the package to install, if the manager would skip
+ * part of the network's stanzas or lacks a program for it. */
 gboolean net_manager_check_support(NetManager manager, const NetConfig *config,
                                    const char *name, GError **error);
-/* The same for a DHCP client, if the network needs one. */
+/* Checks in the same way for a DHCP client, if the network needs one. */
 gboolean net_manager_check_dhcp(NetManager manager, const NetConfig *config, const char *name,
                                 GError **error);

@@ -15,8 +15,8 @@ enum { GATHER_MS = 200, PIECE = 32768 };
 struct NetMonitor {
     int descriptor;
     GMainContext *context;
-    GSource *news;   /* the socket has something to say */
-    GSource *gather; /* news came; NULL: none */
+    GSource *news;   /* the socket is readable */
+    GSource *gather; /* coalescing timer; NULL if no event is pending */
     NetMonitorChanged changed;
     gpointer user;
 };
@@ -29,8 +29,8 @@ static gboolean gathered(gpointer user)
     return G_SOURCE_REMOVE;
 }
 
-/* Empties the socket; what is in it does not matter. An overrun (ENOBUFS) is news as
- * well. FALSE when the socket is broken. */
+/* Empties the socket and discards the contents. An overrun (ENOBUFS) also counts as an event.
+ * Returns FALSE if the socket is broken. */
 static gboolean drain(int descriptor)
 {
     char piece[PIECE];

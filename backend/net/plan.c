@@ -47,7 +47,7 @@ static const char *first_value(const json_t *options, const char *name)
     return json_string_value(json_array_get(json_object_get(options, name), 0));
 }
 
-/* family: only the addresses of that family; NULL: all values. */
+/* Returns the option's values or, if family is not NULL, only the addresses of that family. */
 static GStrv values_of(const json_t *options, const char *name, const char *family)
 {
     g_autoptr(GStrvBuilder) values = g_strv_builder_new();
@@ -88,7 +88,7 @@ static gboolean read_options(NetPlan *plan, const NetChange *change, json_t *opt
     return TRUE;
 }
 
-/* What the first option of a row needs when a network gets it. */
+/* Adds defaults. When a network gains the first option of a row, it also needs the second. */
 static void add_defaults(const NetPlan *plan, json_t *options)
 {
     static const char *const defaults[][3] = {{"bridge-ports", "bridge-stp", "off"},
@@ -105,7 +105,7 @@ static void add_defaults(const NetPlan *plan, json_t *options)
     }
 }
 
-/* The family that the method, and "address=" or "gateway=" without a value, are about. */
+/* Returns the family that the method, and an empty "address=" or "gateway=", apply to. */
 static const char *main_family(const NetPlan *plan, const NetChange *change,
                                const json_t *options)
 {
@@ -136,7 +136,8 @@ static const InterfaceStanza *ensure_stanza(NetPlan *plan, const char *family, g
     return stanza_at(plan, family, nth);
 }
 
-/* In the first stanza that has the option, else in the first. The others lose it. */
+/* Sets the option in the first stanza that has it, else in the first stanza, and removes it
+ * from the others. */
 static void set_option(NetPlan *plan, const char *family, const char *option,
                        const char *const *values)
 {
@@ -230,7 +231,7 @@ static void set_of_families(NetPlan *plan, const char *main, const json_t *optio
     }
 }
 
-/* Whether the change itself says how the network gets its addresses of that family. */
+/* Returns whether the change itself configures the network's addresses of that family. */
 static gboolean configures(const json_t *options, const char *main, const char *family)
 {
     const char *method = first_value(options, "method");

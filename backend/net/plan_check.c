@@ -1,4 +1,4 @@
-/* What the planner refuses, and what it warns of. */
+/* The planner's validation errors and warnings. */
 #include "backend/net/plan_private.h"
 
 #include "backend/net/address.h"
@@ -13,7 +13,7 @@ enum { MTU_MIN = 68, MTU_MAX = 65535, TAG_MAX = 4094 };
 
 /* ---- one option ---- */
 
-/* Packages add options, so one that is missing here is a warning, unless it looks mistyped. */
+/* Packages can add options, so an unlisted one is only a warning, unless it looks mistyped. */
 static const char *const common_options[] = {"address",
                                              "netmask",
                                              "broadcast",
@@ -88,7 +88,8 @@ static const char *const common_options[] = {"address",
                                              "vxlan-physdev",
                                              NULL};
 
-/* One letter is missing, extra or wrong, or two neighbours are swapped. */
+/* Returns whether one letter is missing, extra or wrong, or two adjacent letters are
+ * swapped. */
 static gboolean is_one_typo_apart(const char *a, const char *b)
 {
     while (*a && *a == *b)
@@ -113,7 +114,7 @@ static gboolean check_known(NetPlan *plan, const char *option, GError **error)
     return TRUE;
 }
 
-/* Why the value is wrong, or NULL. */
+/* Returns the reason why the value is invalid, or NULL. */
 static const char *fault_of(const char *option, const char *value)
 {
     static const char *const methods[] = {"static", "dhcp", "manual", "auto", NULL};
@@ -180,7 +181,7 @@ static gboolean is_changed(const NetPlan *plan, const char *family, const char *
                      net_config_value(plan->after, plan->network, family, option)) != 0;
 }
 
-/* The first option of a row says nothing without the second. */
+/* The first option of each row requires the second. */
 static gboolean check_complete(const NetPlan *plan, GError **error)
 {
     static const char *const pairs[][2] = {{"vlan-id", "vlan-raw-device"},
@@ -259,7 +260,7 @@ static gboolean check_gateway(NetPlan *plan, const InterfaceStanza *stanza, GErr
     }
     gboolean near =
         interface_stanza_value(stanza, "pointopoint") || net_address_in(gateway, "fe80::/10");
-    /* A single host's address has every gateway on the link. */
+    /* With a single-host address, any gateway counts as on-link. */
     for (char **address = addresses; *address; address++)
         near |= net_address_in(gateway, *address) ||
                 g_str_has_suffix(*address, strchr(*address, ':') ? "/128" : "/32");
@@ -278,7 +279,7 @@ static void warn_of_missing(NetPlan *plan, const char *lower)
                       plan->network);
 }
 
-/* A running guest's port on it, or NULL. */
+/* Returns a running guest's port on the network, or NULL. */
 static const char *find_guest_port(const NetPlan *plan)
 {
     const char *name;

@@ -1,4 +1,4 @@
-/* What a change of a bridge or a bond means for the stanzas of its ports. */
+/* Updates the stanzas of the ports when a bridge or bond changes. */
 #include "backend/net/plan_private.h"
 
 #include "backend/net/address.h"
@@ -10,14 +10,14 @@
 
 enum { MTU_DEFAULT = 1500, DEPTH_MAX = 8 };
 
-/* ---- addresses move up ---- */
+/* ---- moving addresses to the master ---- */
 
 static gboolean matches(const char *pattern, const char *text)
 {
     return g_regex_match_simple(pattern, text, G_REGEX_RAW, 0);
 }
 
-/* Whether the option is about the hardware or the link, and not about its addresses. */
+/* Returns whether the option configures the hardware or the link rather than its addresses. */
 static gboolean stays_on_port(const InterfaceLine *line)
 {
     if (net_option_is_hook(line->name))
@@ -32,7 +32,8 @@ static gboolean is_address_option(const char *option)
     return matches("^(address|netmask|broadcast|network|pointopoint|scope)$", option);
 }
 
-/* A command that names the port must name the master, which has its routes now. */
+/* Replaces the port's name in a hook command with that of the master, which now has the
+ * routes. */
 static char *moved_value(NetPlan *plan, const InterfaceLine *line, const char *port)
 {
     g_autofree char *escaped = g_regex_escape_string(port, -1);
@@ -59,7 +60,8 @@ static void append_option(NetPlan *plan, const char *family, guint nth, const ch
     net_config_set_all(plan->after, stanza, option, (const char *const *)values->pdata);
 }
 
-/* Which of the master's stanzas of that family takes the addresses: one that has none. */
+/* Returns the index of the master's first stanza of that family without addresses; adds one if
+ * needed. */
 static guint find_vacancy(NetPlan *plan, const char *family)
 {
     const InterfaceStanza *stanza;
@@ -81,7 +83,8 @@ static gboolean reaches(const NetPlan *plan, const char *gateway)
     return FALSE;
 }
 
-/* from is a stanza of plan->before. replaced: the master has been given other addresses. */
+/* Copies a port's stanza (from plan->before) to the master. replaced: the master has been given
+ * other addresses. */
 static void copy_stanza(NetPlan *plan, const InterfaceStanza *from, const char *port,
                         gboolean replaced)
 {
@@ -92,7 +95,7 @@ static void copy_stanza(NetPlan *plan, const InterfaceStanza *from, const char *
     if (!replaced)
         net_config_set_method(plan->after, net_config_stanza(plan->after, master, family, nth),
                               *from->method ? from->method : "static");
-    g_autoptr(NetConfig) had = net_config_copy(plan->after); /* an option may stand twice */
+    g_autoptr(NetConfig) had = net_config_copy(plan->after); /* an option may occur twice */
     for (guint i = 0; i < from->options->len; i++) {
         const InterfaceLine *line = from->options->pdata[i];
         gboolean given = !net_option_is_hook(line->name) && !is_address_option(line->name) &&
@@ -111,7 +114,7 @@ static void copy_stanza(NetPlan *plan, const InterfaceStanza *from, const char *
     }
 }
 
-/* Leaves in the port's nth stanza what stays on a port. */
+/* Reduces the port's nth stanza to the options that stay on a port. */
 static void strip_stanza(NetPlan *plan, const char *port, guint nth)
 {
     const InterfaceStanza *old = net_config_stanza(plan->before, port, NULL, nth);
@@ -200,7 +203,8 @@ static gboolean adopt(NetPlan *plan, const char *port, gboolean inet, gboolean i
     if (moved || *live)
         keep_mac(plan, port);
     warn_of_losses(plan, port);
-    /* ifupdown goes by the order of `auto`, and a bridge skips a port that is not there yet. */
+    /* ifupdown follows the order of `auto`, and a bridge skips a port that does not exist
+     * yet. */
     g_autofree char *parent = net_config_parent(plan->after, port);
     const char *lower = parent ? parent : port;
     if (plan->manager == NET_MANAGER_IFUPDOWN && net_config_has(plan->before, plan->network) &&
@@ -247,10 +251,10 @@ gboolean net_plan_adopt_ports(NetPlan *plan, gboolean inet, gboolean inet6, GErr
     return TRUE;
 }
 
-/* ---- SLAAC moves up ---- */
+/* ---- moving SLAAC to the master ---- */
 
-/* Whether the link has an address or a route from a router advertisement. It needs no stanza.
- */
+/* Returns whether the link has an address or route from a router advertisement, which needs no
+ * stanza. */
 static gboolean hears_routers(const NetPlan *plan, const char *name)
 {
     size_t index;
@@ -299,7 +303,7 @@ void net_plan_keep_slaac(NetPlan *plan)
                       "echo 2 >/proc/sys/net/ipv6/conf/$IFACE/accept_ra");
 }
 
-/* ---- the MTU goes down ---- */
+/* ---- propagating the MTU to lower links ---- */
 
 static guint64 mtu_value(const char *text)
 {

@@ -1,5 +1,5 @@
-/* net/private_bridge - bridges that libvirt, LXC, Docker and their kin make for themselves.
- * Their addresses are the same on every machine, and nobody reaches them from outside. */
+/* net/private_bridge - bridges that libvirt, LXC, Docker and similar tools create for their own
+ * use. Their addresses are the same on every machine and unreachable from outside. */
 #pragma once
 
 #include <glib.h>

@@ -1,5 +1,5 @@
-/* The dump: linux/rtnetlink.h, linux/if_link.h and rtnl_stats_dump() of Linux, which has
- * it since 4.7. The kernel answers within the call, so nothing here waits. */
+/* For the dump, see linux/rtnetlink.h, linux/if_link.h and rtnl_stats_dump() in Linux (since
+ * 4.7). The kernel replies within the call, so nothing here waits. */
 #include "backend/net/rates.h"
 
 #include "backend/wire/error.h"
@@ -21,12 +21,12 @@ G_STATIC_ASSERT(NET_NAME_MAX > IF_NAMESIZE);
 
 struct NetRates {
     int socket;
-    guint32 sequence;      /* of the question under way */
-    gboolean renamed;      /* links came, went or got other names since all were read */
+    guint32 sequence;      /* of the current request */
+    gboolean renamed;      /* links added, removed or renamed since the last full read */
     int sysfs;             /* /sys/class/net, or -1 */
-    GArray *links, *spare; /* of NetRate: the last sample, and room for the next */
-    gint64 read;           /* when all were; 0: never */
-    _Alignas(struct nlmsghdr) char piece[PIECE]; /* of an answer */
+    GArray *links, *spare; /* of NetRate: the last sample, and a buffer for the next */
+    gint64 read;           /* time of the last full read; 0: never */
+    _Alignas(struct nlmsghdr) char piece[PIECE]; /* receive buffer */
 };
 
 NetRates *net_rates_new(GError **error)
@@ -66,7 +66,7 @@ double net_rate(guint64 old, guint64 new, double seconds)
     return new >= old &&seconds > 0 ? (double)(new - old) / seconds : NAN;
 }
 
-/* The attribute of that type among these, and its length. */
+/* Returns the payload of the attribute with that type and sets *length, or returns NULL. */
 static const char *find_attribute(const char *at, size_t left, unsigned type, size_t *length)
 {
     struct rtattr attribute;
@@ -108,7 +108,7 @@ gboolean net_stats_parse(const void *body, size_t length, int *index, NetCounter
     return TRUE;
 }
 
-/* FALSE when the link has gone meanwhile. */
+/* Looks up the link's name. Returns FALSE if the link no longer exists. */
 static gboolean name_link(const NetRates *rates, NetRate *link)
 {
     struct ifreq request = {.ifr_ifindex = link->index};
@@ -122,7 +122,7 @@ static gboolean name_link(const NetRates *rates, NetRate *link)
     return TRUE;
 }
 
-/* The link of the last sample, most often at the same place. */
+/* Finds the link in the last sample, where it usually has the same position. */
 static const NetRate *find_old(const NetRates *rates, size_t place, int index)
 {
     const GArray *links = rates->links;
@@ -159,13 +159,13 @@ static void take(NetRates *rates, gint64 now, const struct nlmsghdr *message)
 
 typedef enum { MORE, DONE, REFUSED } Piece;
 
-/* The answer to a question about one link ends with it. */
+/* Processes the receive buffer. The reply to a single-link request is one message. */
 static Piece take_piece(NetRates *rates, gint64 now, size_t length)
 {
     const struct nlmsghdr *message = (const struct nlmsghdr *)(const void *)rates->piece;
     for (; NLMSG_OK(message, length); message = NLMSG_NEXT(message, length)) {
         if (message->nlmsg_seq != rates->sequence)
-            rates->renamed = TRUE; /* a change that came meanwhile */
+            rates->renamed = TRUE; /* a change notification */
         else if (message->nlmsg_type == RTM_NEWSTATS)
             take(rates, now, message);
         else
@@ -187,7 +187,7 @@ static ssize_t receive(NetRates *rates)
     return got;
 }
 
-/* About one link, or all (0): into the spare array. */
+/* Requests the counters of one link, or of all (index 0), into the spare array. */
 static gboolean ask(NetRates *rates, int index, gint64 now)
 {
     struct {
@@ -249,7 +249,7 @@ static void read_outward(NetRates *rates, gint64 now)
 
 gboolean net_rates_read(NetRates *rates, gint64 now, gboolean all, GError **error)
 {
-    /* A socket full of changes would have no room for the answer. */
+    /* Drain change notifications: a full socket would have no room for the reply. */
     while (receive(rates) > 0)
         rates->renamed = TRUE;
     if (!rates->read || rates->renamed || (all && now - rates->read >= FRESH))

@@ -1,23 +1,21 @@
-/* net/rates - what goes through each link a second, and what went wrong on it.
+/* net/rates - per-link traffic rates and error counters.
  *
- * Counters come from RTM_GETSTATS over rtnetlink, rates are over CLOCK_MONOTONIC. A dump
- * of them is a quarter of the work of /proc/net/dev and a twentieth of RTM_GETLINK, but on
- * a node with a tap for each guest the kernel still has to fetch every counter. So a tick
- * may read those links only that lead out of the machine; the rate of another is then the
- * average since it was last read. A rate is NAN at a link's first sight and after its
- * counter went back; there are never spikes, also not when links are read at any time
- * between two ticks: what was read within half a second stays as it is.
+ * Counters come from RTM_GETSTATS over rtnetlink; rates are over CLOCK_MONOTONIC. A dump costs
+ * a quarter of /proc/net/dev and a twentieth of RTM_GETLINK, but on a node with a tap per guest
+ * the kernel still has to fetch every counter. A tick may therefore read only the external
+ * links; the rate of any other link is then the average since it was last read. A rate is NAN
+ * for a newly seen link and after its counter decreased. Reads between two ticks cause no
+ * spikes: a sample less than half a second old is left unchanged.
  *
- * The answer knows links by their index only. Names are asked for at a link's first
- * sight, and for all when the socket, which is told of changes as well, has heard of one:
- * nothing wakes up for that, it is read at the next tick.
+ * The reply identifies links only by index. A name is looked up when a link is first seen, and
+ * all names are after a link change. The same socket receives the change notifications; they
+ * cause no wakeup and are read at the next tick.
  *
- * Which links lead out of the machine is looked up in /sys at a link's first sight.
- * Those are the ones with a device below them. Where none has one, as in a network
- * namespace, they are the links with the name of an Ethernet card (eth0, enp3s0).
+ * Whether a link is external is looked up in /sys when it is first seen. External links are
+ * those backed by a device. If no link has one, as in a network namespace, they are the links
+ * named like an Ethernet NIC (eth0, enp3s0).
  *
- * Does not block. One thread at a time.
- */
+ * Does not block. Use from one thread at a time. */
 #pragma once
 
 #include <glib.h>
@@ -33,31 +31,31 @@ typedef struct {
     int index;
     char name[NET_NAME_MAX];
     NetCounters counters;
-    gint64 read;       /* when the counters were */
-    double in, out;    /* bytes a second */
+    gint64 read;       /* when the counters were read */
+    double in, out;    /* bytes per second */
     gboolean physical; /* has a device */
-    gboolean outer;    /* has the name of a card */
+    gboolean outer;    /* named like a NIC */
 } NetRate;
 
 typedef struct NetRates NetRates;
 
-/* Shows the network namespace of the calling thread. */
+/* Creates a sampler for the calling thread's network namespace. */
 NetRates *net_rates_new(GError **error);
 void net_rates_free(NetRates *rates);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(NetRates, net_rates_free)
 
-/* Reads all links, or only those that lead out of the machine, at this time of
- * CLOCK_MONOTONIC in microseconds. All are read when any came, went or got another name. */
+/* Reads all links, or only the external ones. now: CLOCK_MONOTONIC in microseconds. All links
+ * are read if any was added, removed or renamed. */
 gboolean net_rates_read(NetRates *rates, gint64 now, gboolean all, GError **error);
 
-/* All links, in the kernel's order; valid until the next reading. */
+/* Returns all links in the kernel's order. Valid until the next read. */
 const NetRate *net_rates_links(const NetRates *rates, size_t *count);
 const NetRate *net_rates_find(const NetRates *rates, const char *name); /* NULL: none */
-/* All links that lead out of the machine together; NAN when not known. */
+/* Sums the rates of all external links; NAN if unknown. */
 void net_rates_total(const NetRates *rates, double *in, double *out);
 
-/* Reads the body of an RTM_NEWSTATS message: struct if_stats_msg and attributes. FALSE
- * when it has no counters. */
+/* Parses the body of an RTM_NEWSTATS message: struct if_stats_msg and attributes. Returns FALSE
+ * if it has no counters. */
 gboolean net_stats_parse(const void *body, size_t length, int *index, NetCounters *counters);
-/* What a counter that went from old to new in so many seconds makes a second. */
+/* Returns the per-second rate of a counter that went from `old` to `new` in `seconds`. */
 double net_rate(guint64 old, guint64 new, double seconds);

@@ -1,5 +1,5 @@
-/* Compares the kernel with a configuration. Where ifup is known to skip a setting on a link
- * that exists, the mismatch comes with its repair. */
+/* Compares the kernel with a configuration. Where ifup is known to skip a setting on an
+ * existing link, the mismatch includes a repair command. */
 #include "backend/net/apply.h"
 
 #include "backend/net/address.h"
@@ -81,7 +81,7 @@ static void compare_ports(const Subject *subject)
         const json_t *link = net_kernel_link(subject->state, *port);
         if (strcmp(wire_get_string(link, "master", ""), subject->name) == 0)
             compare_up(subject, *port);
-        /* A NIC that was dead before does not stand in the way of other changes. */
+        /* A NIC that was already missing must not block other changes. */
         else if (link || !g_strv_contains((const char *const *)old, *port))
             net_mismatch(subject->list, NULL, "%s is not a port of %s", *port, subject->name);
     }
@@ -218,7 +218,8 @@ static void compare(const json_t *state, gconstpointer data, NetMismatches *list
     }
 }
 
-/* vlan: NULL for any beside the untagged one. */
+/* Returns whether the port carries the VLAN or, if vlan is NULL, any besides the untagged
+ * one. */
 static gboolean carries(const char *port, const char *vlan)
 {
     const char *argv[] = {"bridge", "-json", "vlan", "show", "dev", port, vlan ? "vid" : NULL,
@@ -229,8 +230,9 @@ static gboolean carries(const char *port, const char *vlan)
     return json_array_size(json_object_get(json_array_get(ports, 0), "vlans")) > (vlan ? 0 : 1);
 }
 
-/* conf/bridge-vlans gives a port all or none, so the last one stands for the list. It is no
- * mismatch: some NICs take a few VLANs only, and their bridge must stay changeable. */
+/* conf/bridge-vlans gives a port all VLANs or none, so only the last one is checked. This is a
+ * warning, not a mismatch: some NICs support only a few VLANs, and their bridge must stay
+ * changeable. */
 static void warn_of_vlans(const NetTransition *step, const char *bridge)
 {
     if (step->manager != NET_MANAGER_IFUPDOWN ||
