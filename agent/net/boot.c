@@ -12,12 +12,12 @@
 
 enum { LOOK_EVERY = 30 /* s */, LOOKS = 120, SECONDS = 60 };
 
-/* Counted (g_atomic_rc_box): a worker may outlive the agent's reference. */
+/* Reference-counted (g_atomic_rc_box): a worker may outlive the agent's reference. */
 struct NetBoot {
-    Agent *agent; /* NULL once it is freed; this and the next two are the main loop's */
+    Agent *agent; /* NULL once freed; this and the next two fields are main loop only */
     guint timer, looks;
     char *state;
-    NetConfig *booted; /* the files at the first look; the worker's */
+    NetConfig *booted; /* the files at the first check; worker only */
 };
 
 static void boot_clear(gpointer data)
@@ -43,7 +43,7 @@ static gboolean is_first_of_boot(const char *state)
            net_file_write(path, now, NULL);
 }
 
-/* A result says that another look is worth while. */
+/* Runs one check in a worker. Returns non-NULL if the check should be repeated. */
 static gpointer judge(gpointer data, GError **error)
 {
     static const char *const words[] = {"ip", "-json", "neighbour", NULL};

@@ -1,9 +1,9 @@
-/* net/boot - keeps the network that the machine has booted with, once it is seen to work
+/* net/boot - records the boot-time network configuration once it is seen to work
  * (backend/net/good.h).
  *
- * The first agent of a boot judges, and every agent while no network is kept at all. It looks
- * again for a while, since a DHCP server or the first packet to the gateway may take their
- * time, and gives up when the files change. It sends nothing itself. */
+ * The first agent after a boot runs the check, as does every agent while no configuration is
+ * recorded. The check is repeated for a while, since DHCP or the first packet to the gateway
+ * may take time, and stops if the files change. It sends no packets itself. */
 #pragma once
 
 #include "agent/agent.h"

@@ -4,8 +4,9 @@
 #include "agent/agent.h"
 #include "agent/task/kind.h"
 
-/* Adds this node's guests to the parameters of a task that calls the next function. */
+/* Adds this node's guests to the parameters of a task that calls net_bridge_check_unused(). */
 void net_bridge_add_guests(const Agent *agent, json_t *params);
-/* WIRE_ERROR_STATE if one of them, running or not, has a NIC on that bridge. Blocks. */
+/* Fails with WIRE_ERROR_STATE if one of those guests, running or not, has a NIC on the bridge.
+ * Blocks. */
 gboolean net_bridge_check_unused(const TaskRequest *request, const char *bridge,
                                  GError **error);

@@ -26,7 +26,8 @@ static const NetLink *find_link(const GPtrArray *links, const char *name)
     return NULL;
 }
 
-/* "node1 vmbr0 bond0 eno1", to be g_freed: it sorts as a tree. */
+/* Returns a key such as "node1 vmbr0 bond0 eno1", which sorts as a tree. The caller frees
+ * it. */
 static char *place_of(const LinkTable *table, const GPtrArray *links, const NetLink *link)
 {
     char *place = g_strdup(link->name);
@@ -51,7 +52,8 @@ static json_t *link_json(const LinkTable *table, const GPtrArray *links, const N
                      figure_known(link->speed));
 }
 
-/* A card that is up and has lost its cable is news; a bridge without ports is not. */
+/* Raises an alarm for a NIC that is up but has no carrier, but not for a bridge without
+ * ports. */
 static void check_carrier(const LinkTable *table, const NetLink *link)
 {
     g_autofree char *key = g_strdup_printf("link/%s", link->name);

@@ -1,5 +1,5 @@
-/* net/links - this node's network links in the inventory: what they are, whenever the
- * kernel says that something changed, and their rates while somebody watches. */
+/* net/links - publishes this node's network links in the inventory: their properties whenever
+ * the kernel reports a change, and their rates while a client watches. */
 #pragma once
 
 #include "agent/agent.h"

@@ -1,5 +1,5 @@
-/* network.*: what a node's interfaces files say, and what a change would write. The change
- * itself is a task: change.h. */
+/* network.*: lists a node's interfaces files and previews changes. The change itself is a task:
+ * change.h. */
 #include "agent/agent.h"
 #include "agent/net/change.h"
 #include "agent/rpc/handlers.h"
@@ -44,7 +44,7 @@ static void serve_in_worker(Request *request, WorkerFunction run)
                                                         .user = request});
 }
 
-/* ---- what there is ---- */
+/* ---- listing ---- */
 
 /* Debian's installer writes a wireless network's key into the file, for root alone to read. */
 static gboolean is_secret(const char *option)
@@ -53,7 +53,7 @@ static gboolean is_secret(const char *option)
                                 option, G_REGEX_CASELESS, 0);
 }
 
-/* As network.set takes them. */
+/* Returns the stanza's options in the form that network.set accepts. */
 static json_t *options_json(const InterfaceStanza *stanza, gboolean is_admin)
 {
     json_t *options = json_array();
@@ -101,8 +101,8 @@ static json_t *trial_json(const char *state)
     return answer;
 }
 
-/* Where nothing applies the file, its networks are listed all the same. Where there is none,
- * the error says who manages the links instead. */
+/* The file's networks are listed even if no program applies it. If the file is missing, the
+ * error names the program that manages the links instead. */
 static NetConfig *load_config(GError **error)
 {
     if (g_file_test(NET_INTERFACES, G_FILE_TEST_EXISTS))
