@@ -22,8 +22,8 @@ char *vnet_find_clash(const json_t *config, const Vnet *vnet, const GPtrArray *l
     return NULL;
 }
 
-/* A VLAN on a port gets its frames before the bridge or bond does: the nodes could lose the
- * network that they are managed through, all at once. */
+/* A VLAN on a port receives its frames before the bridge or bond does, so all nodes could lose
+ * their management network at once. */
 gboolean vnet_check_parent(const Vnet *vnet, const GPtrArray *links, const char *node,
                            GError **error)
 {
@@ -68,8 +68,8 @@ static gboolean spans_nodes(const VnetPlan *plan, const char *network, const cha
     return vnet_is_in(&vnet, zone) && vnet_is_served(&vnet) && vnet.tag;
 }
 
-/* A gateway can't ask for a guest on another node, since the answer would go to the gateway
- * there. So it is told all of them. */
+/* Installs permanent neighbour entries for all guests. A gateway cannot resolve a guest on
+ * another node, because the reply would go to that node's gateway. */
 static gboolean tell_neighbours(const VnetWork *work, const char *zone, GError **error)
 {
     const char *argv[] = {"ip", "-json", "neighbour", "show", "nud", "permanent", NULL};
@@ -125,8 +125,8 @@ static json_t *ensure_namespaces(VnetWork *work)
     return identities;
 }
 
-/* Only those of zones that have a file here: a namespace of somebody else with such a name is
- * left alone. */
+/* Removes obsolete routers, but only of zones that have a file in VNET_RUN: a foreign namespace
+ * with a matching name is left alone. */
 static void remove_routers(const json_t *identities)
 {
     g_autoptr(GDir) files = g_dir_open(VNET_RUN, 0, NULL);
@@ -159,7 +159,7 @@ static void serve_zone(VnetWork *work, const char *zone, guint64 identity)
         json_array_append_new(work->processes, json_integer(process));
 }
 
-/* ---- the node as it is now ---- */
+/* ---- the node's current state ---- */
 
 static gboolean has_address(const NetLink *link, VnetFamily family)
 {
@@ -211,7 +211,7 @@ static gboolean leads_here(const VnetPlan *plan, const VnetForward *forward)
     return FALSE;
 }
 
-/* Sorts the forwards that lead here by whether the node listens on their port itself. */
+/* Splits the forwards to local guests by whether the node itself listens on their port. */
 static void sort_forwards(const VnetPlan *plan, const GPtrArray *links, const json_t *all,
                           json_t *free, json_t *taken)
 {
@@ -230,8 +230,8 @@ static void sort_forwards(const VnetPlan *plan, const GPtrArray *links, const js
     }
 }
 
-/* taken gets the forwards that are left out. A resolver's socket for one question looks like a
- * server's, but not for long. */
+/* Probes the node. Forwards that are skipped are added to `taken`. Ports in use are checked
+ * twice, because a resolver's query socket briefly looks like a server's. */
 static VnetLocal look_here(const VnetPlan *plan, const GPtrArray *links, json_t *taken)
 {
     VnetLocal local = {.forwards = json_array()};
@@ -254,9 +254,9 @@ static void local_clear(VnetLocal *local)
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(VnetLocal, local_clear)
 
-/* ---- all of it ---- */
+/* ---- applying the plan ---- */
 
-/* Before the rules go that keep others from using it. */
+/* Releases forwarding if no network needs it. Must run before the rules that restrict it go. */
 static void release_forwarding(const VnetPlan *plan, const VnetLocal *local)
 {
     for (VnetFamily family = 0; family < VNET_FAMILIES; family++) {
@@ -283,7 +283,8 @@ static gboolean load_rules(const VnetPlan *plan, const VnetLocal *local, GError 
     return (fewer && nft_load("vnet", fewer, NULL)) || wire_pass(error, &failure);
 }
 
-/* Last, since the rest of such a network works. */
+/* Reports skipped forwards and renews NAT flows. Runs last: the rest of such a network
+ * works. */
 static void finish_translation(VnetWork *work, const VnetLocal *local, const GPtrArray *links,
                                const json_t *taken)
 {

@@ -1,42 +1,43 @@
-/* vnet/apply - makes this node have the virtual networks of a plan.
+/* vnet/apply - configures the virtual networks of a plan on this node.
  *
  * It changes only what differs, can be killed at any moment and run again, and touches only
- * what is Gantry's: links of the group NET_VNET_GROUP, namespaces called gantry-ZONE, its
- * chains in nftables, and the files in VNET_RUN. The exceptions are two: it turns on IP
+ * Gantry's own objects: links in the group NET_VNET_GROUP, namespaces named gantry-ZONE, its
+ * nftables chains, and the files in VNET_RUN. There are two exceptions: it enables IP
  * forwarding while a network needs it, and lets a VLAN-aware parent bridge pass a VLAN to the
  * node.
  *
- * The rules come first, so no link exists without them. A bridge that has guests is never
- * removed. Needs all rights of root and a process of its own; blocks.
- */
+ * The rules are loaded first, so no link exists without them. A bridge that has guests is never
+ * removed. Needs full root privileges and a process of its own; blocks. */
 #pragma once
 
 #include "backend/vnet/plan.h"
 
 #define VNET_RUN "/run/gantry-vnets"
 
-/* problems: {NETWORK: why it is not as planned}. links, processes: the names and process IDs
- * that must be there; if one goes, the plan is to be applied again. So it is when a bridge of
- * ports, {BRIDGE: {PORT: true}}, has another. */
+/* problems: {NETWORK: why it is not as planned}. links, processes: the link names and process
+ * IDs that must exist; if one disappears, the plan must be applied again. The same holds when a
+ * bridge in ports, {BRIDGE: {PORT: true}}, gains a port. */
 #define VNET_OUTCOME_MEMBERS(X)                                                                \
     X(JSON, problems) X(STRINGS, links) X(JSON, processes) X(JSON, ports)
 WIRE_STRUCT(VnetOutcome, vnet_outcome_of, VNET_OUTCOME_MEMBERS)
 gboolean vnet_has_new_port(const VnetOutcome *outcome);
 
-/* A new VnetOutcome. NULL and an error when no network could be applied. */
+/* Applies the plan and returns a new VnetOutcome, or NULL and an error if no network could be
+ * applied. */
 json_t *vnet_apply(const VnetPlan *plan, GError **error);
 
-/* The node's own subnet that the network's would take the routes of, as "10.0.0.1/24 on eth0",
- * or NULL. links: net_links_read(). Pure; the caller frees it. */
+/* Returns the node's own subnet whose routes the network would take over, as "10.0.0.1/24 on
+ * eth0", or NULL. links: from net_links_read(). Pure; the caller frees the result. */
 char *vnet_find_clash(const json_t *config, const Vnet *vnet, const GPtrArray *links);
-/* That the node has the network's parent, if it needs one, and may tag on it. node: its name,
- * for the message. Pure. */
+/* Checks that the node has the network's parent link, if it needs one, and may tag on it. node:
+ * the node's name, for the error message. Pure. */
 gboolean vnet_check_parent(const Vnet *vnet, const GPtrArray *links, const char *node,
                            GError **error);
-/* A new set of the ports that the node listens on, but for its loopback and the gateways' DNS
- * (ports.c). */
+/* Returns a new set of the ports that the node listens on, except on loopback and for the
+ * gateways' DNS (ports.c). */
 GHashTable *vnet_ports_in_use(gboolean udp, const GPtrArray *links);
-/* The addresses that it has a TCP connection with: a new array. */
+/* Returns a new array of the addresses that the node has a TCP connection with. */
 json_t *vnet_connected_peers(void);
-/* Its routes but for the default one and those of virtual networks: {SUBNET: link}, new. */
+/* Returns the node's routes as a new {SUBNET: link} object, without the default route and those
+ * of virtual networks. */
 json_t *vnet_own_routes(void);

@@ -1,4 +1,4 @@
-/* What the files that apply a plan share. */
+/* Shared by the files that apply a plan. */
 #pragma once
 
 #include "backend/net/link.h"
@@ -14,54 +14,55 @@ typedef struct {
     json_t *problems, *links, *processes; /* of the outcome */
 } VnetWork;
 
-/* Notes the first problem of a network, or of each served one of a zone. */
+/* Record the first problem of a network, or of each served network in a zone. */
 void vnet_work_fail(VnetWork *work, const char *network, const GError *error);
 void vnet_work_fail_zone(VnetWork *work, const char *zone, const GError *error);
 
-/* Whether the rules can name it. */
+/* Returns whether the link's name can be used in nftables rules. */
 gboolean vnet_link_has_plain_name(const NetLink *link);
 
 /* ---- system.c ---- */
 
-/* Until it is freed, this process and those that it starts are in the router of that zone. */
+/* Enters the namespace of the zone's router. This process and its new children stay there until
+ * the handle is freed. */
 typedef struct VnetVisit VnetVisit;
 VnetVisit *vnet_visit(const char *zone, GError **error);
 void vnet_visit_free(VnetVisit *visit);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(VnetVisit, vnet_visit_free)
 
-/* Lines for `ip -batch` or `bridge -batch`; none is no error. */
+/* Runs the lines through `ip -batch` or `bridge -batch`. An empty batch succeeds. */
 gboolean vnet_run_batch(const char *program, const GString *lines, GError **error);
-/* A file below /proc/sys/net, unless it has that value. */
+/* Writes a file below /proc/sys/net, unless it already has the value. */
 gboolean vnet_sysctl(const char *value, GError **error, const char *format, ...)
     G_GNUC_PRINTF(3, 4);
-/* The node's own IP forwarding. It is ours while it is off, or on because Gantry has turned it
- * on; only then does a release turn it off. */
+/* The node's IP forwarding. It counts as ours while it is off, or on because Gantry enabled it;
+ * only then does a release disable it. */
 gboolean vnet_forwarding_is_ours(VnetFamily family);
 gboolean vnet_forwarding_enable(VnetFamily family, GError **error);
 void vnet_forwarding_release(VnetFamily family, gboolean others_need_it);
-/* Creates the zone's namespace if it is not there. *identity tells it from an earlier one. */
+/* Creates the zone's namespace if missing. *identity distinguishes it from an earlier one. */
 gboolean vnet_namespace_ensure(const char *zone, guint64 *identity, GError **error);
 
-/* Runs the zone's dnsmasq with that configuration; NULL stops it. *process is 0 then. identity:
- * of the zone's namespace. */
+/* Runs the zone's dnsmasq with the configuration. A NULL config stops it and sets *process to
+ * 0. identity: that of the zone's namespace. */
 gboolean vnet_dnsmasq_run(const char *zone, const char *config, guint64 identity, int *process,
                           GError **error);
 
 /* ---- flows.c ---- */
 
-/* After the rules were loaded: ends the connections that they would now translate otherwise.
- * links: net_links_read(). */
+/* Ends the connections that the new rules would translate differently. Call it after loading
+ * the rules. links: from net_links_read(). */
 gboolean vnet_flows_renew(const VnetPlan *plan, const VnetLocal *local, const GPtrArray *links,
                           GError **error);
 
 /* ---- hairpins.c ---- */
 
-/* Sets local->hairpins by its forwards. Returns the outcome's ports, a new object. */
+/* Sets local->hairpins from local->forwards. Returns the outcome's ports as a new object. */
 json_t *vnet_hairpins_find(const VnetPlan *plan, VnetLocal *local, const GPtrArray *links);
-/* After the rules were loaded. */
+/* Enables hairpin mode on those ports. Call it after loading the rules. */
 void vnet_hairpins_set(const VnetLocal *local);
 
 /* ---- links.c ---- */
 
-/* identities: of the zones' namespaces, by name, for those that have one. */
+/* identities: the namespace identity of each zone that has one, by zone name. */
 gboolean vnet_links_apply(VnetWork *work, const json_t *identities, GError **error);

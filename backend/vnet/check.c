@@ -1,4 +1,4 @@
-/* Whether a network fits in itself and beside the others. */
+/* Validates a network, on its own and against the other networks. */
 #include "backend/vnet/config.h"
 
 #include "backend/vnet/subnet.h"

@@ -2,31 +2,29 @@
  *
  *   {"networks": {NAME: Vnet}, "zones": {NAME: VnetZone}, "forwards": [VnetForward]}
  *
- * A network is a bridge of its name on every node. Its kind says how the nodes' bridges are
- * joined. Unless its router is external, each node is the gateway, DHCP server and DNS server
- * for the guests that run on it, at the same addresses everywhere.
+ * A network is a bridge of the same name on every node. Its kind determines how the nodes'
+ * bridges are joined. Unless its router is external, each node is the gateway, DHCP server and
+ * DNS server for its own guests, at the same addresses on every node.
  *
- * A zone is a router. That of the zone "default" is the node itself. Every other one is a
- * network namespace, so tenants can have the same subnet. The node has a route to a network
- * only if it needs one (vnet_is_exposed()), and only then must the subnet be unique beyond its
- * zone.
+ * A zone is a router. For the zone "default" that is the node itself. Every other zone is a
+ * network namespace, so tenants can use the same subnet. The node has a route to a network only
+ * if it needs one (vnet_is_exposed()), and only then must the subnet be unique beyond its zone.
  *
- * It is one document so that a change is judged against all of it. Structs borrow from it.
- * Edits keep the members that they do not know; after a failure the document is to be dropped.
- */
+ * A single document lets each change be validated against the whole configuration. Structs
+ * borrow from it. Edits preserve unknown members; after a failed edit, discard the document. */
 #pragma once
 
 #include "backend/wire/struct.h"
 
 #define VNET_CONFIG_PATH  "vnet/config" /* in the cluster's store */
 #define VNET_DEFAULT_ZONE "default"
-#define VNET_DOMAIN       ".internal" /* behind a network's name */
-#define VNET_MAX          2000        /* networks, and zones */
+#define VNET_DOMAIN       ".internal" /* appended to a network's name */
+#define VNET_MAX          2000        /* limit for networks, and for zones */
 #define VNET_VXLAN_PORT   4789
 #define VNET_DNS_PORT     53
 
-/* id: a number for the names of its links. tag: the VLAN, the inner one of QinQ, or the VNI.
- * link: the cluster's link that carries VXLAN. mtu: 0 unless a person has chosen one. */
+/* id: a number used in the names of its links. tag: the VLAN, the inner VLAN of QinQ, or the
+ * VNI. link: the cluster link that carries VXLAN. mtu: 0 unless the user has set one. */
 #define VNET_MEMBERS(X)                                                                        \
     X(INTEGER, id)                                                                             \
     X(STRING, kind)                                                                            \
@@ -48,10 +46,10 @@
     X(STRING, comment)
 WIRE_STRUCT(Vnet, vnet_of, VNET_MEMBERS)
 
-/* allow: the zones that it exchanges traffic with; each of them names this one too. open: the
- * subnets of the site that its guests may reach, though they are a tenant's. implicit:
- * it came with a network, and goes with its last one. From kind on: what its networks have
- * unless they say otherwise. */
+/* allow: the zones that it exchanges traffic with; each of them lists this zone too. open: the
+ * site subnets that its guests may reach although they belong to a tenant. implicit: the zone
+ * was created with a network and is removed with its last one. The members from kind on are
+ * defaults for its networks. */
 #define VNET_ZONE_MEMBERS(X)                                                                   \
     X(INTEGER, id)                                                                             \
     X(STRINGS, allow)                                                                          \
@@ -65,15 +63,16 @@ WIRE_STRUCT(Vnet, vnet_of, VNET_MEMBERS)
     X(INTEGER, mtu)
 WIRE_STRUCT(VnetZone, vnet_zone_of, VNET_ZONE_MEMBERS)
 
-/* guest: its number. asked: the network that a person named, if the guest is not in that. */
+/* guest: the guest's number. asked: the network that the user named, if the guest is not in
+ * it. */
 #define VNET_FORWARD_MEMBERS(X)                                                                \
     X(STRING, vnet)                                                                            \
     X(STRING, protocol) X(INTEGER, port) X(INTEGER, guest) X(INTEGER, to) X(STRING, asked)
 WIRE_STRUCT(VnetForward, vnet_forward_of, VNET_FORWARD_MEMBERS)
 
-/* A NIC as vnet.assign takes it. address, address6: as in its spec. changed: a person is
- * setting it now, so an address outside the subnet is refused. writable: an address that is
- * chosen will be written into the guest. */
+/* A NIC as vnet.assign takes it. address, address6: as in its spec. changed: a user is setting
+ * it now, so an address outside the subnet is rejected. writable: an allocated address will be
+ * written into the guest. */
 #define VNET_NIC_MEMBERS(X)                                                                    \
     X(STRING, bridge)                                                                          \
     X(STRING, mac)                                                                             \
@@ -83,67 +82,68 @@ WIRE_STRUCT(VnetForward, vnet_forward_of, VNET_FORWARD_MEMBERS)
     X(BOOLEAN, writable)
 WIRE_STRUCT(VnetNic, vnet_nic_of, VNET_NIC_MEMBERS)
 
-/* Another kind, such as EVPN, is a row of the table in config.c and an uplink in links.c. */
+/* A new kind, such as EVPN, needs a row in the table in config.c and an uplink in links.c. */
 typedef struct {
     const char *name;
-    gint64 tag_max;       /* 0: it has no tag, and ends at the node */
+    gint64 tag_max;       /* 0: no tag, local to the node */
     gboolean has_parent;  /* it is tagged on a link of the node */
     gboolean is_stacked;  /* within a service VLAN */
     gboolean is_tunneled; /* between the nodes' cluster addresses */
-    guint overhead;       /* bytes that it takes from the MTU below it, over IPv4 */
+    guint overhead;       /* bytes subtracted from the lower link's MTU, over IPv4 */
 } VnetKind;
 
-/* NULL: this version does not know it. */
+/* Returns NULL if this version does not know the network's kind. */
 const VnetKind *vnet_kind(const Vnet *vnet);
 
 typedef enum { VNET_IPV4, VNET_IPV6, VNET_FAMILIES } VnetFamily;
-/* NULL where it has none. */
+/* Both return NULL if the network has none of that family. */
 const char *vnet_subnet(const Vnet *vnet, VnetFamily family);
 const char *vnet_gateway(const Vnet *vnet, VnetFamily family);
-/* Whether the network has a subnet of that family, and the guest is set up for the other one
- * alone: as when the subnet was added later. It does not ask for an address then. */
+/* Returns whether the network has a subnet of that family but the guest is configured only for
+ * the other family, as when the subnet was added later. Such a guest requests no address. */
 gboolean vnet_nic_lacks(const VnetNic *nic, const Vnet *vnet, VnetFamily family);
-/* Whether it lacks one, or has one with a longer prefix than its subnet's. */
+/* Returns whether the NIC lacks an address, or has one with a longer prefix than its subnet. */
 gboolean vnet_nic_is_behind(const VnetNic *nic, const Vnet *vnet);
 
-/* The parts of the document, borrowed; NULL is empty. */
+/* Return the parts of the document, borrowed. NULL means empty. */
 json_t *vnet_networks(const json_t *config);
 json_t *vnet_zones(const json_t *config);
 json_t *vnet_forwards(const json_t *config);
-/* WIRE_ERROR_NOT_FOUND. */
+/* Returns the network, or fails with WIRE_ERROR_NOT_FOUND. */
 json_t *vnet_find(const json_t *config, const char *name, GError **error);
 
-/* The forward of that protocol and port, borrowed; or NULL. */
+/* Returns the forward with that protocol and port (borrowed), or NULL. */
 json_t *vnet_find_forward(const json_t *config, const VnetForward *wanted);
 gboolean vnet_forward_is_udp(const VnetForward *forward);
 
-/* Whether the nodes are its gateway and serve DHCP and DNS. */
+/* Returns whether the nodes are the network's gateway and serve DHCP and DNS. */
 gboolean vnet_is_served(const Vnet *vnet);
 gboolean vnet_is_in(const Vnet *vnet, const char *zone);
-/* Whether the node itself has routes to its subnets. */
+/* Returns whether the node itself has routes to the network's subnets. */
 gboolean vnet_is_exposed(const json_t *config, const Vnet *vnet);
 
 /* ---- edits (edit.c) ----
  *
- * settings has members of the struct, as a person gave them. An empty text or 0 removes one. */
+ * settings holds members of the struct as the user gave them. An empty string or 0 removes
+ * one. */
 
 gboolean vnet_config_add(json_t *config, const char *name, const json_t *settings,
                          GError **error);
 gboolean vnet_config_set(json_t *config, const char *name, const json_t *settings,
                          GError **error);
-/* With its forwards. */
+/* Removes the network and its forwards. */
 gboolean vnet_config_remove(json_t *config, const char *name, GError **error);
 
 /* Adds or changes a zone. Networks that have its old values get the new ones. */
 gboolean vnet_config_put_zone(json_t *config, const char *name, const json_t *settings,
                               GError **error);
 gboolean vnet_config_remove_zone(json_t *config, const char *name, GError **error);
-/* In both directions. */
+/* Allows or denies traffic between two zones, in both directions. */
 gboolean vnet_config_allow(json_t *config, const char *zone, const char *other,
                            gboolean allowed, GError **error);
 
 gboolean vnet_config_forward(json_t *config, const VnetForward *forward, GError **error);
 gboolean vnet_config_unforward(json_t *config, const VnetForward *forward, GError **error);
 
-/* That the network fits in itself and beside the others (check.c). Edits do it. */
+/* Validates the network, on its own and against the others (check.c). The edits call this. */
 gboolean vnet_config_check(const json_t *config, const char *name, GError **error);

@@ -1,5 +1,5 @@
-/* The configuration of a zone's dnsmasq, after dnsmasq(8). It gives out only the addresses that
- * the cluster has assigned, so it keeps no leases, and any node's can renew any other's. */
+/* Generates the configuration of a zone's dnsmasq; see dnsmasq(8). It hands out only addresses
+ * that the cluster has assigned, so it stores no leases and any node can renew any other's. */
 #include "backend/vnet/plan.h"
 
 #include "backend/vnet/subnet.h"
@@ -22,7 +22,8 @@ static void add_hosts(GString *out, const VnetPlan *plan, const char *network)
                                 json_sprintf("%s,[%s]", before, host.address));
         else if (!strchr(before, '.'))
             json_object_set_new(by_mac, host.mac, json_sprintf(",%s%s", host.address, before));
-        /* Others' guests may have any name. One with a dot must not hide a name outside. */
+        /* Other users' guests may have any name. A dotted name must not shadow an external
+         * one. */
         if (host.name &&
             g_regex_match_simple("^(?=.*[a-z])(?=.{1,63}$)[a-z0-9][a-z0-9-]*"
                                  "(\\.[a-z0-9][a-z0-9-]*)*$",
@@ -61,8 +62,8 @@ static void add_network(GString *out, const VnetPlan *plan, const char *name, co
     add_hosts(out, plan, name);
 }
 
-/* The node's own also answers the routers of the zones, which can't reach a resolver on its
- * loopback. Whether there is any. */
+/* Makes the node's dnsmasq also serve the zones' routers, which cannot reach a resolver on the
+ * node's loopback. Returns whether there is any such router. */
 static gboolean add_routers(GString *out, const VnetPlan *plan)
 {
     gsize before = out->len;

@@ -1,4 +1,4 @@
-/* Changes of the document: see config.h. */
+/* Edits of the document: see config.h. */
 #include "backend/vnet/config.h"
 
 #include "backend/vnet/subnet.h"
@@ -9,7 +9,7 @@
 
 enum { VNI_BASE = 10000, FORWARDS_MAX = 4000 };
 
-/* What a zone hands down to its networks. */
+/* The settings that networks inherit from their zone. */
 static const char *const inherited[] = {"kind", "parent", "service_tag", "service_protocol",
                                         "mtu"};
 
@@ -25,7 +25,8 @@ static gboolean matches(const char *pattern, const char *text)
     return g_regex_match_simple(pattern, text, G_REGEX_RAW | G_REGEX_DOLLAR_ENDONLY, 0);
 }
 
-/* The lowest value of that member, from first on, that none of the objects has. */
+/* Returns the lowest value of the member, starting at `first`, that none of the objects
+ * uses. */
 static json_t *free_number(const json_t *objects, const char *member, gint64 first)
 {
     g_autoptr(GHashTable) used = g_hash_table_new(NULL, NULL);
@@ -203,7 +204,7 @@ gboolean vnet_config_remove_zone(json_t *config, const char *name, GError **erro
 static const char *const subnet_keys[] = {"subnet", "subnet6"};
 static const char *const gateway_keys[] = {"gateway", "gateway6"};
 
-/* A subnet or gateway goes by its own family, whichever option it was given with. */
+/* Files each subnet and gateway under its actual family, whichever option it was given with. */
 static json_t *sort_families(const json_t *settings)
 {
     json_t *sorted = json_deep_copy(settings);
@@ -218,7 +219,7 @@ static json_t *sort_families(const json_t *settings)
     return sorted;
 }
 
-/* 10.9.0.254/24 is the subnet together with its gateway. */
+/* Normalizes the subnet and gateway. 10.9.0.254/24 specifies both. */
 static gboolean complete_subnet(json_t *network, VnetFamily family, GError **error)
 {
     static const char *const examples[] = {"10.9.0.0/24", "fd00:9::/64"};
@@ -245,7 +246,8 @@ static gboolean complete_subnet(json_t *network, VnetFamily family, GError **err
     return TRUE;
 }
 
-/* A VLAN usually has a router already, which the nodes must not stand in for unasked. */
+/* Fills in defaults. A VLAN usually has a router already, so the nodes route it only on
+ * request. */
 static gboolean complete(json_t *config, json_t *network, GError **error)
 {
     put_default(network, "kind", "local");

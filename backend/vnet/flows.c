@@ -1,13 +1,12 @@
-/* Connections that the kernel tracks, and that the rules no longer agree with.
+/* Removes conntrack entries that no longer match the rules.
  *
- * Only a connection's first packet meets the rules for NAT. Without this, a UDP sender that
- * began before a port was forwarded would never arrive, and one that goes on after its guest
- * has gone would reach the next guest with that address.
+ * NAT rules apply only to a connection's first packet. Without this cleanup, a UDP sender that
+ * started before a port was forwarded would never get through, and one that continues after its
+ * guest is gone would reach the next guest with that address.
  *
- * A record says what was translated last: {"PROTOCOL PORT ADDRESS PORT": guest} for a forward,
- * and {"ADDRESS": guest} for NAT. The kernel is asked only when that changes, over ctnetlink
- * (linux/netfilter/nfnetlink_conntrack.h).
- */
+ * A record file holds the last translations: {"PROTOCOL PORT ADDRESS PORT": guest} for a
+ * forward, and {"ADDRESS": guest} for NAT. The kernel is queried only when the record changes,
+ * over ctnetlink (linux/netfilter/nfnetlink_conntrack.h). */
 #include "backend/vnet/apply_private.h"
 
 #include "backend/net/address.h"

@@ -1,9 +1,9 @@
-/* Lets a guest reach itself through its own forward, as a site does that calls its public name.
+/* Lets a guest reach itself through its own forward, as when a site calls its public name.
  *
- * With br_netfilter, which Docker loads, the translated packet is bridged and not routed, and a
- * bridge sends nothing back through the port that it came from, unless that is a hairpin. A
- * port stays one until it goes. The rules keep the guest's broadcasts from coming back to it.
- */
+ * With br_netfilter, which Docker loads, the translated packet is bridged instead of routed,
+ * and a bridge sends nothing back out of the ingress port unless that port is in hairpin mode.
+ * A port stays in that mode until it is removed. The rules keep the guest's broadcasts from
+ * being reflected. */
 #include "backend/vnet/apply_private.h"
 
 #include "backend/proc/proc.h"
@@ -47,7 +47,7 @@ json_t *vnet_hairpins_find(const VnetPlan *plan, VnetLocal *local, const GPtrArr
     return bridges;
 }
 
-/* A port may be gone by now. */
+/* Errors are ignored: a port may be gone by now. */
 void vnet_hairpins_set(const VnetLocal *local)
 {
     JSON_EACH (one, local->hairpins) {

@@ -1,10 +1,9 @@
 /* The links of virtual networks.
  *
- * Each is described by the commands that make it. Their checksum becomes its alias when all
- * have run, so one look tells whether it is as planned. A link that is not is made anew; a
- * bridge, which has the guests' ports, is only set up anew. A tunnel's peers have a checksum of
- * their own behind that, so that a node which joins interrupts nobody.
- */
+ * Each link is described by the commands that create it. Once all have run, their checksum
+ * becomes the link's alias, so one read shows whether it is as planned. A link that is not is
+ * recreated; a bridge, which holds the guests' ports, is only reconfigured. A tunnel's peers
+ * have a second checksum after the first, so that a joining node interrupts no traffic. */
 #include "backend/vnet/apply_private.h"
 
 #include "backend/net/address.h"
@@ -21,20 +20,19 @@
 #define GROUP    G_STRINGIFY(NET_VNET_GROUP)
 #define PUT(...) g_string_append_printf(__VA_ARGS__)
 #define FLOOD                                                                                  \
-    "00:00:00:00:00:00"    /* a tunnel sends there what is for all, or for a stranger          \
-                            */
+    "00:00:00:00:00:00"    /* destination of a tunnel's broadcast and unknown unicast */
 #define ROUTER_UP "uplink" /* a router's end of its link to the node */
 
 typedef struct {
     const char *name;
-    const char *master;  /* NULL: it is no port */
-    const char *address; /* one that it must have, or NULL */
-    const char *module;  /* of the kernel, for its type; may be NULL */
+    const char *master;  /* NULL: not a port */
+    const char *address; /* a required address, or NULL */
+    const char *module;  /* the kernel module for its type; may be NULL */
     gboolean is_bridge, has_ipv6;
-    int mtu;                           /* that is set without making it anew; 0: none */
+    int mtu;                           /* set without recreating the link; 0: none */
     GString *create, *set_up, *bridge; /* lines for ip, ip again, and bridge */
-    const char *zone, *peer;           /* where the other end of a veth pair is, and its name */
-    GString *inside;                   /* lines for ip there */
+    const char *zone, *peer;           /* zone and name of the other end of a veth pair */
+    GString *inside;                   /* lines for ip in that zone */
     json_t *peers;                     /* of a tunnel: addresses; else NULL */
 } Link;
 
@@ -42,10 +40,10 @@ typedef struct {
     VnetWork *work;
     const VnetPlan *plan;
     const json_t *identities;
-    const json_t *kernel;   /* as at the beginning */
+    const json_t *kernel;   /* the state at the start of the pass */
     const GPtrArray *links; /* the same, as NetLink */
-    GHashTable *wanted;     /* names of those that stay */
-    json_t *vlans;          /* of VLAN-aware parents, by name, as far as they were read */
+    GHashTable *wanted;     /* names of the links to keep */
+    json_t *vlans;          /* of VLAN-aware parents, by name; read on demand */
 } Links;
 
 static Link link_new(const char *name)
@@ -128,7 +126,7 @@ static gboolean is_peer(const Link *link, const char *address)
     return FALSE;
 }
 
-/* What was learned to be behind a node that has left goes too. */
+/* Sets the tunnel's peers, and removes FDB entries learned from nodes that have left. */
 static gboolean set_peers(const Link *link, GError **error)
 {
     const char *argv[] = {"bridge", "-json", "fdb", "show", "dev", link->name, NULL};
@@ -137,7 +135,7 @@ static gboolean set_peers(const Link *link, GError **error)
     if (!program_run(argv, VNET_PROGRAM_SECONDS, &output, error))
         return FALSE;
     g_autoptr(json_t) entries = json_loads(output, 0, NULL);
-    JSON_EACH (peer, link->peers) /* a second time does no harm */
+    JSON_EACH (peer, link->peers) /* appending twice is harmless */
         PUT(lines, "fdb append " FLOOD " dev %s dst %s\n", link->name, json_string_value(peer));
     JSON_EACH (entry, entries) {
         const char *behind = wire_get_string(entry, "dst", NULL);
@@ -155,14 +153,14 @@ static gboolean set_mtu(const Link *link, GError **error)
     return vnet_run_batch("ip", line, error);
 }
 
-/* alias: what it has now. */
+/* alias: the link's current alias. */
 static gboolean ensure_peers(const Link *link, const char *signature, const char *alias,
                              GError **error)
 {
     g_autofree char *all = json_dumps(link->peers, JSON_COMPACT);
     g_autofree char *sum = g_compute_checksum_for_string(G_CHECKSUM_SHA256, all, -1);
     g_autofree char *whole = g_strdup_printf("%s %.12s", signature, sum);
-    /* Without the old sum first: the peers may become the old ones again after a kill. */
+    /* Clear the old checksum first: after a kill, the peers may change back to the old set. */
     return g_str_equal(alias, whole) ||
            ((g_str_equal(alias, signature) || run_ip("set", link->name, signature, error)) &&
             set_peers(link, error) && run_ip("set", link->name, whole, error));
@@ -201,7 +199,7 @@ static gboolean ensure(Links *links, const Link *link, GError **error)
             (!(exists && link->is_bridge) && !create(link, error)))
             return FALSE;
         tune_ipv6(link->name, link->has_ipv6 && !link->master);
-        /* On a link without an address, this drops every IPv4 packet that has a sender. */
+        /* On a link without an address, this drops every IPv4 packet with a source address. */
         if (link->is_bridge && !link->address &&
             !vnet_sysctl("2", error, "ipv4/conf/%s/rp_filter", link->name))
             return FALSE;
@@ -242,7 +240,7 @@ static gboolean ensure_bridge(Links *links, const char *name, const Vnet *vnet, 
         "link add name %s address %s group " GROUP
         " type bridge stp_state 0 forward_delay 0 mcast_snooping 0\n",
         name, mac);
-    /* Set twice, since only an MTU that was changed by hand stops following the ports'. */
+    /* Set the MTU twice: only an explicitly changed MTU stops following that of the ports. */
     PUT(link.set_up, "link set dev %s mtu %d\nlink set dev %s mtu %d address %s arp %s up\n",
         name, vnet_plan_mtu(links->plan, name) + 1, name, vnet_plan_mtu(links->plan, name), mac,
         is_gateway ? "on" : "off");
@@ -272,7 +270,7 @@ static gboolean ensure_gateway(Links *links, const char *name, const Vnet *vnet,
     return ensure(links, &link, error);
 }
 
-/* ---- what joins the nodes' bridges ---- */
+/* ---- uplinks between the nodes' bridges ---- */
 
 static gboolean describe_vxlan(const Links *links, const Vnet *vnet, Link *link, GError **error)
 {
@@ -317,7 +315,8 @@ static gboolean check_tagged(const Links *links, const char *bridge, gint64 tag,
     return TRUE;
 }
 
-/* A VLAN-aware bridge hands the node only the VLANs that it is a member of itself. */
+/* A VLAN-aware bridge passes to the node only the VLANs that the bridge itself is a member
+ * of. */
 static gboolean describe_vlan(const Links *links, Link *link, const char *parent,
                               const char *protocol, gint64 tag, GError **error)
 {
@@ -362,7 +361,8 @@ static gboolean ensure_uplink(Links *links, const char *name, const Vnet *vnet, 
            ensure(links, &link, error);
 }
 
-/* Without its bridge no guest starts here, moves here or fails over to here. */
+/* Checks that the network can exist here. Without its bridge, no guest can start on, migrate to
+ * or fail over to this node. */
 static gboolean check_network(const Links *links, const Vnet *vnet, GError **error)
 {
     g_autofree char *clash = vnet_find_clash(links->plan->config, vnet, links->links);
@@ -425,7 +425,7 @@ static gboolean ensure_transit(Links *links, const char *zone, gboolean has_ipv6
     return ensure(links, &link, error);
 }
 
-/* ---- all of them ---- */
+/* ---- all links ---- */
 
 static const char *find_guest_port(const Links *links, const char *bridge)
 {
@@ -458,7 +458,7 @@ static void remove_others(Links *links)
     }
 }
 
-/* What a network has that can't be applied now stays as it is: it may still carry traffic. */
+/* Keeps the links of a network that cannot be applied now: they may still carry traffic. */
 static void keep(Links *links, const char *name, const Vnet *vnet)
 {
     const VnetPorts ports = vnet_ports(vnet);
@@ -501,7 +501,8 @@ static gboolean apply_once(VnetWork *work, const json_t *identities, GError **er
     return TRUE;
 }
 
-/* A link may need a tag, a name or a route that another one gives up later in the same pass. */
+/* Retries once on problems: a link may need a tag, name or route that another link releases
+ * later in the same pass. */
 gboolean vnet_links_apply(VnetWork *work, const json_t *identities, GError **error)
 {
     g_autoptr(json_t) problems = json_object();

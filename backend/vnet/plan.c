@@ -19,7 +19,7 @@ VnetPorts vnet_ports(const Vnet *vnet)
     return ports;
 }
 
-/* Pairs from 169.254.64.0 on, well below the address at which clouds serve metadata. */
+/* Address pairs start at 169.254.64.0, well below the cloud metadata address. */
 VnetTransit vnet_transit(const VnetPlan *plan, const char *zone)
 {
     VnetTransit transit;

@@ -1,27 +1,26 @@
-/* vnet/plan - all that one node must know to have the virtual networks, and what follows from
- * it. Pure.
+/* vnet/plan - everything that one node needs to set up the virtual networks, and values derived
+ * from it. Pure.
  *
- * A plan is JSON, so that it can be handed to a process and kept for the next boot.
- */
+ * A plan is JSON, so that it can be passed to a process and saved for the next boot. */
 #pragma once
 
 #include "backend/firewall/nft.h"
 #include "backend/vnet/config.h"
 
-/* Each gateway has it on every node, so a guest that migrates notices nothing. Frames with it
- * never leave a node: see rules.c. */
+/* The MAC address of every gateway on every node, so a migrating guest notices nothing. Frames
+ * with it never leave a node: see rules.c. */
 #define VNET_GATEWAY_MAC "02:67:61:6e:74:01"
 
-/* config: see config.h. members: {NODE: [the address of each of the cluster's links]}, with
- * this node. mtus: {NETWORK: bytes}. hosts: [VnetHost]. site: the addresses of all nodes, each
- * with its prefix length, and those of the storages' servers. */
+/* config: see config.h. members: {NODE: [its address on each cluster link]}, including this
+ * node. mtus: {NETWORK: bytes}. hosts: [VnetHost]. site: the addresses of all nodes, each with
+ * its prefix length, and those of the storage servers. */
 #define VNET_PLAN_MEMBERS(X)                                                                   \
     X(STRING, node)                                                                            \
     X(JSON, config) X(JSON, members) X(JSON, mtus) X(JSON, hosts) X(STRINGS, site)
 WIRE_STRUCT(VnetPlan, vnet_plan_of, VNET_PLAN_MEMBERS)
 
-/* An address that a guest has. guest: its number. here: it is on this node. pending: it is for
- * the next start, and the guest runs with another; a plan has no such. */
+/* A guest's address. guest: the guest's number. here: the guest is on this node. pending: the
+ * address is for the next start and the guest runs with another; plans omit such addresses. */
 #define VNET_HOST_MEMBERS(X)                                                                   \
     X(STRING, vnet)                                                                            \
     X(STRING, address)                                                                         \
@@ -32,18 +31,19 @@ WIRE_STRUCT(VnetPlan, vnet_plan_of, VNET_PLAN_MEMBERS)
     X(BOOLEAN, pending)
 WIRE_STRUCT(VnetHost, vnet_host_of, VNET_HOST_MEMBERS)
 
-/* Whether the forward holds on this node, and leads to that address. */
+/* Returns whether the forward applies on this node and leads to that address. */
 gboolean vnet_forward_leads_to(const VnetForward *forward, const VnetHost *host);
 
-/* How the names of the bridges begin that libvirt, LXC, Docker and their like route for. */
+/* Name prefixes of the bridges that libvirt, LXC, Docker and similar tools route for. */
 #define VNET_TOOL_BRIDGES "virbr", "lxcbr", "lxdbr", "incusbr", "docker", "br-", "podman", "cni"
 
-/* What the rules need to know of the node as it is now. The arrays may be NULL. */
+/* The node's current state, as far as the rules need it. The arrays may be NULL. */
 typedef struct {
-    json_t *forwards; /* of the configuration: those that hold here */
-    json_t *hairpins; /* names of guests' ports that frames may leave by as they came */
-    /* While forwarding is on only for Gantry's sake: the names of the node's own links, between
-     * which nothing is routed; and whether another tool has a bridge that needs it too. */
+    json_t *forwards; /* the configured forwards that apply on this node */
+    json_t *hairpins; /* names of the guest ports in hairpin mode */
+    /* Set while forwarding is enabled only for Gantry: the names of the node's own links,
+     * between which nothing is routed; and whether another tool has a bridge that also needs
+     * forwarding. */
     json_t *guarded[VNET_FAMILIES];
     gboolean has_tools[VNET_FAMILIES];
 } VnetLocal;
@@ -63,23 +63,25 @@ typedef struct {
 VnetTransit vnet_transit(const VnetPlan *plan, const char *zone);
 
 typedef struct {
-    gboolean served;  /* one of its networks is, so it has a router */
-    gboolean outside; /* one has NAT or is routed, so its DNS server asks the node's */
-    gboolean exposed[VNET_FAMILIES]; /* the node has a route to one */
-    gboolean linked;                 /* so its router needs a link to the node */
+    gboolean served;  /* has a served network, and therefore a router */
+    gboolean outside; /* has a NAT or routed network, so its DNS server forwards to the node's */
+    gboolean exposed[VNET_FAMILIES]; /* the node has a route to one of its networks */
+    gboolean linked;                 /* its router therefore needs a link to the node */
 } VnetZoneUse;
 VnetZoneUse vnet_zone_use(const VnetPlan *plan, const char *zone);
 
 int vnet_plan_mtu(const VnetPlan *plan, const char *network);
-/* A member's address on that link of the cluster; NULL if it has none that is an IP address. */
+/* Returns a member's address on that cluster link, or NULL if it has no IP address there. */
 const char *vnet_member_address(const json_t *addresses, gint64 link);
-/* What stands in for VNET_GATEWAY_MAC between nodes. The caller frees it. */
+/* Returns the MAC address that replaces VNET_GATEWAY_MAC between nodes. The caller frees it. */
 char *vnet_node_mac(const VnetPlan *plan);
 
-/* Its part of Gantry's table in nftables (rules.c). The caller frees it. */
+/* Returns the plan's part of Gantry's nftables table (rules.c). The caller frees it. */
 NftRules *vnet_rules(const VnetPlan *plan, const VnetLocal *local);
-/* The same for a kernel without the family inet. NULL: the plan needs that, since the node
- * routes a network or has a tunnel. Then only rp_filter keeps guests out of the node. */
+/* Like vnet_rules(), for a kernel without the inet family; only rp_filter then keeps guests out
+ * of the node. Returns NULL if the plan needs inet because the node routes a network or has a
+ * tunnel. */
 NftRules *vnet_rules_for_bridges(const VnetPlan *plan);
-/* The configuration of a zone's dnsmasq (dnsmasq.c), to be freed. NULL: it needs none. */
+/* Returns the configuration of a zone's dnsmasq (dnsmasq.c), or NULL if the zone needs none.
+ * The caller frees it. */
 char *vnet_dnsmasq_config(const VnetPlan *plan, const char *zone);

@@ -1,5 +1,5 @@
-/* What the node itself uses of the network: its sockets, from the kernel's tables in /proc/net,
- * and its routes. */
+/* The node's own use of the network: its sockets, from the kernel's tables in /proc/net, and
+ * its routes. */
 #include "backend/vnet/apply.h"
 
 #include "backend/net/address.h"
@@ -15,16 +15,16 @@
 #define TCP_LISTENS     "0A"
 #define UDP_UNCONNECTED "07"
 
-enum { ROUTE_PREFIX_MIN = 8 /* a VPN's default route comes in halves */ };
+enum { ROUTE_PREFIX_MIN = 8 /* VPNs split the default route in two halves */ };
 
 /* ---- sockets ---- */
 
 typedef struct {
     char own[INET6_ADDRSTRLEN], peer[INET6_ADDRSTRLEN];
-    int port; /* its own */
+    int port; /* local port */
 } Socket;
 
-/* As the kernel prints it: words of 32 bits in hexadecimal, in the machine's byte order. */
+/* Parses an address as the kernel prints it: hexadecimal 32-bit words in host byte order. */
 static void read_address(const char *printed, char text[INET6_ADDRSTRLEN])
 {
     guint32 words[4] = {0};
@@ -38,7 +38,7 @@ static void read_address(const char *printed, char text[INET6_ADDRSTRLEN])
                     text, INET6_ADDRSTRLEN);
 }
 
-/* Those of "tcp" or "udp" in that state: a new array of Socket. */
+/* Returns a new array of Socket with the "tcp" or "udp" sockets in that state. */
 static GArray *read_sockets(const char *protocol, const char *state)
 {
     GArray *sockets = g_array_new(FALSE, FALSE, sizeof(Socket));

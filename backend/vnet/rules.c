@@ -1,10 +1,9 @@
-/* The nftables chains of virtual networks. They only drop, mark and translate, so they take no
- * decision away from the firewall or from other people's tables.
+/* The nftables chains of virtual networks. They only drop, mark and translate, so they override
+ * no decision of the firewall or of third-party tables.
  *
- * A "door" is a link through which a zone meets the node's own routing: each bridge of the
- * default zone, and the link to the router of any other. All other bridges are "closed": the
- * node takes nothing from them.
- */
+ * A "door" is a link that connects a zone to the node's own routing: each bridge of the default
+ * zone, and the link to the router of any other zone. All other bridges are "closed": the node
+ * accepts nothing from them. */
 #include "backend/vnet/plan.h"
 
 #include "backend/vnet/subnet.h"
@@ -12,7 +11,7 @@
 
 #include <string.h>
 
-/* The firewall lets what has this bit into the node, and out of it. */
+/* The firewall lets packets with this mark bit into and out of the node. */
 #define WANTED       "meta mark set meta mark | 0x00400000 accept"
 #define NOT_WANTED   "meta mark set meta mark & 0xffbfffff"
 #define NEIGHBOURING "icmpv6 type { 130-137, 143 }"
@@ -22,12 +21,12 @@ enum { CLUSTER_LINKS = 8, FIRST_TRACKING_ZONE = 16384 };
 static const char *const ip[] = {"ip", "ip6"};
 static const char *const nfproto[] = {"ipv4", "ipv6"};
 
-/* Lists of elements, with commas between them. */
+/* Comma-separated lists of set elements. */
 typedef struct {
     const VnetPlan *plan;
     const VnetLocal *local;
     NftRules *nft;
-    GPtrArray *lists; /* owns them */
+    GPtrArray *lists; /* owns the lists */
     GString *ours, *bridged, *closed, *doors, *gateways, *tenants, *vnis;
     GString *outbound[VNET_FAMILIES], *masked[VNET_FAMILIES], *routed[VNET_FAMILIES];
 } Rules;
@@ -53,7 +52,8 @@ G_GNUC_PRINTF(2, 3) static void add(GString *list, const char *format, ...)
     va_end(arguments);
 }
 
-/* nft takes no empty set, and a rule with one would match nothing: it is left out. */
+/* Adds a rule, unless it has an empty set: nft rejects those, and the rule would match
+ * nothing. */
 G_GNUC_PRINTF(2, 3) static void rule(NftBlock *out, const char *format, ...)
 {
     va_list arguments;
@@ -128,7 +128,7 @@ static const char *doors_of(Rules *rules, const char *zone)
     return list->str;
 }
 
-/* The nodes' addresses of one family on these links of the cluster. */
+/* Returns the nodes' addresses of one family on the given range of cluster links. */
 static const char *members_of(Rules *rules, VnetFamily family, int first, int last)
 {
     GString *list = new_list(rules);
@@ -143,7 +143,7 @@ static const char *members_of(Rules *rules, VnetFamily family, int first, int la
 
 /* ---- into the node ---- */
 
-/* VXLAN has no authentication: whoever gets a packet to that port is inside of the network. Its
+/* VXLAN has no authentication: anyone who gets a packet to that port is inside the network. The
  * VNI is the three bytes at offset 12 from the UDP header. */
 static void guard_tunnels(Rules *rules, NftBlock *out)
 {
@@ -166,7 +166,7 @@ static void write_input(Rules *rules)
 {
     NftBlock *out =
         CHAIN(rules->nft, NFT_INET, "input", "filter hook input priority filter - 10");
-    /* What comes out of a tunnel has the mark of the packet that carried it. */
+    /* A decapsulated packet inherits the mark of the outer packet. */
     rule(out, "iifname {%s} " NOT_WANTED, rules->ours->str);
     rule(out, "iifname {%s} drop", rules->closed->str);
     guard_tunnels(rules, out);
@@ -186,7 +186,8 @@ static void write_input(Rules *rules)
     rule(out, "iifname {%s} drop", rules->tenants->str);
 }
 
-/* An offer goes to an address that has not asked, so it is no answer to the firewall. */
+/* A DHCP offer goes to an address that has sent nothing, so the firewall sees it as no
+ * reply. */
 static void write_answers(const Rules *rules)
 {
     if (!rules->doors->len)
@@ -199,9 +200,10 @@ static void write_answers(const Rules *rules)
 
 /* ---- through the node ---- */
 
-/* Else any neighbour could route into the storage's or the cluster's network. Going by where it
- * leaves spares the bridged frames that br_netfilter shows here. Other tools' bridges come and
- * go at any time, and those tools would have turned forwarding on too. */
+/* Blocks routing between the node's own links; otherwise any neighbour could route into the
+ * storage or cluster network. Matching on the output link spares the bridged frames that
+ * br_netfilter passes here. Other tools' bridges are exempt: they come and go at any time, and
+ * those tools would have enabled forwarding too. */
 static void write_transit(const Rules *rules)
 {
     static const char *const tools[] = {VNET_TOOL_BRIDGES};
@@ -223,7 +225,7 @@ static void write_transit(const Rules *rules)
         }
 }
 
-/* Those of that family among the texts, as subnets or as single hosts. */
+/* Adds the texts of that family to the list, converted to subnets or single hosts. */
 static void add_addresses(Rules *rules, GString *list, WireStrings texts, VnetFamily family,
                           char *(*convert)(const char *))
 {
@@ -235,8 +237,8 @@ static void add_addresses(Rules *rules, GString *list, WireStrings texts, VnetFa
     }
 }
 
-/* Behind NAT a tenant has the node's address, which the other nodes, the storages and much else
- * at the site trust. So it reaches the Internet, and of the rest what its zone opens. */
+/* Behind NAT a tenant has the node's address, which other nodes, storages and much of the site
+ * trust. So a tenant may reach only the Internet and the subnets that its zone opens. */
 static void close_site(Rules *rules, NftBlock *out, VnetFamily family)
 {
     static const char *const private[] = {
@@ -260,7 +262,8 @@ static void close_site(Rules *rules, NftBlock *out, VnetFamily family)
     rule(out, "iifname {%s} %s daddr {%s} drop", tenants, ip[family], subnets->str);
 }
 
-/* Else a tenant could pass for a network that has more rights. only: one network, or NULL. */
+/* Drops spoofed source addresses, with which a tenant could pose as a more privileged network.
+ * only: one network, or NULL. */
 static void drop_strangers(Rules *rules, NftBlock *out, const char *door, const char *zone,
                            const char *only)
 {
@@ -281,7 +284,8 @@ static void drop_strangers(Rules *rules, NftBlock *out, const char *door, const 
     }
 }
 
-/* Without a state: between two nodes, each direction is routed where its sender is. */
+/* These rules are stateless: between two nodes, each direction is routed on the sender's
+ * node. */
 static void pass_between_zones(Rules *rules, NftBlock *out)
 {
     rule(out, "iifname {%s} oifname {%s} accept", rules->gateways->str, rules->gateways->str);
@@ -321,7 +325,7 @@ static void write_forward(Rules *rules)
     /* Behind NAT a guest has the node's address, which the other nodes trust. */
     rule(out, "udp dport %d @th,96,24 {%s} drop", VNET_VXLAN_PORT, rules->vnis->str);
     for (VnetFamily family = 0; family < VNET_FAMILIES; family++) {
-        /* It would leave untranslated. */
+        /* Invalid packets would leave untranslated. */
         rule(out, "iifname {%s} %s saddr {%s} ct state invalid drop", doors, ip[family],
              rules->masked[family]->str);
         rule(out, "iifname {%s} %s saddr {%s} ct direction reply accept", rules->tenants->str,
@@ -338,7 +342,7 @@ static void write_forward(Rules *rules)
 
 /* ---- translation ---- */
 
-/* Only at the guest's own node: its answers leave through the gateway there. */
+/* Adds the DNAT rule only on the guest's own node, whose gateway its replies leave through. */
 static void add_forward(const Rules *rules, const VnetForward *forward, NftBlock *out)
 {
     static const char *const loopback[] = {"127.0.0.0/8", "::1"};
@@ -355,9 +359,10 @@ static void add_forward(const Rules *rules, const VnetForward *forward, NftBlock
     }
 }
 
-/* With br_netfilter the node tracks a connection as it crosses a tenant's bridge, and would
- * take it for known, without NAT, when it comes out of the zone's router. The firewall does the
- * same a little earlier, and the first zone holds. */
+/* Gives tenant bridges their own conntrack zones. With br_netfilter the node tracks a
+ * connection as it crosses such a bridge, and would treat it as known, without NAT, when it
+ * leaves the zone's router. The firewall does the same slightly earlier, and the first zone set
+ * wins. */
 static void track_apart(const Rules *rules)
 {
     JSON_MEMBERS (name, json, rules->doors->len ? vnet_networks(rules->plan->config) : NULL) {
@@ -370,8 +375,8 @@ static void track_apart(const Rules *rules)
     }
 }
 
-/* A guest would drop a packet from its own address. With br_netfilter that is bridged, and has
- * no iifname here. */
+/* Masquerades hairpin traffic, because a guest would drop a packet from its own address. With
+ * br_netfilter such a packet is bridged and has no iifname here. */
 static void mask_from_itself(Rules *rules, NftBlock *out)
 {
     GString *pairs[] = {new_list(rules), new_list(rules)};
@@ -387,7 +392,7 @@ static void mask_from_itself(Rules *rules, NftBlock *out)
              pairs[family]->str);
 }
 
-/* A forward of port 53 must not take the questions that are for the gateways. */
+/* A forward of port 53 must not capture DNS queries addressed to the gateways. */
 static void spare_dns(Rules *rules, NftBlock *out)
 {
     static const char *const link_local[] = {"169.254.0.0/16", "fe80::/10"};
@@ -425,21 +430,21 @@ static void write_translation(Rules *rules)
         return;
     NftBlock *out =
         CHAIN(rules->nft, NFT_INET, "postrouting", "nat hook postrouting priority 100");
-    /* NFS and others take a port below 1024 as the word of the node's root. */
+    /* NFS and others trust a source port below 1024 as coming from the node's root. */
     static const char *const ways[] = {"meta l4proto { tcp, udp } masquerade to :1024-65535",
                                        "masquerade"};
     for (VnetFamily family = 0; family < VNET_FAMILIES; family++)
         for (size_t i = 0; i < G_N_ELEMENTS(ways); i++)
             rule(out, "iifname {%s} oifname != {%s} %s saddr {%s} %s", rules->doors->str,
                  rules->ours->str, ip[family], rules->masked[family]->str, ways[i]);
-    /* A neighbour that uses the forwarded port must get the answer through the node, too. */
+    /* A neighbour that uses the forwarded port must also get the reply through the node. */
     g_auto(GStrv) doors = g_strsplit(rules->doors->str, ", ", -1);
     for (char **door = doors; json_array_size(forwards) && *door; door++)
         rule(out, "iifname %s oifname %s ct status dnat masquerade", *door, *door);
     mask_from_itself(rules, out);
 }
 
-/* A guest that hears its own question takes its address for somebody else's. */
+/* A guest that receives its own address probe concludes that the address is in use. */
 static void write_hairpins(Rules *rules)
 {
     GString *pairs = new_list(rules);
@@ -455,9 +460,9 @@ static void write_hairpins(Rules *rules)
 
 /* ---- between nodes ---- */
 
-/* All nodes hear a guest's broadcast, but only its own may answer. What a gateway routes to a
- * guest elsewhere gets the node's own MAC address, or bridges would learn the gateway's there.
- */
+/* All nodes receive a guest's broadcast, but only its own node may reply. Frames that a gateway
+ * routes to a guest on another node get the node's own MAC address; otherwise the bridges there
+ * would learn the gateway's. */
 static void write_uplinks(const VnetPlan *plan, NftRules *nft)
 {
     g_autoptr(GString) uplinks = g_string_new(NULL);

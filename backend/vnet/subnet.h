@@ -1,22 +1,21 @@
-/* vnet/subnet - counting in IPv4 and IPv6 subnets, which are texts such as "10.9.0.0/24". Pure.
+/* vnet/subnet - arithmetic on IPv4 and IPv6 subnets, given as text such as "10.9.0.0/24". Pure.
  *
- * Texts that are returned are in the one spelling of inet_ntop(3), so they can be compared as
- * texts. The caller frees them.
- */
+ * Returned strings are in the canonical form of inet_ntop(3), so they can be compared as
+ * strings. The caller frees them. */
 #pragma once
 
 #include <glib.h>
 
-/* The subnet that "10.9.0.7/24" is in. NULL: that is no address. */
+/* Returns the subnet of an address such as "10.9.0.7/24", or NULL if it is invalid. */
 char *subnet_of(const char *address);
-/* Without a prefix length. NULL: that is no address. */
+/* Returns the address without its prefix length, or NULL if it is invalid. */
 char *subnet_host_of(const char *address);
 guint subnet_prefix(const char *subnet);
 /* Either may be NULL, and then overlaps nothing. */
 gboolean subnet_overlaps(const char *a, const char *b);
-/* Its nth address for a host, from 1 on. NULL: it has not so many. */
+/* Returns the subnet's nth host address, counting from 1, or NULL if it has fewer. */
 char *subnet_host(const char *subnet, guint32 nth);
-/* Whether a host may have that address: it is neither the subnet's own nor its broadcast. */
+/* Returns whether the address is a host address of the subnet: not its network or broadcast. */
 gboolean subnet_has_host(const char *subnet, const char *address);
-/* "255.255.255.0", of an IPv4 subnet. */
+/* Returns the netmask of an IPv4 subnet, such as "255.255.255.0". */
 char *subnet_mask(const char *subnet);

@@ -60,7 +60,7 @@ static void keep_accepting_routers(void)
 }
 
 static const char *const forwarding[] = {"ipv4/ip_forward", "ipv6/conf/all/forwarding"};
-/* There while forwarding is on only because Gantry has turned it on. */
+/* Marker files that exist while forwarding is on only because Gantry enabled it. */
 static const char *const turned_on[] = {VNET_RUN "/forwarding-ipv4",
                                         VNET_RUN "/forwarding-ipv6"};
 
@@ -111,7 +111,7 @@ void vnet_forwarding_release(VnetFamily family, gboolean others_need_it)
 /* ---- namespaces ---- */
 
 struct VnetVisit {
-    int home; /* -1: it has not left */
+    int home; /* the original namespace; -1: never left */
 };
 
 VnetVisit *vnet_visit(const char *zone, GError **error)
@@ -133,7 +133,7 @@ VnetVisit *vnet_visit(const char *zone, GError **error)
 
 void vnet_visit_free(VnetVisit *visit)
 {
-    /* Going on would do to a tenant's router what is meant for the node. */
+    /* Abort: continuing would apply the node's changes to a tenant's router. */
     if (visit->home >= 0 && (setns(visit->home, CLONE_NEWNET) < 0 || close(visit->home) < 0))
         g_error("the node's network namespace can't be entered again: %s", g_strerror(errno));
     g_free(visit);
@@ -147,7 +147,7 @@ gboolean vnet_namespace_ensure(const char *zone, guint64 *identity, GError **err
     struct statfs system;
     struct stat status;
     if (statfs(path, &system) < 0 || system.f_type != NSFS_MAGIC) {
-        (void)unlink(path); /* what a killed ip has left */
+        (void)unlink(path); /* left behind by a killed ip */
         if (!program_run(argv, VNET_PROGRAM_SECONDS, NULL, error))
             return FALSE;
     }
@@ -159,7 +159,7 @@ gboolean vnet_namespace_ensure(const char *zone, guint64 *identity, GError **err
 
 /* ---- dnsmasq ---- */
 
-/* The process of that file, if it has that word among its arguments; else 0. */
+/* Returns the PID in the file if that process has `word` among its arguments, else 0. */
 static int find_process(const char *pid_file, const char *word)
 {
     int process = (int)proc_attribute_number(AT_FDCWD, pid_file, 0);
@@ -181,8 +181,8 @@ static void stop_process(int process)
     (void)close(end.fd);
 }
 
-/* It is restarted for every change: a SIGHUP would not make it forget a lease, and it would
- * keep a freed address from the next guest. */
+/* dnsmasq is restarted for every change: after a SIGHUP it would remember old leases and
+ * withhold a freed address from the next guest. */
 gboolean vnet_dnsmasq_run(const char *zone, const char *config, guint64 identity, int *process,
                           GError **error)
 {
