@@ -38,7 +38,8 @@ static gboolean add_member(const StoreDocument *document, gpointer members)
     return TRUE;
 }
 
-/* From the store, which has them at boot before corosync runs. Empty for a node alone. */
+/* Reads the members from the store, which has them at boot before corosync runs. Empty on a
+ * standalone node. */
 static json_t *read_members(const Store *store)
 {
     json_t *members = json_object();

@@ -7,8 +7,7 @@
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
-/* Whether the nodes have a route into a virtual network that holds all of that address or
- * subnet. */
+/* Returns whether the nodes route the whole address or subnet into a virtual network. */
 static gboolean is_routed(const json_t *config, const char *part)
 {
     JSON_MEMBERS (name, json, vnet_networks(config)) {
@@ -22,7 +21,7 @@ static gboolean is_routed(const json_t *config, const char *part)
     return FALSE;
 }
 
-/* {ADDRESS: what it is to the node}, new. */
+/* Returns the addresses that the node depends on, as a new {ADDRESS: description} object. */
 static json_t *read_needed(const Agent *agent)
 {
     json_t *needed = json_object();
@@ -42,7 +41,8 @@ static json_t *read_needed(const Agent *agent)
     return needed;
 }
 
-/* Why the node can't have a route to the subnet, to be freed; or NULL. */
+/* Returns the reason why the node cannot have a route to the subnet, or NULL. The caller frees
+ * it. */
 static char *find_loss(const Agent *agent, const json_t *before, const char *subnet)
 {
     g_autoptr(json_t) needed = read_needed(agent), routes = vnet_own_routes();

@@ -1,16 +1,16 @@
-/* vnet/guard - keeps a change of the virtual networks from cutting the nodes off.
+/* vnet/guard - rejects changes of the virtual networks that would cut the nodes off.
  *
- * A subnet that the nodes get a route to hides every other machine in it, on all nodes at once
- * and at each boot. This node judges that by what it knows now: whom it has a connection with,
- * which includes whoever asks for the change, its DNS servers and routes, and the addresses of
- * the other nodes and the storages' servers.
- */
+ * A route to a virtual subnet hides every other machine in that subnet, on all nodes at once
+ * and at each boot. This node checks against what it currently knows: its connected peers
+ * (including the client that requests the change), its DNS servers and routes, and the
+ * addresses of the other nodes and the storage servers. */
 #pragma once
 
 #include "agent/vnet/documents.h"
 
-/* Judges the routes that config needs and `before` does not. WIRE_ERROR_STATE. */
+/* Checks the routes that `config` needs and `before` does not. Fails with WIRE_ERROR_STATE. */
 gboolean vnet_guard_check(const Agent *agent, const json_t *before, const json_t *config,
                           GError **error);
-/* A warning if the network takes a part of a wider route, to be freed; else NULL. */
+/* Returns a warning if the network shadows part of a wider route, else NULL. The caller frees
+ * it. */
 char *vnet_guard_note(const Agent *agent, const json_t *config, const char *network);

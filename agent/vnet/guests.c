@@ -12,12 +12,12 @@
 
 enum { GUESTS_AT_ONCE = 20 /* in one transaction */, NAMED_MAX = 5 };
 
-/* What was read from a guest's definition. */
+/* Cached data from a guest's definition. */
 typedef struct {
-    guint64 revision; /* of that */
-    json_t *nics;     /* {"net0": VnetNic}; NULL: it can't be read */
-    guint64 settled;  /* the revision of the configuration that its addresses fit; 0: none */
-    gint64 started;   /* the guest's, when that was first reviewed */
+    guint64 revision; /* of the definition */
+    json_t *nics;     /* {"net0": VnetNic}; NULL: unreadable */
+    guint64 settled;  /* the configuration revision that its addresses match; 0: none */
+    gint64 started;   /* the guest's start time when the definition was first reviewed */
 } Known;
 
 struct VnetGuests {
@@ -65,7 +65,7 @@ static json_t *read_nics(const GuestDriver *driver, StoreContent *content)
     return nics;
 }
 
-/* NULL: the store has no definition of it yet. */
+/* Returns the guest's cache entry, or NULL if the store has no definition of it yet. */
 static Known *know(VnetGuests *guests, const char *id, int *number)
 {
     GuestKind kind;
@@ -112,7 +112,8 @@ json_t *vnet_guests_by_bridge(VnetGuests *guests)
 
 typedef gboolean (*NicTest)(const json_t *guest, const VnetNic *nic, const Vnet *vnet);
 
-/* "net0 of web, net1 of db", to be freed; NULL: no NIC in the network passes. */
+/* Lists the network's NICs that pass the test, as "net0 of web, net1 of db". Returns NULL if
+ * there are none. The caller frees the string. */
 static char *name_nics(VnetGuests *guests, const char *network, const Vnet *vnet, NicTest test)
 {
     g_autoptr(json_t) all = guest_table_all(guests->agent->guests, NULL);
@@ -182,8 +183,8 @@ static gboolean clear_alarm(gpointer number, gpointer unused, gpointer user)
     return is_over;
 }
 
-/* A guest that runs keeps an address until it is seen without it. Whether nothing more is to be
- * done for it. */
+/* Updates a guest's leases. A running guest keeps an address until it is seen without it.
+ * Returns TRUE if nothing remains to be done for the guest. */
 static gboolean settle(VnetGuests *guests, VnetLeases *leases, const Guest *guest,
                        const Known *known)
 {
@@ -218,7 +219,8 @@ static void on_written(guint64 revision, const GError *error, gpointer user)
         g_hash_table_remove_all(guests->known);
 }
 
-/* Else the next guest with that number would get the port. */
+/* Drops the forwards of deleted guests, or the next guest with that number would get the
+ * port. */
 static StoreTransaction *drop_forwards(const Agent *agent, const json_t *config)
 {
     g_autoptr(json_t) changed = json_deep_copy(config);

@@ -9,7 +9,7 @@
 
 #include <string.h>
 
-/* So many changes that nobody waits for go into one transaction; the rest into the next. */
+/* Limit on background changes per transaction; the rest go into the next one. */
 enum { TIDY_MAX = 500 };
 
 #define LEASE(X) X(INTEGER, guest) X(STRING, mac)
@@ -18,7 +18,7 @@ WIRE_STRUCT(LeaseDocument, lease_document, LEASE)
 struct VnetLeases {
     const Agent *agent;
     const json_t *config;
-    GPtrArray *all;      /* owns them */
+    GPtrArray *all;      /* owns the leases */
     GHashTable *by_path; /* of the document */
 };
 
@@ -154,7 +154,7 @@ typedef struct {
     VnetNic nic;
     Vnet vnet;
     const char *mac;    /* in lower case */
-    const json_t *nics; /* all of the guest */
+    const json_t *nics; /* all NICs of the guest */
     gboolean in_force;
 } Asking;
 
@@ -205,7 +205,8 @@ static VnetLease *take_named(const Asking *asking, const char *address, GError *
     return take(asking, lease ? lease : add(asking->leases, asking->nic.bridge, address));
 }
 
-/* Whether it is the guest's, and no NIC has its MAC address or names it any more. */
+/* Returns whether the guest holds the lease but no NIC has its MAC address or names it any
+ * more. */
 static gboolean is_orphan(const Asking *asking, const VnetLease *lease)
 {
     if (lease->guest != asking->guest || lease->wanted)
@@ -221,7 +222,8 @@ static gboolean is_orphan(const Asking *asking, const VnetLease *lease)
     return TRUE;
 }
 
-/* The one that the NIC has, perhaps under its former MAC address; or else one that it had. */
+/* Returns the NIC's current lease, possibly under its former MAC address, or else a former
+ * lease. */
 static VnetLease *find_own(const Asking *asking, VnetFamily family)
 {
     VnetLease *former = NULL, *orphan = NULL;
@@ -268,7 +270,7 @@ static gboolean assign_family(const Asking *asking, VnetFamily family, json_t *a
     const char *subnet = vnet_subnet(&asking->vnet, family);
     const char *setting = family == VNET_IPV4 ? asking->nic.address : asking->nic.address6;
     g_autofree char *named = subnet_host_of(setting);
-    /* Its name must not lead to an address that it does not answer at. */
+    /* The guest's name must not resolve to an address that it does not answer on. */
     if (!subnet ||
         (!asking->nic.changed && vnet_nic_lacks(&asking->nic, &asking->vnet, family)))
         return TRUE;
@@ -279,7 +281,7 @@ static gboolean assign_family(const Asking *asking, VnetFamily family, json_t *a
                    "%s is no host address in %s of %s: choose one that is, or leave "
                    "it out to get a free one",
                    named, subnet, asking->nic.bridge);
-    /* Behind another router, its DHCP server decides. */
+    /* With an external router, that router's DHCP server assigns the address. */
     if (!named && !vnet_is_served(&asking->vnet) && (setting || !asking->nic.writable))
         return TRUE;
     const VnetLease *lease =
@@ -352,7 +354,7 @@ gboolean vnet_leases_prune(VnetLeases *leases, int guest, const char *const *use
     return is_done;
 }
 
-/* ---- back into the store ---- */
+/* ---- writing to the store ---- */
 
 StoreTransaction *vnet_leases_transaction(const VnetLeases *leases)
 {

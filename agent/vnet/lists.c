@@ -1,11 +1,11 @@
-/* What people read of virtual networks: all from the store, so any node answers alike. */
+/* The listing methods for virtual networks. All data is from the store, so all nodes agree. */
 #include "agent/cluster/cluster.h"
 #include "agent/rpc/handlers.h"
 #include "agent/store/document.h"
 #include "agent/vnet/manager.h"
 #include "backend/wire/params/vnet.h"
 
-/* The different texts that the rows have there, for a form's choices: a new array. */
+/* Returns a new array of the member's distinct values in the rows, for a form's choices. */
 static json_t *offers_of(const json_t *rows, const char *member)
 {
     g_autoptr(json_t) seen = json_object();
@@ -17,7 +17,7 @@ static json_t *offers_of(const json_t *rows, const char *member)
     return words;
 }
 
-/* Adds nodes, {NAME: state}; and state and problem, of the node where it is worst. */
+/* Adds `nodes`, {NAME: state}, and the `state` and `problem` of the node in the worst state. */
 static void add_states(json_t *row, const Agent *agent, const json_t *reports, const char *name)
 {
     static const char *const states[] = {"ok", "offline", "pending", "failed"};
@@ -71,7 +71,8 @@ static void serve_list(Request *request)
                                       offers_of(rows, "vnet")));
 }
 
-/* The configuration, if it has the network that the request may name; else that is answered. */
+/* Returns the configuration. If the request names an unknown network, fails it and returns
+ * NULL. */
 static json_t *read_for(Request *request, const char *only)
 {
     GError *error = NULL;

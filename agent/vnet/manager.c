@@ -15,12 +15,12 @@
 #include <unistd.h>
 
 enum {
-    GATHER_MS = 50, /* changes within so long are applied as one */
+    GATHER_MS = 50, /* changes within this time are applied together */
     TICK_SECONDS = 3,
-    RULES_SECONDS = 8, /* the agent may not read nftables, so looking costs a process */
+    RULES_SECONDS = 8, /* the agent may not read nftables, so a check costs a process */
     RETRY_SECONDS = 15,
     COMPARE_SECONDS = 60,
-    OTHERS_SECONDS = 30, /* that an answer waits for the other nodes */
+    OTHERS_SECONDS = 30, /* how long a reply waits for the other nodes */
 };
 
 typedef struct {
@@ -39,20 +39,20 @@ struct VnetManager {
     guint watches[4], soon, tick;
     GList *waiters;
 
-    gboolean has_any; /* the node may have something of a network */
-    gboolean again;   /* the next plan is applied even if it is the last one */
-    gboolean running; /* a child */
+    gboolean has_any; /* parts of a network may exist on the node */
+    gboolean again;   /* apply the next plan even if it is unchanged */
+    gboolean running; /* a child is running */
     gboolean unsure;  /* the guests are to be reviewed again */
     gboolean reporting;
-    gboolean restoring; /* a child looks after the rules */
-    json_t *plan;       /* that was applied last, or is being applied */
-    json_t *limits;     /* at that time */
-    json_t *addresses;  /* the same */
+    gboolean restoring; /* a child is restoring the rules */
+    json_t *plan;       /* last applied, or being applied */
+    json_t *limits;     /* when the plan was made */
+    json_t *addresses;  /* likewise */
     guint64 revision;   /* of its configuration */
     json_t *outcome;    /* of the last run */
-    gint64 ran;         /* monotonic: when that ended */
-    gint64 restored;    /* monotonic: when the rules were last looked after */
-    guint64 cluster;    /* whose store the plan is from */
+    gint64 ran;         /* monotonic: when the last run ended */
+    gint64 restored;    /* monotonic: when the rules were last checked */
+    guint64 cluster;    /* the cluster whose store the plan is from */
     json_t *left_over;  /* networks from before the node joined its cluster */
 };
 
@@ -85,7 +85,7 @@ const char *vnet_manager_problem(const VnetManager *manager, const char *network
     return wire_get_string(problems_of(manager), network, NULL);
 }
 
-/* ---- those who wait ---- */
+/* ---- waiting requests ---- */
 
 static void add_problems(json_t *warnings, const char *node, const json_t *problems,
                          const char *only)
@@ -96,7 +96,7 @@ static void add_problems(json_t *warnings, const char *node, const json_t *probl
                                                          node, json_string_value(problem)));
 }
 
-/* NULL: it waits on. A node without any network has no report. */
+/* Returns the warnings, or NULL to keep waiting. A node without any network has no report. */
 static json_t *gather_warnings(const VnetManager *manager, const Waiter *waiter)
 {
     const Agent *agent = manager->agent;
@@ -287,7 +287,7 @@ static void apply(VnetManager *manager, const json_t *config)
                                                .user = manager});
 }
 
-/* ---- a node that joins a cluster brings its networks ---- */
+/* ---- importing the networks of a node that joins a cluster ---- */
 
 static gboolean bring_network(const VnetManager *manager, json_t *config, const char *name,
                               const json_t *network, GError **error)
@@ -329,7 +329,7 @@ static void on_joined(guint64 revision, const GError *error, gpointer user)
         g_clear_pointer(&manager->left_over, json_decref);
 }
 
-/* Whether the node must keep what it has for now. */
+/* Returns whether the node is joining a cluster and must keep its networks for now. */
 static gboolean is_joining(VnetManager *manager)
 {
     Store *store = manager->agent->store;
@@ -346,7 +346,7 @@ static gboolean is_joining(VnetManager *manager)
     return manager->left_over != NULL;
 }
 
-/* ---- when ---- */
+/* ---- scheduling ---- */
 
 static gboolean is_intact(const VnetManager *manager)
 {
@@ -368,7 +368,7 @@ static gpointer run_restore(gpointer unused, GError **error)
     return vnet_child_restore_rules(error);
 }
 
-/* A whole run tells what is wrong. */
+/* On failure, schedules a full run, which reports the problem. */
 static void on_restored(gpointer answer, const GError *error, gpointer user)
 {
     VnetManager *manager = user;
@@ -378,7 +378,7 @@ static void on_restored(gpointer answer, const GError *error, gpointer user)
     manager->again |= error != NULL;
 }
 
-/* Without the rules, as after `nft flush ruleset`, zones are open. */
+/* Reloads missing rules. Without them, as after `nft flush ruleset`, zones are not isolated. */
 static void restore_rules(VnetManager *manager)
 {
     if (manager->running || manager->restoring || !manager->has_any ||

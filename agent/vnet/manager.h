@@ -1,13 +1,12 @@
-/* vnet/manager - makes this node have the cluster's virtual networks, and reports on them.
+/* vnet/manager - applies the cluster's virtual networks on this node, and reports their state.
  *
- * It follows the store: whenever the plan for this node is another, a child applies it
- * (child.h). Nobody pushes anything to a node, so one that joins or returns catches up by
- * itself, and one without quorum goes by what it knew last. A link, a dnsmasq or the rules, if
- * they disappear, are back within seconds; everything is compared with the kernel once a
- * minute. What does not work is an alarm, and stands in the node's report (documents.h).
+ * It watches the store: whenever this node's plan changes, a child applies it (child.h).
+ * Nothing is pushed to a node, so one that joins or returns catches up by itself, and one
+ * without quorum uses the last known configuration. A link, dnsmasq or the rules are restored
+ * within seconds if they disappear; everything is compared with the kernel once a minute.
+ * Problems raise an alarm and appear in the node's report (documents.h).
  *
- * Without any network it does nothing but watch the store.
- */
+ * Without any network it only watches the store. */
 #pragma once
 
 #include "agent/rpc/request.h"
@@ -15,20 +14,20 @@
 
 typedef struct VnetManager VnetManager;
 
-/* The store is loaded. */
+/* The store must be loaded. */
 VnetManager *vnet_manager_new(Agent *agent);
 void vnet_manager_free(VnetManager *manager); /* after store_finish(); NULL is allowed */
 
 VnetGuests *vnet_manager_guests(const VnetManager *manager);
-/* Why this node does not have the network as it should; or NULL. Borrowed. */
+/* Returns why the network is not as planned on this node (borrowed), or NULL. */
 const char *vnet_manager_problem(const VnetManager *manager, const char *network);
 
-/* Calls applied() once this node has what the store holds now, or has failed to. again: also if
- * nothing has changed. */
+/* Calls applied() once this node has applied the store's current state, or has failed to.
+ * again: apply even if nothing has changed. */
 void vnet_manager_await_here(VnetManager *manager, gboolean again, RequestHandler applied,
                              Request *request);
-/* The same, and then waits a while for the reports of the other nodes. It answers the request,
- * with `warnings` of what they could not do of that network (NULL: of any), after the notes
- * (may be NULL). */
+/* Like vnet_manager_await_here(), then waits a while for the other nodes' reports. Answers the
+ * request with `warnings`: the notes (may be NULL), followed by the nodes' problems with that
+ * network (NULL: with any). */
 void vnet_manager_await_all(VnetManager *manager, gboolean again, const char *network,
                             json_t *notes, Request *request);

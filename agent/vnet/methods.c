@@ -57,9 +57,9 @@ static StoreTransaction *build(const Store *store, const Request *request, Edit 
     return document_replace(store, VNET_CONFIG_PATH, config);
 }
 
-/* ---- what a change that was made does not do, or does besides ---- */
+/* ---- notes on the limits and side effects of a change ---- */
 
-/* Takes the note, which may be NULL. */
+/* Takes ownership of the note, which may be NULL. */
 static void add_note(json_t *notes, char *note)
 {
     if (note)
@@ -142,7 +142,7 @@ static StoreTransaction *with_pool(StoreTransaction *transaction, const Request 
 
 /* ---- networks ---- */
 
-/* Other nodes find out for themselves, and report it. */
+/* Validates against this node's links. Other nodes check for themselves and report problems. */
 static gboolean check_here(const Request *request, const json_t *config, const char *only,
                            GError **error)
 {
@@ -185,7 +185,8 @@ static gboolean edit_add(const Request *request, json_t *config, GError **error)
            check_here(request, config, params.vnet, error);
 }
 
-/* Guests have their addresses, and with them the gateway, written into their files. */
+/* Rejects changes that invalidate a guest's address or gateway, which are written into its
+ * files. */
 static gboolean check_hosts(const json_t *hosts, const char *name, const Vnet *old,
                             const Vnet *vnet, GError **error)
 {
@@ -237,8 +238,8 @@ static gboolean edit_remove(const Request *request, json_t *config, GError **err
 
 /* ---- forwards ---- */
 
-/* A forward takes a port away from whatever has it on the node. Another node looks for itself
- * when the guest is there. */
+/* Rejects a port that the node itself uses, because the forward would take it over. Other nodes
+ * check for themselves when the guest is there. */
 static gboolean check_port(const Agent *agent, const VnetForward *forward, GError **error)
 {
     gboolean udp = vnet_forward_is_udp(forward);
@@ -266,8 +267,8 @@ static gboolean is_meant(const json_t *json, const char *text)
            net_address_equal(text, host.address);
 }
 
-/* Sets guest and vnet, which borrows from hosts, if there is such a guest. only: in that
- * network; NULL: in any. */
+/* Sets forward->guest and forward->vnet (borrowed from hosts) if the guest is found. only: the
+ * network to search, or NULL for all. */
 static gboolean find_guest(const json_t *hosts, const char *name, const char *only,
                            VnetForward *forward, GError **error)
 {
@@ -288,7 +289,7 @@ static gboolean find_guest(const json_t *hosts, const char *name, const char *on
     return TRUE;
 }
 
-/* From GUEST:PORT. A guest that is not in the network is reached through its own. */
+/* Parses GUEST:PORT. A guest that is not in the named network is reached through its own. */
 static gboolean find_target(const json_t *hosts, const char *text, VnetForward *forward,
                             GError **error)
 {
@@ -367,7 +368,8 @@ SERVE(deny)
 
 /* ---- addresses, for tasks ---- */
 
-/* What the guest's NICs get; *due (may be NULL) is what the store lacks for that, or NULL. */
+/* Returns the addresses for the guest's NICs. *due (may be NULL) is set to the transaction that
+ * the store needs for them, or NULL. */
 static json_t *assign(const Request *request, StoreTransaction **due, GError **error)
 {
     const Agent *agent = request->agent;
@@ -423,7 +425,7 @@ static void on_assigned(guint64 revision, const GError *error, gpointer user)
         vnet_manager_await_here(request->agent->vnets, FALSE, answer_assign, request);
 }
 
-/* A guest that has its addresses starts without a write, and so without quorum. */
+/* A guest that already has its addresses starts without a write, and so without quorum. */
 static void serve_assign(Request *request)
 {
     g_autoptr(GError) error = NULL;
