@@ -64,7 +64,7 @@ VnetTransit vnet_transit(const VnetPlan *plan, const char *zone);
 
 typedef struct {
     gboolean served;  /* has a served network, and therefore a router */
-    gboolean outside; /* has a NAT or routed network, so its DNS server forwards to the node's */
+    gboolean outside; /* has a NAT or routed network, so DNS is forwarded to the node */
     gboolean exposed[VNET_FAMILIES]; /* the node has a route to one of its networks */
     gboolean linked;                 /* its router therefore needs a link to the node */
 } VnetZoneUse;
