@@ -19,7 +19,7 @@ static void use_style(const ScreenStyle *style)
     (void)wattr_set(stdscr, style->attributes, (short)MIN(pair, SHRT_MAX), &pair);
 }
 
-/* Clips a run to the screen; false when nothing is left. */
+/* Clips a run of cells to the screen. Returns false if none of it is visible. */
 static bool clip(int row, int column, int *columns)
 {
     if (row < 0 || row >= LINES || column < 0 || column >= COLS || *columns <= 0)
@@ -65,7 +65,7 @@ void draw_fill(Screen *screen, Box box, Role role)
 {
     int columns = box.columns;
     cchar_t blank = cell_of(screen, role, L' ');
-    /* ncurses adds what was set last to a blank that has no attributes. */
+    /* ncurses applies the current attributes to a blank that has none of its own. */
     use_style(&screen->styles[role]);
     for (int row = MAX(box.row, 0); row < box.row + box.rows && row < LINES; row++)
         if (clip(row, box.column, &columns))

@@ -1,8 +1,7 @@
-/* screen/draw - putting text on the picture between screen_begin and screen_end.
+/* screen/draw - draws text into the frame between screen_begin and screen_end.
  *
- * Everything is clipped: at the screen's edge, and at the width given. Text is
- * made harmless as text.h says; nothing here can damage the screen.
- */
+ * All output is clipped to the screen's edge and to the given width. Text is sanitized as
+ * described in text.h, so nothing drawn here can corrupt the screen. */
 #pragma once
 
 #include "tui/screen/glyph.h"
@@ -16,27 +15,28 @@ bool box_contains(Box box, int row, int column);
 
 typedef enum { ALIGN_LEFT, ALIGN_RIGHT } Align;
 
-/* Text of at most so many columns; returns the columns used. */
+/* Draws text in at most `columns` columns. Returns the columns used. */
 int draw_text(Screen *screen, int row, int column, int columns, Role role, const char *text);
 int draw_printf(Screen *screen, int row, int column, int columns, Role role, const char *format,
                 ...) G_GNUC_PRINTF(6, 7);
-/* A field exactly so wide: padded with spaces, aligned, cut with a sign. */
+/* Draws a field of exactly this width: aligned, padded with spaces, or truncated with a
+ * marker. */
 void draw_field(Screen *screen, int row, int column, int columns, Role role, Align align,
                 const char *text);
 void draw_glyph(Screen *screen, int row, int column, Role role, Glyph glyph);
-/* One character of ours (a chart's): must be one column wide. */
+/* Draws one trusted character, e.g. of a chart. It must be one column wide. */
 void draw_sign(Screen *screen, int row, int column, Role role, wchar_t sign);
 void draw_fill(Screen *screen, Box box, Role role);
-/* Gives what is drawn there another role. */
+/* Changes the role of the cells already drawn in the box. */
 void draw_restyle(Screen *screen, Box box, Role role);
 void draw_border(Screen *screen, Box box, Role role);
-/* A dialog's border with a title; the inside is cleared. Returns the inside. */
+/* Draws a dialog's border and title and clears the interior. Returns the interior. */
 Box draw_frame(Screen *screen, Box box, Role role, const char *title);
-/* A box of that size in the middle of the screen, made smaller to fit. */
+/* Returns a box of the given size centred on the screen, shrunk to fit. */
 Box draw_centre(const Screen *screen, int rows, int columns);
-/* Where the terminal's cursor shall stand after this frame; hidden otherwise. */
+/* Sets the terminal's cursor position for this frame. Without a call the cursor is hidden. */
 void draw_cursor(Screen *screen, int row, int column);
 
-/* Copies a curses WINDOW (a pane's) onto the picture, where it stands. */
+/* Copies a pane's curses WINDOW into the frame at the window's own position. */
 struct _win_st;
 void draw_window(Screen *screen, struct _win_st *window);

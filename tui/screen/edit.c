@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-/* The argv of the editor for a file. */
+/* Returns the argv that opens the file in the editor. */
 static char **editor_for(const char *path, GError **error)
 {
     const char *editor = g_getenv("VISUAL");

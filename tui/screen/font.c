@@ -55,7 +55,7 @@ static const struct unipair *find(const Font *font, gunichar sign)
                : bsearch(&key, font->pairs, font->count, sizeof *font->pairs, compare);
 }
 
-/* What both the kernel's own font and those of Debian have. */
+/* Returns whether both the kernel's built-in font and Debian's fonts have the character. */
 static bool is_usual(gunichar sign)
 {
     static const gunichar signs[] = {0x2022, 0x2026, 0x2190, 0x2191, 0x2192, 0x2193, 0x2500,

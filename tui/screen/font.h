@@ -1,11 +1,10 @@
-/* screen/font - which signs the terminal's font has.
+/* screen/font - which characters the terminal's font has.
  *
- * A terminal in a window finds any sign in some font. The Linux console has one font
- * of 256 or 512 signs and shows a diamond for the others; the kernel tells which
- * signs it has (ioctl_console(2), GIO_UNIMAP), but only on the console itself. Where
- * TERM says "linux" and the kernel can't be asked, as over SSH, what nearly every
- * console's font has is taken to be there.
- */
+ * A terminal emulator finds any character in some font. The Linux console has a single font of
+ * 256 or 512 glyphs and shows a diamond for the rest. The kernel reports the font's characters
+ * (ioctl_console(2), GIO_UNIMAP), but only on the console itself. If TERM is "linux" and the
+ * kernel cannot be queried, e.g. over SSH, the characters common to nearly all console fonts
+ * are assumed. */
 #pragma once
 
 #include <glib.h>
@@ -13,11 +12,11 @@
 
 typedef struct Font Font;
 
-/* NULL: every sign is there. */
+/* Returns NULL if the terminal can show every character. */
 Font *font_read(int terminal, const char *term);
 /* NULL is accepted. */
 void font_free(Font *font);
 
 bool font_has(const Font *font, gunichar sign);
-/* Both are there, and look the same. */
+/* Returns whether the font maps both characters to the same glyph. */
 bool font_confuses(const Font *font, gunichar one, gunichar other);

@@ -23,7 +23,7 @@ G_STATIC_ASSERT(GLYPH_COUNT <= 32);
 
 const GlyphSet glyphs_full = {0, 0}, glyphs_ascii = {0, G_MAXUINT32};
 
-/* Small fonts draw the triangle as they draw the arrow, which would be read as one. */
+/* Small fonts use the arrow's glyph for the triangle, so it would be mistaken for an arrow. */
 static bool is_shown(const Font *font, const char *text)
 {
     gunichar sign = text ? g_utf8_get_char(text) : 0;

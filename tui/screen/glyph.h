@@ -1,5 +1,5 @@
-/* screen/glyph - signs, what stands for them where a font lacks them, and their ASCII
- * twins, in one table. */
+/* screen/glyph - one table of symbols, their fallbacks for limited fonts, and their ASCII
+ * forms. */
 #pragma once
 
 #include "tui/screen/font.h"
@@ -16,9 +16,9 @@ typedef enum {
     GLYPH_ATTENTION,
     GLYPH_TASK,
     GLYPH_DONE,
-    GLYPH_CURSOR, /* the gutter's mark of the row that keys act on */
-    GLYPH_MARK,   /* the gutter's mark of a marked row */
-    GLYPH_MORE,   /* the text goes on */
+    GLYPH_CURSOR, /* in the gutter of the current row */
+    GLYPH_MARK,   /* in the gutter of a marked row */
+    GLYPH_MORE,   /* the text is truncated */
     GLYPH_UP,
     GLYPH_DOWN,
     GLYPH_INTO, /* between the parts of a path */
@@ -37,15 +37,16 @@ typedef enum {
     GLYPH_COUNT
 } Glyph;
 
-/* Which form of each sign is shown: a bit each; neither is the sign itself. */
+/* Selects the form of each glyph, one bit per glyph. With neither bit set, the full form is
+ * used. */
 typedef struct {
     guint32 plain, ascii;
 } GlyphSet;
 
 extern const GlyphSet glyphs_full, glyphs_ascii;
 
-/* The best forms that a font (NULL: any) has. */
+/* Returns the best forms that the font has. A NULL font has all characters. */
 GlyphSet glyph_set_of(const Font *font);
 wchar_t glyph_sign(Glyph glyph, const GlyphSet *set);
-/* The same as UTF-8, static. */
+/* Like glyph_sign(), but returns a static UTF-8 string. */
 const char *glyph_text(Glyph glyph, const GlyphSet *set);

@@ -1,8 +1,7 @@
-/* screen/key - keys as numbers and as people write them.
+/* screen/key - key codes and their human-readable names.
  *
- * A Key is a Unicode character (Ctrl-A is 1, Enter 13, Esc 27, Backspace 127),
- * or one of the named keys below; KEY_ALT is added for a key with Alt.
- */
+ * A Key is a Unicode character (Ctrl-A is 1, Enter 13, Esc 27, Backspace 127) or one of the
+ * named keys below. KEY_ALT is added for a key pressed with Alt. */
 #pragma once
 
 #include <glib.h>
@@ -38,7 +37,7 @@ enum {
 };
 #define K_CTRL(letter) ((letter)&31)
 
-/* "Ctrl-P", "Space", "F5", "Alt-x", "g"; into buffer. */
+/* Writes the key's name into buffer: "Ctrl-P", "Space", "F5", "Alt-x", "g". */
 const char *key_describe(Key key, char *buffer, size_t size);
-/* The reverse; false when text names no key. */
+/* Parses a key's name. Returns false if the text is not one. */
 bool key_parse(const char *text, Key *out);

@@ -6,7 +6,7 @@
 #include "tui/screen/relay.h"
 #include "tui/screen/screen.h"
 
-/* ncurses has names of its own for keys and much else; only these files see it. */
+/* ncurses defines its own names for keys and much else, so only these files include it. */
 #define NCURSES_NOMACROS 1
 #include <curses.h>
 #include <termios.h>
@@ -19,15 +19,15 @@ typedef struct {
 struct Screen {
     ScreenEvents events;
     gpointer user;
-    int input, output; /* ours to close when opened */
+    int input, output; /* we close them if `opened` is set */
     bool opened;
     bool ascii, utf8, too_small, lost;
-    bool unreadable; /* it has keys for others: its session is over for this process */
+    bool unreadable; /* input pending, but this process has lost the terminal's session */
     bool mouse_wanted;
-    int colours; /* what the terminal shows; 0: none */
-    bool exact;  /* and every colour of 24 bits */
+    int colours; /* number of colours supported; 0: none */
+    bool exact;  /* 24-bit colour is supported too */
     char *term;
-    Font *font; /* NULL: shows everything */
+    Font *font; /* NULL: all characters are available */
     GlyphSet glyphs;
     SCREEN *curses;
     FILE *paint, *keys; /* ncurses's output (a memory file) and input */
@@ -38,11 +38,11 @@ struct Screen {
     ScreenMouse mouse;
     Key held; /* read ahead */
     GSource *sources[3];
-    struct termios before; /* as the terminal was */
-    int before_flags;      /* of output, where it could not be opened anew; or -1 */
-    WINDOW *pad;           /* keys are read through it, so that reading draws nothing */
-    gint64 pressed;        /* when the mouse was last pressed, monotonic */
+    struct termios before; /* the original terminal settings */
+    int before_flags;      /* original flags of output if it could not be reopened, or -1 */
+    WINDOW *pad;           /* keys are read through it, so that reading causes no refresh */
+    gint64 pressed;        /* monotonic time of the last mouse press */
 };
 
-/* Does terminfo know the terminal, and can it place the cursor? */
+/* Checks that terminfo knows the terminal and that it supports cursor addressing. */
 bool screen_check_term(const char *term, int output, GError **error);

@@ -1,4 +1,4 @@
-/* Keys: from ncurses's numbers to ours. */
+/* Translates ncurses key codes to Key values. */
 #include "tui/screen/private.h"
 
 #include <errno.h>
@@ -33,7 +33,7 @@ static bool read_mouse(Screen *screen)
             screen->mouse.column == mouse.column)
             mouse.what = MOUSE_DOUBLE;
         screen->pressed = now;
-        /* Over a slow line both clicks come at once, and ncurses reports them as one key. */
+        /* On a slow link both clicks arrive together, and ncurses reports them as one key. */
         while (getmouse(&event) == OK)
             if (event.bstate & BUTTON1_PRESSED && event.y == mouse.row &&
                 event.x == mouse.column)
@@ -55,7 +55,7 @@ static Key translate(Screen *screen, wint_t code)
     return 0;
 }
 
-/* One key; 0 for one that means nothing to us. */
+/* Reads one key. Returns 0 for a key that has no translation. */
 static Key read_one(Screen *screen)
 {
     wint_t code;
@@ -85,7 +85,7 @@ Key screen_read(Screen *screen)
     }
     if (key != K_ESC)
         return key;
-    /* Esc and at once another character: that key with Alt. */
+    /* Esc followed immediately by a character is that character with Alt. */
     Key next = read_one(screen);
     if (next > 32 && next < KEY_FIRST)
         return next | KEY_ALT;

@@ -8,7 +8,7 @@
 
 #define SYNC_BEGIN "\033[?2026h"
 #define SYNC_END   "\033[?2026l"
-/* A smaller frame cannot tear so that anyone sees it. */
+/* Smaller frames do not tear visibly. */
 enum { SYNC_WORTH = 256 };
 
 struct Relay {
@@ -20,7 +20,7 @@ struct Relay {
     size_t sent;
     GSource *writer;
     bool lost;
-    int exact[256]; /* -1: as the terminal has it */
+    int exact[256]; /* -1: use the terminal's palette */
     bool any_exact;
 };
 
@@ -65,7 +65,7 @@ bool relay_busy(const Relay *relay)
     return relay->sent < relay->pending->len;
 }
 
-/* Writes what goes; FALSE when the terminal is gone. */
+/* Writes as much as possible without blocking. Returns false if the terminal is gone. */
 static bool push(Relay *relay)
 {
     while (relay_busy(relay)) {
@@ -108,8 +108,8 @@ static gboolean on_writable(gint descriptor, GIOCondition condition, gpointer us
     return G_SOURCE_REMOVE;
 }
 
-/* ncurses says ESC[38;5;Nm; for the colours of a skin that are exact, N is
- * only a place-holder (the nearest of 256) and the terminal is told the truth. */
+/* ncurses emits ESC[38;5;Nm. For a skin's exact colours N is only a placeholder (the nearest of
+ * 256), which this replaces with the 24-bit value. */
 static void append_exact(Relay *relay, const char *bytes, size_t length)
 {
     const char *end = bytes + length;

@@ -1,9 +1,8 @@
-/* screen/relay - frames to a terminal that may not read them.
+/* screen/relay - writes frames to a terminal that may stop reading.
  *
- * A frame is handed over whole and written at once; what the terminal does not
- * take is kept and written when it does. Until then relay_busy() holds and no
- * new frame should be made, so at most one frame is ever kept.
- */
+ * A frame is passed in whole and written immediately. Bytes that the terminal does not accept
+ * are buffered until it is writable. Meanwhile relay_busy() is true and the caller should not
+ * make a new frame, so at most one frame is ever buffered. */
 #pragma once
 
 #include "tui/screen/skin.h"
@@ -18,15 +17,16 @@ typedef struct {
     void (*lost)(gpointer user);
 } RelayEvents;
 
-/* The descriptor stays the caller's and must be non-blocking. synchronised: the
- * terminal knows mode 2026. */
+/* The caller keeps ownership of the descriptor, which must be non-blocking. synchronised: the
+ * terminal supports mode 2026. */
 Relay *relay_new(int descriptor, bool synchronised, const RelayEvents *events, gpointer user);
 void relay_free(Relay *relay);
 
-/* Colour number index is to be shown as exactly 0xRRGGBB; -1 undoes that. */
+/* Maps colour number `index` to the exact colour 0xRRGGBB. A value of -1 removes the
+ * mapping. */
 void relay_exact_colour(Relay *relay, int index, int value);
-/* Copies and writes; nothing happens for an empty frame. */
+/* Copies the frame and writes it. Does nothing for an empty frame. */
 void relay_frame(Relay *relay, const char *bytes, size_t length);
 bool relay_busy(const Relay *relay);
-/* For the last bytes before leaving: waits so many milliseconds at most. */
+/* Flushes the remaining bytes before exit, waiting at most `milliseconds`. */
 void relay_drain(Relay *relay, int milliseconds);

@@ -1,21 +1,20 @@
-/* screen - the person's terminal: frames out, keys in.
+/* screen - the user's terminal: frame output and key input.
  *
- * ncurses paints into memory instead of the terminal (newterm() on a memory
- * file), so that a frame leaves as one write, and the program never waits for
- * a terminal that stops reading: while an old frame is not taken, no new one is
- * made, and when it is, one frame shows how things stand by then.
+ * ncurses paints into memory instead of the terminal (newterm() on a memory file), so a frame
+ * is sent in one write and the program never blocks on a terminal that stops reading. No new
+ * frame is made while the previous one is pending; once that is written, a single frame shows
+ * the current state.
  *
- * Drawing: screen_begin(), draw the whole picture with the functions of
- * draw.h, screen_end(). Only cells that differ are sent. One Screen a process
- * (ncurses knows one).
+ * To draw, call screen_begin(), draw the whole frame with the functions of draw.h, and call
+ * screen_end(). Only changed cells are sent. There is one Screen per process, because ncurses
+ * has only one.
  *
- * The terminal is put into raw mode by hand and restored by screen_close(), also
- * when it hangs up, and while the program is stopped (stop.h). Its other users' descriptors are
- * not touched: it is opened anew where that is possible.
+ * This module sets raw mode itself. The terminal is restored by screen_close(), also after a
+ * hangup, and while the program is stopped (stop.h). The terminal is reopened where possible,
+ * so that the descriptors of its other users are not affected.
  *
- * Text is shown in UTF-8 wherever the terminal can, also where the locale is C or not
- * installed; our own signs are plain ASCII then.
- */
+ * Text is shown in UTF-8 whenever the terminal supports it, even if the locale is C or not
+ * installed; Gantry's own glyphs are then plain ASCII. */
 #pragma once
 
 #include "tui/screen/glyph.h"
@@ -33,30 +32,30 @@ typedef struct Screen Screen;
 typedef struct {
     int input, output; /* descriptors of the terminal */
     const char *term;  /* NULL: $TERM */
-    bool ascii;        /* signs in ASCII even where UTF-8 would do */
+    bool ascii;        /* ASCII glyphs even if UTF-8 is available */
     bool mouse;
-    bool no_color;    /* as does NO_COLOR in the environment */
-    int colours;      /* 8, 16, 256, SKIN_EXACT for all; 0: what the terminal has */
+    bool no_color;    /* same as NO_COLOR in the environment */
+    int colours;      /* 8, 16, 256, SKIN_EXACT for 24 bits; 0: detect */
     const Skin *skin; /* copied; NULL: the built-in "terminal" */
 } ScreenOptions;
 
 typedef struct {
-    void (*input)(gpointer user);   /* keys may be there: screen_read() until KEY_NOTHING */
-    void (*resized)(gpointer user); /* and the screen is to be drawn again */
-    void (*ready)(gpointer user);   /* the terminal took the last frame: draw if needed */
+    void (*input)(gpointer user);   /* call screen_read() until it returns KEY_NOTHING */
+    void (*resized)(gpointer user); /* the screen must be redrawn */
+    void (*ready)(gpointer user);   /* the last frame has been written: draw if needed */
     void (*lost)(gpointer user);    /* the terminal is gone */
 } ScreenEvents;
 
-/* WIRE_ERROR_UNAVAILABLE: not a terminal, TERM unknown or incapable; nothing has
- * been written then. */
+/* Fails with WIRE_ERROR_UNAVAILABLE, before writing anything, if this is not a terminal or TERM
+ * is unknown or lacks capabilities. */
 Screen *screen_open(const ScreenOptions *options, const ScreenEvents *events, gpointer user,
                     GError **error);
 /* Restores the terminal; NULL is accepted. */
 void screen_close(Screen *screen);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(Screen, screen_close)
 
-/* Gives the terminal to another program, an editor say, and takes it back when that has ended.
- */
+/* Hands the terminal to another program, such as an editor, and takes it back after that
+ * program has exited. */
 void screen_lend(Screen *screen);
 void screen_take_back(Screen *screen);
 
@@ -64,22 +63,22 @@ int screen_rows(const Screen *screen);
 int screen_columns(const Screen *screen);
 bool screen_is_too_small(const Screen *screen);
 bool screen_ascii(const Screen *screen);
-/* Whether the terminal can show the sign, whatever was asked for. */
+/* Returns whether the terminal can show the character, regardless of the options. */
 bool screen_shows(const Screen *screen, gunichar sign);
-/* The forms of our own signs; valid as long as the screen. */
+/* Returns the glyph forms in use. Valid for the lifetime of the screen. */
 const GlyphSet *screen_glyphs(const Screen *screen);
 bool screen_utf8(const Screen *screen);
 int screen_colours(const Screen *screen);
 
-/* FALSE when the terminal has not taken the last frame: do not draw now. */
+/* Begins a frame. Returns false if the previous frame is still pending: do not draw then. */
 bool screen_begin(Screen *screen);
 void screen_end(Screen *screen);
-/* Forgets what the terminal shows: the next frame paints every cell. */
+/* Invalidates the screen, so that the next frame paints every cell. */
 void screen_repaint(Screen *screen);
 void screen_set_skin(Screen *screen, const Skin *skin);
 void screen_set_mouse(Screen *screen, bool on);
 
-/* The next key, or KEY_NOTHING. K_MOUSE: see screen_mouse(). */
+/* Returns the next key, or KEY_NOTHING. For K_MOUSE, see screen_mouse(). */
 Key screen_read(Screen *screen);
 typedef struct {
     int row, column;
@@ -87,5 +86,5 @@ typedef struct {
 } ScreenMouse;
 bool screen_mouse(const Screen *screen, ScreenMouse *out);
 
-/* Bytes for the terminal itself (OSC 52, bell), with the next frame. */
+/* Queues raw bytes for the terminal (OSC 52, bell), to be sent with the next frame. */
 void screen_send(Screen *screen, const char *bytes, size_t length);

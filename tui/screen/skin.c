@@ -17,7 +17,7 @@ static const struct {
     const char *name;
     const char *styles[ROLE_COUNT];
 } builtin[] = {
-    /* The terminal's own eight colours: follows whatever the person has set. */
+    /* Uses the terminal's eight basic colours, so it follows the user's palette. */
     {"terminal",
      {[ROLE_TEXT] = "default",
       [ROLE_DIM] = "dim default",
@@ -179,7 +179,8 @@ void skin_free(Skin *skin)
     g_free(skin);
 }
 
-/* The 16 first colours as xterm has them; beyond, the cube and the greys. */
+/* Returns the RGB value of a palette index: xterm's first 16 colours, then the cube and the
+ * greys. */
 static int colour_value(int index)
 {
     static const int basic[16] = {0x000000, 0xCD0000, 0x00CD00, 0xCDCD00, 0x0000EE, 0xCD00CD,
@@ -208,7 +209,7 @@ int skin_nearest(int colour, int colours)
     if (colour < 0 || (colour < SKIN_EXACT && colour < colours))
         return colour;
     int value = colour & SKIN_EXACT ? colour & 0xFFFFFF : colour_value(colour);
-    /* Of 256 the first 16 are the person's own: not to be counted on. */
+    /* In a palette of 256, skip the first 16: the user may have redefined them. */
     int first = colours >= 256 ? 16 : 0, last = MIN(colours, 256), best = first;
     for (int i = first; i < last; i++)
         if (distance(colour_value(i), value) < distance(colour_value(best), value))

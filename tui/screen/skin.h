@@ -1,11 +1,9 @@
-/* screen/skin - roles of text and the colours that a skin gives them.
+/* screen/skin - text roles and the colours that a skin assigns to them.
  *
- * Views name roles, never colours. A skin is a table of roles to colours:
- * the terminal's own ("default", "red", "bright-blue"), one of its 256
- * ("208"), or an exact one ("#5fafd7") that is brought down to what the
- * terminal has. Without colour (NO_COLOR, a monochrome terminal) only the
- * attributes remain; glyphs and words carry the meaning anyway.
- */
+ * Views use roles, never colours. A skin maps each role to colours: a named terminal colour
+ * ("default", "red", "bright-blue"), one of the 256-colour palette ("208"), or an exact colour
+ * ("#5fafd7"), which is approximated if the terminal lacks it. Without colour (NO_COLOR, a
+ * monochrome terminal) only the attributes remain; glyphs and text still convey the meaning. */
 #pragma once
 
 #include <glib.h>
@@ -14,8 +12,8 @@
 typedef enum {
     ROLE_TEXT,
     ROLE_DIM,      /* old, unknown, greyed */
-    ROLE_TITLE,    /* the place, headings */
-    ROLE_HEADING,  /* of columns */
+    ROLE_TITLE,    /* the current location, headings */
+    ROLE_HEADING,  /* column headings */
     ROLE_ACCENT,   /* the cursor, the sorted column, keys */
     ROLE_RUNNING,  /* running and nothing else */
     ROLE_WARNING,  /* degraded, waiting */
@@ -23,9 +21,9 @@ typedef enum {
     ROLE_MARK,     /* marked rows */
     ROLE_STATUS,   /* the line at the top */
     ROLE_KEYS,     /* the line at the bottom */
-    ROLE_INPUT,    /* what is being typed */
-    ROLE_SELECTED, /* the chosen line of a menu, a tab */
-    ROLE_MATCH,    /* what a search found */
+    ROLE_INPUT,    /* text being typed */
+    ROLE_SELECTED, /* the selected menu line or tab */
+    ROLE_MATCH,    /* search matches */
     ROLE_CHART,
     ROLE_BORDER,
     ROLE_COUNT
@@ -50,15 +48,16 @@ typedef struct {
 const char *skin_role_name(Role role);
 bool skin_role_from_name(const char *name, Role *out);
 
-/* A copy of a built-in skin; NULL when there is none of that name. */
+/* Returns a copy of a built-in skin, or NULL if the name is unknown. */
 Skin *skin_builtin(const char *name);
 /* Names of the built-in skins, NULL-terminated, static. */
 const char *const *skin_names(void);
 void skin_free(Skin *skin);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(Skin, skin_free)
 
-/* One line of a user's skin: "bold white on #303030". WIRE_ERROR_CONFIG. */
+/* Parses one line of a user's skin, e.g. "bold white on #303030". Fails with
+ * WIRE_ERROR_CONFIG. */
 gboolean skin_style_parse(const char *text, SkinStyle *out, GError **error);
 
-/* The nearest of 256, 16 or 8 colours to a colour. */
+/* Returns the nearest colour in a palette of 256, 16 or 8. */
 int skin_nearest(int colour, int colours);

@@ -13,7 +13,7 @@ static struct {
     gpointer user;
     guint source;
     int wake;                   /* eventfd */
-    volatile sig_atomic_t stop; /* asked to */
+    volatile sig_atomic_t stop; /* SIGTSTP was received */
 } listener = {.wake = -1};
 
 static void on_signal(int number)
@@ -37,7 +37,7 @@ static gboolean on_wake(gint descriptor, GIOCondition condition, gpointer user)
     if (listener.stop) {
         listener.stop = 0;
         listener.stopping(listener.user);
-        /* The kernel leaves a job alone that no shell could continue. */
+        /* The kernel does not stop a job that no shell could continue. */
         handle(SIGTSTP, SIG_DFL);
         (void)raise(SIGTSTP);
         handle(SIGTSTP, on_signal);
@@ -74,6 +74,6 @@ void stop_ignore(void)
 void stop_now(void)
 {
     (void)kill(0, SIGTSTP);
-    /* Another thread may take the signal: it stops this one a moment later. */
+    /* Another thread may receive the signal, in which case this one stops slightly later. */
     g_usleep(MOMENT);
 }

@@ -1,17 +1,17 @@
-/* screen/stop - Ctrl-Z and fg, for a program that has changed the terminal.
+/* screen/stop - Ctrl-Z and fg, for a program that has changed the terminal's settings.
  *
- * When the program is asked to stop (SIGTSTP) the terminal is put back first; when it goes on,
- * also after a stop that nobody could announce (SIGSTOP), it is set up again. One listener a
- * process. Runs in the default main context.
- */
+ * On SIGTSTP the terminal is restored before the program stops. When the program continues,
+ * also after an uncatchable SIGSTOP, the terminal is set up again. There is one listener per
+ * process. Runs in the default main context. */
 #pragma once
 
 #include <glib.h>
 
-/* stopping puts the terminal back; resumed sets it up, and may come without a stop before. */
+/* `stopping` restores the terminal. `resumed` sets it up, and may be called without a preceding
+ * `stopping`. */
 void stop_listen(void (*stopping)(gpointer user), void (*resumed)(gpointer user),
                  gpointer user);
 void stop_ignore(void);
 
-/* What Ctrl-Z does where keys send no signals: stops all that runs in this job. */
+/* Stops every process of this job, as Ctrl-Z would. For modes in which keys send no signals. */
 void stop_now(void);

@@ -1,4 +1,4 @@
-/* In a file of its own: term.h makes macros of common words. */
+/* This is a separate file because term.h defines common words as macros. */
 #include "tui/screen/private.h"
 
 #include "backend/wire/error.h"

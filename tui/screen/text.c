@@ -5,7 +5,7 @@
 
 enum { MARKS_MAX = 2 };
 
-/* Invisible, or able to reorder what stands beside it. */
+/* Returns whether the character is invisible or can reorder adjacent text. */
 static bool is_deceptive(gunichar c)
 {
     return (c >= 0x200B && c <= 0x200F) || (c >= 0x202A && c <= 0x202E) ||
@@ -18,7 +18,7 @@ static int columns_of(gunichar c)
 {
     if (g_unichar_iszerowidth(c))
         return 0;
-    /* What the C library cannot place, ncurses cannot either. */
+    /* If the C library has no width for a character, ncurses cannot place it either. */
     int width = wcwidth((wchar_t)c);
     return width < 0 ? -1 : width;
 }
@@ -69,7 +69,7 @@ int text_fit(const char *text, int columns, wchar_t more, bool utf8, wchar_t *ou
 {
     int used = 0, width, marks = 0;
     size_t n = 0;
-    /* Where to cut if more does not fit. */
+    /* Where to truncate if the rest does not fit. */
     size_t cut = 0;
     int cut_used = 0;
     wchar_t c;
@@ -120,7 +120,7 @@ char *text_clean(const char *text)
     return g_string_free(clean, FALSE);
 }
 
-/* Breaks at spaces where it can. */
+/* Wraps one line, at spaces where possible. */
 static void wrap_line(GPtrArray *lines, const char *line, int columns)
 {
     while (lines->len < TEXT_LINES_MAX) {
