@@ -122,7 +122,7 @@ static Role fullness(double percent)
 static void guest_state(Cell *cell, const Model *model, const ModelGuest *guest)
 {
     cell->glyph = cell_guest_glyph(guest, &cell->glyph_role);
-    /* It is never started, so it needs no sign that it is off. */
+    /* A template is never started, so it needs no "stopped" glyph. */
     cell->has_glyph = guest->state != GUEST_STATE_TEMPLATE || guest->task;
     const ModelObject *found =
         guest->task ? model_find(model, guest->base.node, OBJECT_TASK, guest->task) : NULL;

@@ -1,5 +1,5 @@
-/* widget/cell - how one field of one object stands in a table: text, role, and
- * the glyph before a state. */
+/* widget/cell - how one field of an object is shown in a table: its text, its role, and the
+ * glyph before a state. */
 #pragma once
 
 #include "tui/model/model.h"
@@ -23,7 +23,7 @@ void cell_fill(Cell *cell, const Model *model, const ModelField *field,
 Glyph cell_guest_glyph(const ModelGuest *guest, Role *role);
 Glyph cell_task_glyph(const ModelTask *task, Role *role);
 Glyph cell_node_glyph(const ModelNode *node, Role *role);
-/* "running", or what its connection says: "lost, 43s old". */
+/* Formats the node's state: "running", or its connection's state, such as "lost, 43s old". */
 void cell_node_state(const ModelNode *node, char *buffer, size_t size);
-/* warning and error of alarms, events, storages and links, in one place. */
+/* Returns the role for a state or severity name of an alarm, event, storage or link. */
 Role cell_word_role(const char *word);

@@ -41,8 +41,8 @@ guint chart_width(ChartStyle style, int columns)
     return (guint)MAX(columns, 0) * (style == CHART_BRAILLE ? 2 : 1);
 }
 
-/* How many of height dots a value fills: at least one when it is known, so that
- * a flat line can be told from a gap. */
+/* Returns how many of `height` dots a value fills. A known value fills at least one, to
+ * distinguish a flat line from a gap. */
 static int dots(float value, float top, int height)
 {
     if (isnan(value))
@@ -50,7 +50,7 @@ static int dots(float value, float top, int height)
     return CLAMP((int)lroundf(value / top * (float)height), 1, height);
 }
 
-/* The dots of one of a braille cell's two columns, filled from below. */
+/* Returns the dot bits of a braille cell's left or right column, filled from the bottom. */
 static unsigned braille_column(int filled, bool right)
 {
     static const unsigned char left_bits[] = {0x40, 0x04, 0x02, 0x01},

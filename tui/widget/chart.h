@@ -1,7 +1,6 @@
-/* widget/chart - figures over time, in braille, eighths of blocks or ASCII.
+/* widget/chart - charts of metrics over time, in braille, eighth blocks or ASCII.
  *
- * The newest value is at the right edge. What is not known (NAN) leaves a gap.
- */
+ * The newest value is at the right edge. Unknown values (NAN) leave a gap. */
 #pragma once
 
 #include "tui/screen/draw.h"
@@ -11,14 +10,14 @@ typedef enum { CHART_BRAILLE, CHART_BLOCKS, CHART_ASCII, CHART_STYLES } ChartSty
 const char *chart_style_name(ChartStyle style);
 bool chart_style_from_name(const char *name, ChartStyle *out);
 
-/* The style that comes nearest and that the terminal can show; drawing uses it. */
+/* Returns the closest style that the terminal supports. Drawing uses this style. */
 ChartStyle chart_style_shown(const Screen *screen, ChartStyle style);
 
-/* top: the value of a full column; 0: the greatest of those shown. */
+/* top: the value of a full column, or 0 to scale to the largest visible value. */
 void chart_draw(Screen *screen, Box box, Role role, ChartStyle style, const float *values,
                 guint count, float top);
-/* Values that one draw of these columns can show. */
+/* Returns how many values fit into a chart of this width. */
 guint chart_width(ChartStyle style, int columns);
 
-/* A bar of percent, one row: full and empty blocks. NAN draws only the empty. */
+/* Draws a one-row percentage bar of full and empty blocks. NAN draws only empty blocks. */
 void gauge_draw(Screen *screen, int row, int column, int columns, double percent);

@@ -85,8 +85,8 @@ static bool is_listed(const Input *input, const char *word)
     return g_strv_contains((const char *const *)listed, word);
 }
 
-/* Writes the list again without empty words and without `out`, and with `in` at its end. Both
- * may be NULL. */
+/* Rewrites the list without empty words and without `out`, and appends `in`. Both may be
+ * NULL. */
 static void rewrite_list(Input *input, const char *out, const char *in)
 {
     g_auto(GStrv) listed = g_strsplit(input->text->str, ",", -1);
@@ -127,7 +127,7 @@ static void type(Choices *choices, Input *input, Key key)
 {
     g_autofree char *before = g_strdup(input->text->str);
     bool letter = key > ' ' && key <= '~' && key != ',';
-    /* The last word is a whole one, so a letter begins the next. */
+    /* The last word is complete, so a letter starts a new one. */
     if (choices->several && choices->words && !choices->typed && letter &&
         input->cursor == input->text->len && *last_word(choices, input))
         (void)input_key(input, ',');
@@ -160,7 +160,7 @@ void choices_key(Choices *choices, Input *input, Key key, bool pasted)
 {
     g_autoptr(GPtrArray) matches = pasted ? g_ptr_array_new() : find_matches(choices);
     bool space = key == K_SPACE;
-    /* People write "web, db". */
+    /* Accept "web, db": ignore the space after a comma. */
     if (space && choices->several && choices->after_comma)
         return;
     choices->after_comma = key == ',';
@@ -201,8 +201,8 @@ static char *word_shown(const Choices *choices, const Input *input, const char *
     return g_strdup(choices_label(choices, word));
 }
 
-/* Lays the matches out from `first` on, and draws them if there is a screen. Returns the index
- * of the first one that has no room; box->rows becomes the rows that were used. */
+/* Lays out the matches starting at `first`, and draws them unless screen is NULL. Returns the
+ * index of the first match that does not fit, and sets box->rows to the rows used. */
 static guint lay_out(const Choices *choices, const Input *input, const GPtrArray *matches,
                      guint first, guint current, Screen *screen, Box *box)
 {
@@ -235,7 +235,7 @@ static guint lay_out(const Choices *choices, const Input *input, const GPtrArray
     return i;
 }
 
-/* Behind the heading, and before the sign that there are more. */
+/* Returns the area between the heading and the scroll indicator. */
 static Box room_in(Box box)
 {
     int heading = (int)strlen(HEADING);

@@ -1,12 +1,10 @@
-/* widget/choices - the values that a field of a form offers, and the keys that pick among them.
+/* widget/choices - the values that a form field offers, and the keys that select among them.
  *
- * The field's text is the value; the choices only help to write it. Typing narrows the choices
- * to those that contain the typed text. Left and Right put one after the other into the field.
+ * The field's text is the value; the choices only help to enter it. Typing filters the choices
+ * to those that contain the typed text. Left and Right cycle through them in the field.
  *
- * The text of a list has commas between its words, and typing narrows by the last word. There
- * Left and Right move a highlight, and Space adds the highlighted choice to the list or takes
- * it out.
- */
+ * A list field holds comma-separated words, and typing filters by the last word. There Left and
+ * Right move a highlight, and Space adds the highlighted choice to the list or removes it. */
 #pragma once
 
 #include "tui/widget/input.h"
@@ -14,13 +12,13 @@
 #include <jansson.h>
 
 typedef struct {
-    GPtrArray *words; /* char *; NULL: the field offers nothing. "" stands for the default. */
-    json_t *about;    /* by word, the offers that have a label or a note; may be NULL */
+    GPtrArray *words; /* char *; NULL: the field has no choices. "" means the default. */
+    json_t *about;    /* offers with a label or a note, keyed by word; may be NULL */
     bool several;     /* the field is a list */
     bool closed;      /* no other text can be typed */
-    bool none;        /* "" stands for nothing, and for no default */
-    bool after_comma; /* the last key has typed a comma */
-    char *typed;      /* what narrows the words; NULL: nothing does */
+    bool none;        /* "" means none rather than the default */
+    bool after_comma; /* the last key was a comma */
+    char *typed;      /* the filter text; NULL: no filter */
     guint highlight;  /* in a list: the index among the words that match */
 } Choices;
 
@@ -31,18 +29,17 @@ void choices_clear(Choices *choices);
 void choices_set(Choices *choices, const json_t *offers, bool with_default);
 /* Takes only the labels and notes of these offers. */
 void choices_describe(Choices *choices, const json_t *offers);
-/* What people read for the word, and the note beside it or NULL. Both are borrowed. */
+/* Return the word's display label, and its note or NULL. Both are borrowed. */
 const char *choices_label(const Choices *choices, const char *word);
 const char *choices_note(const Choices *choices, const char *word);
 
-/* Handles any key that is meant for the field. A pasted key is only text, and chooses nothing.
- */
+/* Handles a key sent to the field. A pasted key is treated as text and selects nothing. */
 void choices_key(Choices *choices, Input *input, Key key, bool pasted);
-/* The cursor leaves the field. With complete, a typed word that only one choice begins with
- * becomes that choice. */
+/* Called when the cursor leaves the field. With `complete`, a typed prefix of exactly one
+ * choice is completed to that choice. */
 void choices_leave(Choices *choices, Input *input, bool complete);
 
-/* The rows that all words need in so many columns. Words with notes have a row each. */
+/* Returns the rows needed to show all words in this width. Words with notes take a row each. */
 int choices_rows(const Choices *choices, const Input *input, int columns);
 /* Draws the words that match, scrolled so that the current one is in the box. */
 void choices_draw(const Choices *choices, const Input *input, Screen *screen, Box box);

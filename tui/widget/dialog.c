@@ -2,7 +2,7 @@
 
 #include "tui/screen/text.h"
 
-/* A dialog leaves the lines at the top free, unless the screen is very low. */
+/* A dialog does not cover the top lines, unless the screen has very few rows. */
 enum { HEAD_ROWS = 2, LOW_SCREEN = 20 };
 
 static int first_row(const Screen *screen)

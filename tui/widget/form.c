@@ -24,10 +24,10 @@ typedef struct {
     GDestroyNotify free_user;
     int scroll;
     bool scrolls;         /* the text did not fit */
-    const Screen *screen; /* that it was drawn on last, or NULL */
+    const Screen *screen; /* the screen last drawn on, or NULL */
     Box consent_place, leave_place;
     enum { BUTTON_NONE, BUTTON_CONSENT, BUTTON_LEAVE } button; /* chosen by Left or Right */
-    bool uncalled;                                             /* and still deaf */
+    bool uncalled;                                             /* and still ignoring keys */
     gint64 quiet_since; /* monotonic; 0 before it was drawn */
 } Form;
 
@@ -58,7 +58,7 @@ static void draw_buttons(Form *form, Screen *screen, Box line)
         dialog_button(screen, line, word_is_typed(form) ? role : ROLE_DIM, consent);
 }
 
-/* Whether keys may still be meant for what was there before it. */
+/* Returns whether to ignore keys, because they may still be meant for the previous view. */
 static bool is_deaf(Form *form)
 {
     gint64 now = g_get_monotonic_time();
@@ -115,7 +115,7 @@ static void form_draw(Overlay *overlay, Screen *screen)
     Box room = {0, 0, 0, MIN(COLUMNS, screen_columns(screen) - 2) - 4};
     g_auto(GStrv) lines = text_wrap(form->text, room.columns);
     int other = dialog_lines(NULL, room, 0, ROLE_DIM, form->other_text);
-    /* Each part has a blank row behind it; then come the buttons. */
+    /* Each section is followed by a blank row; the buttons come last. */
     int fields = form->count ? (int)form->count + 1 : 0;
     int below = 1 + fields + (other ? other + 1 : 0) + 1;
     bool deaf = is_deaf(form);
@@ -163,7 +163,7 @@ static void finish(const Form *form, bool given)
         form->answer(given ? answers : NULL, form->user);
 }
 
-/* The key that a click on a button stands for. */
+/* Translates a mouse event to the equivalent key. */
 static Key key_of_click(const Form *form)
 {
     ScreenMouse mouse;
@@ -176,8 +176,8 @@ static Key key_of_click(const Form *form)
     return dialog_box_has(form->leave_place, mouse.row, mouse.column) ? K_ESC : KEY_NOTHING;
 }
 
-/* A question takes neither Enter nor the key that has just submitted a form, unless an arrow
- * has chosen its button: some keyboards have no letters that can be trusted. */
+/* A confirmation accepts neither Enter nor the key that has just submitted a form, unless an
+ * arrow key has selected its button: letter keys are unreliable on some keyboards. */
 static bool consents(const Form *form, Key key)
 {
     if (!form->count)

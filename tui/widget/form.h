@@ -1,12 +1,12 @@
-/* widget/form - a question: text, fields, and what Enter will do.
+/* widget/form - a prompt: text, fields, and the action that Enter performs.
  *
- * Four uses: a confirmation without fields (y does it, Enter does not: nothing
- * happens by leaning on Enter); a confirmation that wants a word typed exactly;
- * fields to fill in (a password, a new name); and a text that is only read.
+ * It has four uses: a confirmation without fields (y confirms and Enter does not, so holding
+ * Enter is harmless); a confirmation that requires typing an exact word; fields to fill in (a
+ * password, a new name); and a read-only text.
  *
- * A form that comes up by itself (`uncalled`) shows an empty box first. It takes no key until
- * FORM_PAUSE after it was drawn, nor while keys go on coming, and only then says what it asks.
- */
+ * A form that opens unprompted (`uncalled`) first shows an empty box. It ignores keys until
+ * FORM_PAUSE after it was drawn, and for as long as keys keep arriving. Only then does it show
+ * its content. */
 #pragma once
 
 #include "tui/widget/overlay.h"
@@ -20,20 +20,20 @@ typedef struct {
     bool hidden;
 } FormField;
 
-/* answers: one string a field and NULL; NULL instead when it was left with Esc.
- * Valid during the call. */
+/* answers: one string per field, NULL-terminated, or NULL if the user pressed Esc. Valid only
+ * during the call. */
 typedef void (*FormAnswer)(const char *const *answers, gpointer user);
 
 typedef struct {
     const char *title;
     const char *text;    /* may have several lines; is wrapped */
-    const char *consent; /* what Enter or y does: "stop 3 guests"; NULL: it is only read */
+    const char *consent; /* what Enter or y does: "stop 3 guests"; NULL: read-only */
     const char *leave;   /* what Esc does; may be NULL */
     const char *word;    /* the first field must be exactly this; may be NULL */
     bool danger;
-    bool difference; /* lines of the text that begin with + or - are added or removed ones */
-    /* Another way out, on a key of its own: "Or: Ctrl-N makes a new guest". The form ends
-     * without an answer. */
+    bool difference; /* the text is a diff: + and - begin added and removed lines */
+    /* An alternative action with its own key, e.g. "Or: Ctrl-N makes a new guest". It closes
+     * the form without an answer. */
     struct {
         Key key;
         const char *text; /* NULL: the key is only named in the last line */
@@ -48,7 +48,7 @@ typedef struct {
     GDestroyNotify free_user;
 } FormSetup;
 
-/* Copies everything in it. */
+/* Copies everything in the setup. */
 Overlay *form_new(const FormSetup *setup);
 /* Replaces the text of an overlay that form_new() has made. */
 void form_set_text(Overlay *form, const char *text);

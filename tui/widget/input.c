@@ -122,7 +122,7 @@ void input_draw(const Input *input, Screen *screen, int row, int column, int col
                                  : input->cursor;
     g_autofree char *before = g_strndup(text, cursor);
     int at = text_columns(before, screen_utf8(screen));
-    /* Long text scrolls so that the cursor is in sight. */
+    /* Scroll long text to keep the cursor visible. */
     while (at >= columns && *text) {
         int width = 0;
         const char *rest = text;

@@ -1,8 +1,7 @@
-/* widget/input - one line of text being typed. Pure but for drawing.
+/* widget/input - a single-line text editor. Pure except for drawing.
  *
- * Ctrl-A and Home, Ctrl-E and End, arrows, Backspace, Delete, Ctrl-W (a word),
- * Ctrl-U (all before). Control characters never get in.
- */
+ * Keys: Ctrl-A and Home, Ctrl-E and End, arrows, Backspace, Delete, Ctrl-W (deletes a word),
+ * Ctrl-U (deletes up to the cursor). Control characters are never inserted. */
 #pragma once
 
 #include "tui/screen/draw.h"
@@ -13,19 +12,19 @@
 
 typedef struct {
     GString *text;
-    gsize cursor; /* byte */
+    gsize cursor; /* byte offset */
     bool hidden;  /* a password: shown as dots */
 } Input;
 
 void input_init(Input *input, const char *text);
-/* Overwrites the text before it frees it: it may have been a password. */
+/* Wipes the text before freeing it, since it may be a password. */
 void input_clear(Input *input);
 void input_set(Input *input, const char *text);
-/* Whether there is no room for another character, so that some may have been dropped. */
+/* Returns whether the input is full, in which case characters may have been dropped. */
 bool input_is_full(const Input *input);
-/* FALSE when the key is none of its own. */
+/* Returns false if the key was not handled. */
 bool input_key(Input *input, Key key);
-/* The text as it may be seen, to be g_freed. */
+/* Returns the text for display, masked if hidden. The caller frees it with g_free(). */
 char *input_shown(const Input *input);
 /* Draws and places the terminal's cursor. */
 void input_draw(const Input *input, Screen *screen, int row, int column, int columns);

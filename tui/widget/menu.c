@@ -5,14 +5,14 @@
 
 #include <string.h>
 
-enum { KEY = 3, AROUND = 3 /* the cursor's sign and a gap */, FOOT = 3, COLUMNS_MIN = 56 };
+enum { KEY = 3, AROUND = 3 /* the cursor glyph and a gap */, FOOT = 3, COLUMNS_MIN = 56 };
 
 typedef struct {
     Overlay overlay;
     PickerSetup setup;
     char *title;
     GPtrArray *items;
-    Box *places; /* of each item as last drawn; without rows when it is not shown */
+    Box *places; /* each item's last drawn position; zero rows if hidden */
     guint at;
     const Screen *screen; /* NULL until it is drawn */
 } Menu;
@@ -50,7 +50,8 @@ static int key_columns(const PickerItem *item)
     return MAX((int)strlen(key) + 1, KEY);
 }
 
-/* Puts the groups into columns of at most so many rows, from 0,0 on. Returns what they take. */
+/* Lays the groups out in columns of at most most_rows rows, starting at 0,0. Returns the total
+ * size. */
 static Box place_items(Menu *menu, int most_rows)
 {
     Box all = {0};
@@ -130,7 +131,7 @@ static void step(Menu *menu, int by)
         }
 }
 
-/* To the nearest item of the next column on that side. */
+/* Moves to the nearest item of the adjacent column in direction `by`. */
 static void step_aside(Menu *menu, int by)
 {
     Box from = menu->places[menu->at];
@@ -145,7 +146,7 @@ static void step_aside(Menu *menu, int by)
     }
 }
 
-/* The item that has that key, or was clicked on. */
+/* Finds the item that has this key or was clicked. */
 static bool find_item(const Menu *menu, Key key, guint *found)
 {
     ScreenMouse mouse = {0};

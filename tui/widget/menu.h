@@ -1,8 +1,7 @@
 /* widget/menu - a few choices under headings, side by side.
  *
- * It takes a picker's items and callbacks (picker.h), and asks for the items once. Items of a
- * group must follow each other. Those without a group are not shown, but their keys work.
- */
+ * Uses a picker's items and callbacks (picker.h), and requests the items once. The items of a
+ * group must be contiguous. Items without a group are hidden, but their keys work. */
 #pragma once
 
 #include "tui/widget/picker.h"

@@ -9,7 +9,7 @@
 
 #define TYPED_CURSOR "(cursor)"
 
-/* ---- from field to field, and from page to page ---- */
+/* ---- navigation between fields and pages ---- */
 
 static guint previous_on_page(const MethodForm *form, guint from)
 {
@@ -102,7 +102,8 @@ static void look_up(MethodForm *form)
     form->setup.look_up(&form->overlay, method->name, params, form->setup.user);
 }
 
-/* TRUE when the form was submitted. Otherwise the cursor is in the first field at fault. */
+/* Returns true if the form was submitted. Otherwise moves the cursor to the first invalid
+ * field. */
 static bool submit(MethodForm *form)
 {
     g_autoptr(GError) error = NULL;
@@ -125,12 +126,12 @@ static bool submit(MethodForm *form)
 static void field_key(const MethodForm *form, Field *field, Key key)
 {
     g_autofree char *before = g_strdup(field_text(field));
-    /* Nobody means 2G512 or 18 cores: a first digit begins another number. */
+    /* The first digit typed replaces the number: appending would give 2G512 or 18 cores. */
     bool number = field->row->type == WIRE_TYPE_BYTES || field->row->type == WIRE_TYPE_INTEGER;
     if (number && !field->edited && key >= '0' && key <= '9')
         input_set(&field->input, "");
     field->edited = true;
-    /* A blank behind a comma is part of a pasted key's comment. */
+    /* A space after a comma is part of a pasted SSH key's comment. */
     if (form->overlay.pasted && field->row->names == WIRE_NAMES_FILE)
         field->choices.after_comma = false;
     choices_key(&field->choices, &field->input, key, form->overlay.pasted);
@@ -164,7 +165,7 @@ static void unfold(MethodForm *form)
     move(form, K_TAB);
 }
 
-/* These return whether the form stays. */
+/* These return whether the form stays open. */
 static bool leave(MethodForm *form, bool at_once)
 {
     g_autoptr(json_t) typed = fields_read_typed(form);
@@ -212,8 +213,8 @@ static bool button_key(MethodForm *form, Key key)
     return true;
 }
 
-/* Each pasted line is an item of a list. In prose the words stay apart; elsewhere, as in a long
- * address, a line has only been wrapped. */
+/* Handles a pasted line break. In a list it separates items, and in prose it becomes a space.
+ * Elsewhere, e.g. in a long address, it is only line wrapping and is dropped. */
 static void paste_break(const MethodForm *form, Field *field)
 {
     static const char *const prose[] = {"comment", "description", "notes", NULL};
@@ -261,7 +262,7 @@ static bool form_key(Overlay *overlay, Key key)
     return true;
 }
 
-/* ---- making and freeing ---- */
+/* ---- construction and destruction ---- */
 
 static void form_free(Overlay *overlay)
 {

@@ -1,5 +1,5 @@
-/* The picture of a method's form: the pages' names, the fields, help and choices, the buttons.
- * The frame is as high as its longest page needs, so that it stays put from page to page. */
+/* Draws a method's form: page tabs, fields, help and choices, and buttons. The frame has the
+ * height of the longest page, so that it does not move between pages. */
 #include "tui/widget/method_form_private.h"
 
 #include "backend/wire/message.h"
@@ -49,7 +49,8 @@ static int tab_columns(const MethodForm *form, guint page)
     return fields_page_is_shown(form, page) ? (int)strlen(form->pages[page].name) + 2 : 0;
 }
 
-/* On a narrow screen the names begin so late that the current page is among them. */
+/* Draws the page tabs. On a narrow screen, skips leading tabs to keep the current one
+ * visible. */
 static void draw_pages(MethodForm *form, Screen *screen, Box box)
 {
     guint first = form->page;
@@ -121,7 +122,7 @@ static void draw_value(const Field *field, bool current, Screen *screen, Box box
                   field->waits ? ROLE_WARNING : ROLE_DIM, beside);
 }
 
-/* The labels of what it holds. */
+/* Draws the labels of the fields folded under "More". */
 static void draw_more(const MethodForm *form, const Field *more, Screen *screen, Box box)
 {
     g_autoptr(GString) text = g_string_new(NULL);
@@ -159,8 +160,8 @@ static void draw_line(const MethodForm *form, Field *field, Screen *screen, Box 
     }
 }
 
-/* Draws a field at a row of the box, as far as it is in the box and there is a screen. Returns
- * the rows that it needs. */
+/* Draws a field at a row of the box, clipped to the box; screen may be NULL. Returns the rows
+ * that the field needs. */
 static int draw_one(const MethodForm *form, Field *field, Screen *screen, Box box, int row,
                     int label)
 {
@@ -176,8 +177,8 @@ static int draw_one(const MethodForm *form, Field *field, Screen *screen, Box bo
     return 1 + MIN(rows, REMARK_ROWS);
 }
 
-/* A page that is longer than the box scrolls. Returns the rows that it needs; screen may be
- * NULL. */
+/* Draws a page's fields, scrolling if they exceed the box. Returns the rows needed; screen may
+ * be NULL. */
 static int draw_fields(const MethodForm *form, guint page, Screen *screen, Box box)
 {
     const guint first = fields_next_on_page(form, page, 0), end = form->fields->len;
@@ -205,7 +206,7 @@ static int draw_fields(const MethodForm *form, guint page, Screen *screen, Box b
 
 /* ---- the summary ---- */
 
-/* "Memory: 2G → 4G", a line each. */
+/* Lists the changes, one per line: "Memory: 2G → 4G". */
 static char *list_changes(const MethodForm *form, const char *becomes)
 {
     GString *text = g_string_new(NULL);
@@ -222,7 +223,8 @@ static char *list_changes(const MethodForm *form, const char *becomes)
                          FALSE);
 }
 
-/* "Cores 1, Memory 2G": what is set on a page, of the rare fields only what is not as usual. */
+/* Lists the values set on a page: "Cores 1, Memory 2G". Rare fields are included only if they
+ * differ from the default. */
 static char *list_values(const MethodForm *form, guint page)
 {
     GString *text = g_string_new(NULL);
@@ -296,7 +298,8 @@ static bool lists_choices(const Field *field)
     return field && field->choices.words && !field_is_switch(field);
 }
 
-/* A sentence, to be g_freed; NULL where the list of choices says it all. */
+/* Returns the field's help sentence, or NULL if the list of choices is enough. The caller frees
+ * it with g_free(). */
 static char *help_of(const Field *field)
 {
     if (!field->row)
@@ -305,7 +308,7 @@ static char *help_of(const Field *field)
         return NULL;
     const char *unit = field_usual_unit(field);
     GString *text = g_string_new(field->row->help);
-    /* "the guest's name", but not "cloud-init: ..." or "vm/100, ...". */
+    /* Capitalize "the guest's name", but not "cloud-init: ..." or "vm/100, ...". */
     if (text->str[strspn(text->str, G_CSET_a_2_z)] == ' ')
         text->str[0] = g_ascii_toupper(text->str[0]);
     if (unit)
@@ -384,9 +387,9 @@ const char *const *method_form_keys(Overlay *overlay)
     return dialog_keys(form->keys, on_field);
 }
 
-/* ---- the whole ---- */
+/* ---- the whole form ---- */
 
-/* The rows that the highest page and the longest help need. */
+/* Computes the rows needed by the tallest page and by the longest help. */
 static void measure(const MethodForm *form, int columns, int *body, int *foot)
 {
     Box room = {0, 0, G_MAXINT / 2, columns};
@@ -422,7 +425,7 @@ void method_form_draw(Overlay *overlay, Screen *screen)
         form->pages[page].place = (Box){0};
     if (has_pages(form))
         draw_pages(form, screen, box);
-    /* What is too high takes from the choices first, but leaves them a few rows. */
+    /* If the form is too tall, shrink the choices first, but leave them a few rows. */
     guint page = page_in_sight(form);
     int needed = page < form->page_count ? draw_fields(form, page, NULL, room) : room.rows;
     int said = draw_foot(form, NULL, room);

@@ -1,5 +1,5 @@
-/* widget/method_form_private - a form's state, for its three files: method_form.c has the keys,
- * method_form_fields.c what the fields say, and method_form_draw.c the picture. */
+/* widget/method_form_private - a form's state, shared by method_form.c (keys),
+ * method_form_fields.c (field values) and method_form_draw.c (drawing). */
 #pragma once
 
 #include "tui/widget/choices.h"
@@ -14,15 +14,14 @@ typedef struct {
     Choices choices;
     guint page;
     bool fixed;  /* the value is given, and the form does not ask for it */
-    bool stated; /* a preset switch: it is sent even as no, which need not be the node's default
-                  */
-    bool absent; /* this form does not have it */
-    bool rare;   /* it is under "More" */
-    bool edited; /* a key has gone to the field */
-    char *label; /* "" keeps it out of all forms */
-    char *before; /* the text while nobody touches it */
-    char *waits;  /* says what holds until the next start; NULL: no change waits */
-    char *remark; /* what is wrong with the text, or NULL */
+    bool stated; /* a preset switch: sent even if "no", which may not be the node's default */
+    bool absent; /* not part of this form */
+    bool rare;   /* folded under "More" */
+    bool edited; /* the field has received a key */
+    char *label; /* "" excludes the field from all forms */
+    char *before; /* the initial text */
+    char *waits;  /* describes the value in effect until the next start; NULL: none pending */
+    char *remark; /* the validation message, or NULL */
     bool warns;   /* the remark is only a warning */
     Box place;    /* where it was drawn last, for the mouse; may be empty */
 } Field;
@@ -38,55 +37,56 @@ typedef struct {
     MethodFormSetup setup;
     char *title, *command, *button, *verb;
     const char *keys[DIALOG_KEYS_MAX];
-    /* These two stand in the place of the help until the next key. */
-    char *problem; /* a refusal that names no field */
+    /* These two replace the help until the next key. */
+    char *problem; /* an error that names no field */
     char *notice;
     bool leaving;   /* the last key was Esc, and another Esc discards what was typed */
-    bool cancels;   /* of the two buttons, the second has the focus */
-    GArray *fields; /* of Field, by page; on each the usual ones, "More", the rare ones */
+    bool cancels;   /* the Cancel button has the focus */
+    GArray *fields; /* of Field, by page; within a page: usual fields, "More", rare fields */
     FormPage pages[METHOD_FORM_PAGES_MAX + 1];
     guint page_count, page; /* page_count: the summary, where the buttons have the focus */
-    guint at;               /* the field with the cursor; the count of fields on the summary */
+    guint at;               /* the current field; the field count on the summary */
     json_t *chosen;         /* facts, and the texts of fields with choices, for `when` */
     json_t *now, *known;
-    const Screen *screen; /* that it was drawn on last, or NULL */
+    const Screen *screen; /* the screen last drawn on, or NULL */
     Box submit_place, cancel_place;
 } MethodForm;
 
 /* method_form_fields.c */
-/* NULL behind the last. */
+/* Returns NULL past the last field. */
 Field *field_at(const MethodForm *form, guint index);
 const char *field_text(const Field *field);
 bool field_is_switch(const Field *field);
 bool field_applies(const MethodForm *form, const Field *field);
-/* Whether the field gives a parameter. */
+/* Returns whether the field contributes a parameter. */
 bool field_counts(const MethodForm *form, const Field *field);
-/* It chooses the disk or network interface that the other fields are about. */
+/* Returns whether the field selects the disk or network interface that the other fields refer
+ * to. */
 bool field_names_device(const MethodForm *form, const Field *field);
-/* Takes the text over. */
+/* Takes ownership of text. */
 void field_set_remark(Field *field, char *text, bool warns);
-/* FALSE when the field keeps the form from being submitted. An agent's remark stays until the
- * text changes. */
+/* Validates the field. Returns false if it blocks submission. An error from an agent stays
+ * until the text changes. */
 bool field_check(const MethodForm *form, Field *field);
-/* What a number without a unit means in this field: "MiB", "GiB", or NULL. */
+/* Returns the unit assumed for a bare number in this field: "MiB", "GiB", or NULL. */
 const char *field_usual_unit(const Field *field);
-/* The cursor leaves it: what was typed is completed and checked. */
+/* Completes and validates the typed text when the cursor leaves the field. */
 void field_leave(const MethodForm *form, Field *field);
 void field_set_choices(Field *field, const json_t *offers);
 
-/* Makes the pages and fields of the setup. */
+/* Creates the pages and fields from the setup. */
 void fields_add(MethodForm *form, const MethodFormSetup *setup);
 void fields_clear(MethodForm *form);
-/* Fields that nobody has touched follow the others. */
+/* Updates the unedited fields that depend on other fields. */
 void fields_follow(const MethodForm *form);
-/* The values that fit their rows; a new object. */
+/* Returns a new object with the values that are valid for their rows. */
 json_t *fields_read(const MethodForm *form, bool with_digest);
-/* The texts that the person has changed; a new object. */
+/* Returns a new object with the texts that the user has changed. */
 json_t *fields_read_typed(const MethodForm *form);
 
-/* Whether it is a line of that page now. */
+/* Returns whether the field is currently shown on that page. */
 bool field_is_on_page(const MethodForm *form, const Field *field, guint page);
-/* The first line of a page from that index on; the count of fields when there is none. */
+/* Returns the page's first field at or after `from`, or the field count if there is none. */
 guint fields_next_on_page(const MethodForm *form, guint page, guint from);
 bool fields_page_is_shown(const MethodForm *form, guint page);
 

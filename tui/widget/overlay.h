@@ -1,6 +1,5 @@
-/* widget/overlay - what lies over the view and gets the keys first: a form, a
- * choice from a list. The console keeps a stack of them.
- */
+/* widget/overlay - a form or picker that is drawn over the view and receives keys first. The
+ * console keeps a stack of overlays. */
 #pragma once
 
 #include "tui/screen/draw.h"
@@ -11,21 +10,21 @@ typedef struct Overlay Overlay;
 
 typedef struct {
     void (*draw)(Overlay *overlay, Screen *screen);
-    /* FALSE: it is done and is to be removed and freed. It may have called its
-     * owner back before, and that may have put another overlay on the stack. */
+    /* Returns false if the overlay is finished and must be removed and freed. By then it may
+     * have run its owner's callback, which may have pushed another overlay. */
     bool (*key)(Overlay *overlay, Key key);
     void (*free)(Overlay *overlay);
-    /* Typed text goes somewhere: a paste may be let in. */
+    /* The overlay has a text input, so pasting is allowed. */
     bool takes_text;
-    /* The ends of pasted lines reach the overlay too, as K_ENTER with `pasted` set. */
+    /* Pasted line breaks reach the overlay too, as K_ENTER with `pasted` set. */
     bool takes_lines;
-    /* For the last line, in place of the view's: a key, what it does, and so on, then NULL.
-     * May be NULL. */
+    /* Returns the key hints that replace the view's in the last line: pairs of key and
+     * description, NULL-terminated. May be NULL. */
     const char *const *(*keys)(Overlay *overlay);
 } OverlayClass;
 
 /* The first member of every overlay. */
 struct Overlay {
     const OverlayClass *class;
-    bool pasted; /* the key at hand is part of a pasted text */
+    bool pasted; /* the current key is part of a paste */
 };

@@ -8,11 +8,11 @@
 enum { LINE_BYTES = 16384, HANG_ROOM = 16 };
 
 typedef struct {
-    gsize at; /* where it begins */
+    gsize at; /* offset of the line in the text */
     PagerLook look;
 } Line;
 
-/* A row on the screen: a line, and which of the rows that it takes. */
+/* A screen row: a line, and a row within that wrapped line. */
 typedef struct {
     guint line, row;
 } Place;
@@ -81,7 +81,7 @@ void pager_add(Pager *pager, const char *text, size_t length)
     gsize before = pager->text->len;
     g_string_append_len(pager->text, text, (gssize)length);
     if (pager->text->len > PAGER_MAX) {
-        /* A quarter at once, so that it is not done for each piece. */
+        /* Drop a quarter at once, to avoid trimming on every append. */
         gsize cut = pager->text->len - PAGER_MAX * 3 / 4;
         const char *line = memchr(pager->text->str + cut, '\n', pager->text->len - cut);
         cut = line ? (gsize)(line + 1 - pager->text->str) : cut;
@@ -90,7 +90,7 @@ void pager_add(Pager *pager, const char *text, size_t length)
         pager->top = (Place){0, 0};
         return;
     }
-    /* A newline at the old end begins a line only now. */
+    /* A trailing newline starts a line only once more text follows. */
     if (before == 0 || pager->text->str[before - 1] != '\n') {
         index_from(pager, before);
     } else if (length) {
@@ -136,7 +136,8 @@ static char *line_text(const Pager *pager, guint line)
     return g_strndup(pager->text->str + from, MIN(to - from, LINE_BYTES));
 }
 
-/* Bytes of the text that one row takes; at a space when one is in its second half. */
+/* Returns how many bytes of the text fit in one row. Breaks at a space if the row's second half
+ * has one. */
 static gsize row_length(const char *text, int columns)
 {
     const char *at = text, *here = text, *space = NULL;
@@ -154,13 +155,13 @@ static gsize row_length(const char *text, int columns)
     return strlen(text);
 }
 
-/* How far the rows after a line's first one are set in. */
+/* Returns the indent of a line's continuation rows. */
 static int hang_of(const Pager *pager, const Line *line)
 {
     return pager->columns - line->look.hang >= HANG_ROOM ? line->look.hang : 0;
 }
 
-/* The row's text, moved on to the next one in *text; FALSE when there is none. */
+/* Sets *length to the length of the row at *text. Returns false if there are no more rows. */
 static bool next_row(const Pager *pager, const Line *line, guint row, const char **text,
                      gsize *length)
 {
@@ -186,7 +187,7 @@ static guint rows_of(const Pager *pager, guint index)
     return rows;
 }
 
-/* The top that has the text's end on the last row. */
+/* Returns the scroll position that puts the end of the text on the last row. */
 static Place last_top(const Pager *pager)
 {
     guint room = (guint)MAX(pager->rows, 1);
@@ -199,7 +200,7 @@ static Place last_top(const Pager *pager)
     return (Place){0, 0};
 }
 
-/* The tail of a text that begins so many columns on. */
+/* Returns the rest of the text after skipping `columns` columns. */
 static const char *skip_columns(const char *text, int columns)
 {
     int width = 0;
@@ -234,7 +235,7 @@ static void draw_row(const Pager *pager, Screen *screen, int row, Box box, const
         draw_matches(pager, screen, row, box, text);
 }
 
-/* Draws a line from one of its rows on; returns how many it drew. */
+/* Draws a line starting at one of its rows. Returns the rows drawn. */
 static int draw_line(const Pager *pager, Screen *screen, Box box, Place from)
 {
     g_autofree char *whole = line_text(pager, from.line);

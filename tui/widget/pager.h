@@ -1,10 +1,7 @@
-/* widget/pager - text to read: a log, a definition, help. With search, and
- * following the end as text is added.
+/* widget/pager - a viewer for a log, a definition or help, with search and follow mode.
  *
- * Lines that are too long go on in the next row, or are cut and moved with h and l
- * after w. Text is kept to PAGER_MAX bytes: the oldest lines go. Everything is made
- * harmless as it is drawn.
- */
+ * Long lines wrap; after w they are truncated instead and scroll with h and l. Text is limited
+ * to PAGER_MAX bytes by dropping the oldest lines. All text is sanitized when drawn. */
 #pragma once
 
 #include "tui/screen/draw.h"
@@ -18,24 +15,24 @@ void pager_free(Pager *pager);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(Pager, pager_free)
 
 void pager_set(Pager *pager, const char *text);
-/* What comes after; a line may come in pieces. */
+/* Appends text. A line may arrive in pieces. */
 void pager_add(Pager *pager, const char *text, size_t length);
-/* How a line of our own making looks. */
+/* The style of a line that Gantry itself generates. */
 typedef struct {
     guint8 role;  /* Role */
-    guint8 label; /* columns at its begin that are a label */
-    guint8 hang;  /* columns that its further rows are set in by */
+    guint8 label; /* width of the label at the start of the line */
+    guint8 hang;  /* indent of its continuation rows */
 } PagerLook;
-/* A whole line, without a newline in it. */
+/* Appends a complete line, which must not contain a newline. */
 void pager_add_line(Pager *pager, const char *text, const PagerLook *look);
 bool pager_is_empty(const Pager *pager);
 
 void pager_draw(Pager *pager, Screen *screen, Box box);
-/* Lines that were not shown whole when it was last drawn, below those that were. */
+/* Returns how many lines at the bottom were not fully visible in the last draw. */
 guint pager_lines_below(const Pager *pager);
-/* Movement, / and n N, F (follow), w (wrap). FALSE: not for it. */
+/* Handles movement, /, n, N, F (follow) and w (wrap). Returns false for other keys. */
 bool pager_key(Pager *pager, Key key);
-/* A search is being typed: all keys are for it. */
+/* Returns whether a search is being typed, in which case the pager takes all keys. */
 bool pager_is_asking(const Pager *pager);
-/* "line 12 of 300, following", for its panel's border. */
+/* Appends a status such as "line 12 of 300, following", for the panel's border. */
 void pager_describe(const Pager *pager, GString *out);

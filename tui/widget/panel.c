@@ -9,7 +9,7 @@ static int width_of(const Screen *screen, const char *text)
     return text && *text ? text_columns(text, screen_utf8(screen)) + PADDING : 0;
 }
 
-/* Text in a border, with a space on either side. */
+/* Draws text in a border, with a space on either side. */
 static void draw_label(Screen *screen, Box place, Role role, const char *text)
 {
     if (place.columns <= PADDING)

@@ -13,18 +13,18 @@ typedef struct {
     const char *title;
     const char *note; /* a count, a state, a time span */
     Role note_role;
-    const char *foot; /* what did not fit: "2 more" */
-    bool focused;     /* the keys go here */
+    const char *foot; /* describes hidden content: "2 more" */
+    bool focused;     /* has the keyboard focus */
 } Panel;
 
-/* Draws the frame and leaves the inside as it is, so it may be called after the content, when
- * the foot is known. Returns the inside. */
+/* Draws the frame without touching the interior, so it can be called after the content is drawn
+ * and the foot is known. Returns the interior. */
 Box panel_draw(Screen *screen, Box box, const Panel *panel);
 Box panel_inside(Box box);
 
-/* Turns the first row of the box, which is drawn already, into the selection bar. The cursor's
- * sign takes its first column. */
+/* Turns the box's first row, already drawn, into the selection bar. The cursor glyph takes its
+ * first column. */
 void panel_select(Screen *screen, Box row);
 
-/* What an empty list says: what fills it, with the key. */
+/* Draws the placeholder of an empty list: how to add an entry, and with which key. */
 void panel_say_empty(Screen *screen, Box inside, const char *text);

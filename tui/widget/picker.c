@@ -15,10 +15,10 @@ typedef struct {
     Input input;
     GPtrArray *items;
     guint at, top;
-    int keys;             /* columns that the items' own keys take */
+    int keys;             /* width of the hotkey column */
     int wide;             /* columns of the widest item */
     Box rows;             /* where items were last drawn */
-    const Screen *screen; /* NULL until then */
+    const Screen *screen; /* NULL until first drawn */
 } Picker;
 
 static void item_free(gpointer data)
@@ -103,7 +103,7 @@ void picker_draw_note(Screen *screen, Box box, const PickerItem *item)
                   item->refusal ? ROLE_WARNING : ROLE_TEXT, lines[i]);
 }
 
-/* What is above and below the rows in sight. */
+/* Draws the border, with the number of items above and below the visible rows. */
 static void draw_more(const Picker *picker, Screen *screen, Box box, guint lines)
 {
     char more[48] = "";
@@ -221,7 +221,7 @@ static bool hot_key(Picker *picker, Key key)
     return false;
 }
 
-/* Moves the cursor, and returns the key that the rest of it stands for. */
+/* Moves the cursor to a clicked item. Returns the key equivalent to the mouse event. */
 static Key take_mouse(Picker *picker)
 {
     ScreenMouse mouse;

@@ -1,9 +1,8 @@
 /* widget/picker - a choice from a list: menus, the palette, columns, sorting.
  *
- * Items have a label, a note at the right, perhaps a key of their own, and when
- * they can't be chosen now the reason, shown greyed. With search the typed
- * letters narrow the list, asked from its owner: as many items as fit matter.
- */
+ * An item has a label, a note at the right and an optional hotkey. An unavailable item is
+ * greyed and shows the reason. With search, typing filters the list, which is requested from
+ * the owner; only as many items as fit are needed. */
 #pragma once
 
 #include "tui/widget/overlay.h"
@@ -11,15 +10,15 @@
 typedef struct {
     char *label;
     char *note;        /* may be NULL */
-    char *refusal;     /* greyed, and why; or NULL */
+    char *refusal;     /* why the item is disabled, or NULL */
     const char *group; /* its heading in a menu (menu.h); static, or NULL */
-    Key key;           /* chooses it at once (without search); 0: none */
+    Key key;           /* hotkey (not with search); 0: none */
     bool checked;
-    int id;        /* the owner's */
-    gpointer data; /* the owner's */
+    int id;        /* for the owner's use */
+    gpointer data; /* for the owner's use */
 } PickerItem;
 
-/* Items made by picker_add are the list's. */
+/* The list owns the items that picker_add creates. */
 GPtrArray *picker_items_new(void);
 PickerItem *picker_add(GPtrArray *items, int id, const char *label, const char *note);
 
@@ -33,13 +32,13 @@ typedef enum {
 
 typedef struct {
     const char *title;
-    bool search;  /* a line to type in */
-    bool toggles; /* Space checks, < and > move: reported, the owner answers with items */
-    const char *const *keys; /* for the last line, where the usual ones do not fit; static */
-    /* The list for what was typed (""): called again when that changes, and after
-     * PICKER_TOGGLED, EARLIER and LATER. */
+    bool search;  /* show a search line */
+    bool toggles; /* Space toggles, < and > reorder; the owner then supplies new items */
+    const char *const *keys; /* replaces the default key hints in the last line; static */
+    /* Returns the items for the typed text (initially ""). Called again when the text changes,
+     * and after PICKER_TOGGLED, EARLIER and LATER. */
     GPtrArray *(*items)(const char *typed, gpointer user);
-    /* item is NULL when it was left. FALSE for CHOSEN keeps the picker open. */
+    /* item is NULL if the user cancelled. Returning false for CHOSEN keeps the picker open. */
     bool (*picked)(PickerWhat what, const PickerItem *item, gpointer user);
     gpointer user;
     GDestroyNotify free_user;
@@ -47,5 +46,5 @@ typedef struct {
 
 Overlay *picker_new(const PickerSetup *setup);
 
-/* Draws the item's whole note into the box, or why it can't be chosen. */
+/* Draws the item's full note into the box, or the reason why it is disabled. */
 void picker_draw_note(Screen *screen, Box box, const PickerItem *item);

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-/* Nobody tells when a field changes that the console works out itself. */
+/* Fields that the console computes itself have no change notification. */
 static bool may_have_changed(const Table *table, int index, guint64 fields)
 {
     const ModelField *field = index >= 0 ? &model_fields(table->kind)[index] : NULL;
@@ -107,8 +107,8 @@ static void sort(Table *table)
                (guint *)(void *)table->order->data);
 }
 
-/* The filter goes through the objects as they lie in memory, not in order: in a table of ten
- * thousand that takes a third of the time. */
+/* Filters the objects in memory order rather than sort order, which takes a third of the time
+ * in a table of ten thousand. */
 static void sift(Table *table)
 {
     guint count = table->all->len;
@@ -125,7 +125,7 @@ static void sift(Table *table)
     }
 }
 
-/* That very line, or else another of its object. */
+/* Finds the exact line, or else another line of the same object. */
 static bool find_line(const Table *table, TableLine wanted, guint *found)
 {
     bool any = false;
@@ -149,12 +149,13 @@ static void put_cursor(Table *table, guint at)
     table->cursor = table->lines->len ? table_line(table, table->at) : (TableLine){0};
 }
 
-/* The cursor stays with its object; without one it stays in its place, but not on a heading. */
+/* Keeps the cursor on its object. If there is none, keeps the cursor's position but skips a
+ * heading. */
 static void place_cursor(Table *table)
 {
     guint found = 0;
     if (find_line(table, table->cursor, &found)) {
-        /* Its line on the screen stays, too, as far as possible. */
+        /* Keep the cursor on the same screen row too, as far as possible. */
         guint line = table->at - MIN(table->top, table->at);
         put_cursor(table, found);
         table->top = found > line ? found - line : 0;
@@ -355,7 +356,7 @@ void table_set_columns(Table *table, const char *names)
             table->column_count < TABLE_COLUMNS_MAX)
             table->columns[table->column_count++] = field;
     }
-    /* A table without columns is of no use: keep what there was. */
+    /* A table needs at least one column: keep the previous ones. */
     if (table->column_count == 0)
         table->column_count = before;
     table->left = 0;
@@ -404,7 +405,7 @@ guint table_total(Table *table)
     return table->all->len;
 }
 
-/* All of them, or none if all are marked. */
+/* Marks all the objects, or unmarks them if all are marked. */
 static void toggle_marks(Table *table, const GPtrArray *objects)
 {
     bool added = false;

@@ -1,4 +1,4 @@
-/* The look of a table. Only the lines in sight are formatted. */
+/* Draws a table. Only visible lines are formatted. */
 #include "tui/widget/table_private.h"
 
 #include "tui/screen/text.h"
@@ -21,10 +21,11 @@ enum {
 typedef struct {
     const ModelField *field;
     int column, columns;
-    int gauge; /* of the columns, those before the figure */
+    int gauge; /* columns before the number, included in `columns` */
 } Place;
 
-/* A state has room from the start, lest the row jump when it changes. */
+/* A state column gets its full width from the start, so the row does not shift when the state
+ * changes. */
 static int liked_width(const Table *table, int index)
 {
     const ModelField *field = &model_fields(table->kind)[index];
@@ -33,7 +34,7 @@ static int liked_width(const Table *table, int index)
     return table->widest[index] + !model_field_is_text(field);
 }
 
-/* How much room the texts of the rows in sight want. */
+/* Measures the width that the texts of the visible rows need. */
 static void measure(Table *table, const Screen *screen, guint lines)
 {
     const ModelField *fields = model_fields(table->kind);
@@ -60,13 +61,14 @@ static int gauge_of(const Table *table, const ModelField *field)
     return names && g_strv_contains((const char *const *)names, field->name) ? GAUGE + 1 : 0;
 }
 
-/* A figure stands at the right of its column, and must not run into what follows. */
+/* Numbers are right-aligned, so they need a wider gap before the next column. */
 static int gap_before(const Place *places, int at)
 {
     return at == 0 ? 0 : GAP + model_field_is_number(places[at - 1].field);
 }
 
-/* What space is left goes to texts as they like it, and all of it to a text at the end. */
+/* Gives spare width to text columns up to their preferred width. A final text column gets all
+ * that remains. */
 static void share_room(Place *places, int count, int room)
 {
     for (int i = 0; i < count && room > 0; i++) {
@@ -79,8 +81,8 @@ static void share_room(Place *places, int count, int room)
     }
 }
 
-/* Which columns fit, and where. The first ones stay when the rest scrolls. A tree does not
- * repeat in each row what its heading says. */
+/* Decides which columns fit, and where. The first columns stay fixed while the rest scroll. A
+ * tree omits the column that its headings already show. */
 static int lay_out(Table *table, Box box, int gutter, Place *places)
 {
     const ModelField *fields = model_fields(table->kind);
@@ -97,7 +99,7 @@ static int lay_out(Table *table, Box box, int gutter, Place *places)
         int gauge = gauge_of(table, field);
         places[count] = (Place){field, 0, gauge ? gauge + PERCENT : width, gauge};
         int left = room - gap_before(places, count);
-        /* A text may be cut to what there is. */
+        /* A text column may be truncated to the remaining width. */
         if (places[count].columns > left && (!is_text || left < 6))
             break;
         places[count].columns = MIN(places[count].columns, left);
@@ -173,7 +175,8 @@ static void draw_row(const Table *table, Screen *screen, const Place *places, in
     }
 }
 
-/* "▾ node1   5 guests, 4 running", and the state of a node that is not up. */
+/* Draws a heading such as "▾ node1   5 guests, 4 running", and the state of a node that is not
+ * up. */
 static void draw_group(const Table *table, Screen *screen, Box line, const TableGroup *group)
 {
     const char *field = model_fields(table->kind)[table->group].name;
@@ -215,7 +218,7 @@ static void draw_nothing(const Table *table, Screen *screen)
     panel_say_empty(screen, table->rows, is_empty ? table->empty : text);
 }
 
-/* In sight, and no empty lines at the end that need not be. */
+/* Scrolls so that the cursor is visible, without needless empty lines at the end. */
 static void scroll_to_cursor(Table *table)
 {
     guint lines = (guint)MAX(table->rows.rows, 1);
@@ -233,7 +236,7 @@ void table_draw_as(Table *table, Screen *screen, Box box, unsigned look)
     table_settle(table);
     table->rows = (Box){box.row + heading, box.column, MAX(box.rows - heading, 0), box.columns};
     guint lines = (guint)table->rows.rows;
-    /* Without a cursor to follow, it shows what the order puts first. */
+    /* Without a cursor to follow, show the first rows in sort order. */
     if (look & TABLE_NO_CURSOR)
         table_move(table, TABLE_FIRST);
     scroll_to_cursor(table);

@@ -1,4 +1,4 @@
-/* The lines of a table: its objects, as they are or under the headings of their groups. */
+/* Builds the lines of a table: its objects, either flat or under group headings. */
 #include "tui/widget/table_private.h"
 
 #include "tui/model/order.h"
@@ -30,7 +30,7 @@ static void join_group(Table *table, const char *name, ModelObject *object)
     g_ptr_array_add(group->members, object);
 }
 
-/* An object with several words, as a guest with two tags, is in the group of each. */
+/* An object with several values, e.g. a guest with two tags, joins the group of each. */
 static void join_groups(Table *table, ModelObject *object, GString *word)
 {
     const ModelField *field = &model_fields(table->kind)[table->group];
@@ -47,7 +47,7 @@ static void join_groups(Table *table, ModelObject *object, GString *word)
     }
 }
 
-/* Those without a value come last. */
+/* The group of objects without a value comes last. */
 static int compare_groups(gconstpointer left, gconstpointer right)
 {
     const TableGroup *a = left, *b = right;

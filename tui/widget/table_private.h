@@ -5,10 +5,10 @@
 
 #define TABLE_COLUMNS_MAX MODEL_FIELDS_MAX
 
-/* The objects that have the same value in the field of the tree. A group lives as long as that
- * field is chosen, so that it stays folded while a filter hides it. */
+/* The objects that share a value in the grouping field. A group lives as long as that field is
+ * selected, so that it stays folded while a filter hides it. */
 typedef struct {
-    char *name; /* "": those without a value */
+    char *name; /* "": objects without a value */
     GPtrArray *members;
     bool folded;
 } TableGroup;
@@ -27,10 +27,11 @@ struct Table {
 
     int columns[TABLE_COLUMNS_MAX];
     int column_count;
-    char *usual; /* the columns that it began with */
+    char *usual; /* the initial columns */
     int left;    /* columns scrolled away, after the fixed ones */
-    int hidden;  /* columns that had no room when it was last drawn */
-    /* The widest text seen in a column, by field: it grows, so that nothing jumps. */
+    int hidden;  /* columns that did not fit in the last draw */
+    /* The widest text seen in each column, by field. It only grows, so that the layout is
+     * stable. */
     guint8 widest[TABLE_COLUMNS_MAX];
 
     int sort; /* -1: by id */
@@ -38,13 +39,13 @@ struct Table {
     gint64 sorted; /* monotonic */
     char *filter_text;
     Filter *filter;
-    int group;          /* the field of the tree, or -1 */
+    int group;          /* the grouping field, or -1 */
     GHashTable *groups; /* TableGroup by name */
 
-    GPtrArray *all;   /* in the scope, as they stand in the model */
-    GArray *order;    /* guint: their places in all, in order */
-    GPtrArray *shown; /* in order, what the filter lets through */
-    GArray *lines;    /* TableLine: those, under their groups' headings */
+    GPtrArray *all;   /* the objects in scope, in model order */
+    GArray *order;    /* guint: indexes into `all`, sorted */
+    GPtrArray *shown; /* the objects that pass the filter, sorted */
+    GArray *lines;    /* TableLine: `shown`, with group headings */
     GHashTable *marks;
     TableLine cursor; /* all NULL: none */
     guint at, top;    /* in lines */
@@ -61,10 +62,10 @@ static inline TableLine table_line(const Table *table, guint at)
     return g_array_index(table->lines, TableLine, at);
 }
 
-/* Brings all, shown, the lines and the cursor up to date. */
+/* Updates `all`, `shown`, the lines and the cursor. */
 void table_settle(Table *table);
 
 /* table_groups.c */
 GHashTable *table_groups_new(void);
-/* Makes the lines of what is shown. */
+/* Builds the lines from `shown`. */
 void table_make_lines(Table *table);
