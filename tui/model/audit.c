@@ -4,7 +4,8 @@
 
 #include <stdlib.h>
 
-/* Oldest first, so that the newest can be taken from the end. */
+/* Returns the log without redundant copies, oldest first, so that the newest entry can be
+ * popped from the end. */
 static json_t *without_copies(const json_t *log, const char *owner, const json_t *logs,
                               GHashTable *seen)
 {

@@ -3,16 +3,17 @@
 
 #include <string.h>
 
-enum { SAME_EVENT = 15 /* s between two nodes that tell of it */ };
+enum { SAME_EVENT = 15 /* at most this many s between two nodes' reports */ };
 
-/* A cluster's name is interned: equal ones are one. */
+/* Cluster names are interned, so they can be compared by pointer. */
 static const char *cluster_of(const Model *model, guint node)
 {
     const ModelNode *at = model_node(model, node);
     return at ? at->cluster : NULL;
 }
 
-/* Can several nodes tell of it? Alarms of the cluster about others, and guests. */
+/* Returns whether several nodes can report the object: guests, and cluster alarms about other
+ * nodes. */
 static bool is_shared(const ModelObject *object)
 {
     return object->kind == OBJECT_GUEST ||
@@ -23,12 +24,12 @@ static bool is_shared(const ModelObject *object)
 static bool is_same(const ModelObject *a, const ModelObject *b)
 {
     if (a->kind != OBJECT_GUEST)
-        return true; /* found by its id */
+        return true; /* already matched by id */
     const ModelGuest *x = (const ModelGuest *)a, *y = (const ModelGuest *)b;
     return x->native && x->native == y->native;
 }
 
-/* What that node claims about the same, or NULL. */
+/* Returns that node's claim about the same object, or NULL. */
 static ModelObject *claim_of(const Model *model, guint node, const ModelObject *object)
 {
     ModelGuest key = {.base = *object};
@@ -72,7 +73,7 @@ static bool is_hidden(const ModelObject *claim)
     return claim->hidden;
 }
 
-/* The best other claim about the same that is wanted, or NULL. */
+/* Returns the best other claim about the same object that satisfies `wanted`, or NULL. */
 static ModelObject *other_claim(const Model *model, const ModelObject *object, Wanted wanted)
 {
     const char *cluster = is_shared(object) ? cluster_of(model, object->node) : NULL;
@@ -87,7 +88,7 @@ static ModelObject *other_claim(const Model *model, const ModelObject *object, W
     return best;
 }
 
-/* From one list to the other, without freeing it. */
+/* Moves the object from one list to the other without freeing it. */
 static void move(GPtrArray *from, GPtrArray *to, ModelObject *object)
 {
     guint at;
@@ -110,7 +111,7 @@ static void unhide(Model *model, ModelObject *object)
     model_count_guest(model, object, 1);
 }
 
-/* The hidden claim becomes what is shown, in the shown one's place. */
+/* Makes the hidden claim the shown one by swapping the two structs' contents. */
 static void take_place(Model *model, ModelObject *shown, ModelObject *hidden)
 {
     ModelAny kept;
@@ -138,7 +139,7 @@ gboolean claims_added(Model *model, ModelObject *object)
     if (rank_of(model, object) > rank_of(model, shown)) {
         take_place(model, shown, object);
         model_tell(model, MODEL_CHANGED, shown, ~G_GUINT64_CONSTANT(0));
-        /* The two have changed their contents. */
+        /* The two structs have swapped their contents. */
         if (object->leaving)
             model_object_remove(model, object);
     }
@@ -156,7 +157,7 @@ gboolean claims_changed(Model *model, ModelObject *object)
     return FALSE;
 }
 
-/* By a task that its node has told of. */
+/* Returns whether the guest's node has reported a task that migrates it. */
 static bool is_migrated(const Model *model, const ModelObject *object)
 {
     const ModelGuest *guest = (const ModelGuest *)object;
@@ -205,7 +206,8 @@ ModelObject *claims_going(Model *model, ModelObject *object)
     return next;
 }
 
-/* One that was alone finds another of its cluster, or is better now, or worse. */
+/* Re-evaluates a shown claim: its cluster may now have a rival claim, or its rank may have
+ * changed. */
 static void review_shown(Model *model, ModelObject *object)
 {
     ModelObject *other = other_claim(model, object, is_visible);
@@ -218,7 +220,7 @@ static void review_shown(Model *model, ModelObject *object)
     hide(model, worse);
 }
 
-/* Whom it was hidden behind may be in another cluster now. */
+/* Re-evaluates a hidden claim: the claim that hid it may now be in another cluster. */
 static void review_hidden(Model *model, ModelObject *object)
 {
     if (other_claim(model, object, is_visible)) {
@@ -234,7 +236,7 @@ void claims_review(Model *model, guint node)
     static const ObjectKind kinds[] = {OBJECT_GUEST, OBJECT_ALARM};
     for (size_t k = 0; k < G_N_ELEMENTS(kinds); k++) {
         const GPtrArray *hidden = model->hidden[kinds[k]], *shown = model->objects[kinds[k]];
-        /* Backwards: both lists may lose the one that is looked at. */
+        /* Iterate backwards: the current element may be removed from either list. */
         for (guint i = hidden->len; i-- > 0;)
             if (i < hidden->len)
                 review_hidden(model, hidden->pdata[i]);
@@ -284,7 +286,7 @@ gboolean claims_is_told(const Model *model, ModelEvent *event)
         if (other->base.node == event->base.node || other->object != event->object ||
             other->text != event->text || between > SAME_EVENT || between < -SAME_EVENT)
             continue;
-        /* Only where it was asked for is it known who asked. */
+        /* Only the node that received the request knows who made it. */
         if (!other->who && event->who)
             other->who = g_ref_string_acquire(event->who);
         return TRUE;

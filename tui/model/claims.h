@@ -1,43 +1,46 @@
-/* model/claims - one row for what several nodes of a cluster tell of.
+/* model/claims - one row for an object that several nodes of a cluster report.
  *
- * A guest that moves is known by two nodes for a moment, and that a node is lost is an alarm
- * on each of the others. What a node tells is its claim. Of the claims about the same thing
- * one is shown, the others are hidden: known by (node, kind, id), in no list and never told
- * of. Two guests are the same when their nodes are in the same cluster and number, kind and
- * what libvirt or LXC know them by are equal; so two machines that were never joined keep
- * their vm/100 each.
+ * A migrating guest is briefly known to two nodes, and a lost node raises an alarm on each of
+ * the others. One node's report of an object is its claim. Of the claims about the same object
+ * one is shown and the others are hidden: they are indexed by (node, kind, id), but appear in
+ * no list and cause no notifications. Two guests are the same if their nodes are in the same
+ * cluster and their number, kind and libvirt or LXC identifier are equal, so two machines that
+ * were never joined each keep their own vm/100.
  *
- * Who is shown: a node that is reached beats one that is lost, then what runs beats what
- * starts, is paused or stops, and that beats what is stopped; else it stays as it is, so that
- * nothing goes to and fro. When another claim takes the place the two structs change their
- * contents: the row that is shown stays the same object, with its mark, cursor and views,
- * and is told as changed. There are no moments in which it is gone: each node speaks in a
- * session of its own, so the one that a guest has left may be heard before the one that has it.
- * A guest that goes while it is migrated therefore stays until another node tells of it, for
- * CLAIMS_LEAVE_S seconds at most.
- */
+ * Precedence: a reachable node beats a lost one; then a running guest beats one that is
+ * starting, paused or stopping, which beats a stopped one. On a tie the shown claim stays, to
+ * avoid flapping. When another claim takes over, the two structs swap their contents: the shown
+ * row remains the same object, with its mark, cursor and views, and is reported as changed.
+ *
+ * A migrating guest never disappears. Each node reports over its own session, so the source
+ * node may be heard before the destination. A guest that is removed during its migration
+ * therefore stays until another node reports it, for at most CLAIMS_LEAVE_S seconds. */
 #pragma once
 
 #include "tui/model/model_private.h"
 
 #define CLAIMS_LEAVE_S 5
 
-/* A claim that was just put into the model, shown: TRUE when it is to be told as added, FALSE
- * when it was hidden behind another or took its place. */
+/* Call after adding a claim to the model as shown. Returns TRUE if listeners should be told
+ * that it was added, FALSE if it was hidden behind another claim or replaced that claim. */
 gboolean claims_added(Model *model, ModelObject *object);
-/* Its fields changed: TRUE when that is to be told. */
+/* Call after the object's fields changed. Returns TRUE if listeners should be notified. */
 gboolean claims_changed(Model *model, ModelObject *object);
-/* Its node has it no more: TRUE when it stays nonetheless, as it is on its way to another. */
+/* Call when the node no longer has the object. Returns TRUE if the object stays anyway, because
+ * it is migrating to another node. */
 gboolean claims_leave(Model *model, ModelObject *object);
-/* Its node has it still, or again. */
+/* Call when the node still has the object, or has it again. */
 void claims_stay(Model *model, ModelObject *object);
-/* It is going: what is to be told as gone and freed, or NULL when nothing is seen of it. */
+/* Call before removing the object. Returns the object to report as gone and free, or NULL if
+ * the removal is not visible. */
 ModelObject *claims_going(Model *model, ModelObject *object);
-/* The node is reached or lost now, or in another cluster. */
+/* Call when the node has become reachable, was lost, or has changed its cluster. */
 void claims_review(Model *model, guint node);
-/* The claim that is shown for this one; itself, if it is. */
+/* Returns the shown claim for this object, which may be the object itself. */
 ModelObject *claims_shown(const Model *model, ModelObject *object);
-/* A guest of that node is not there: the one that is shown in its cluster, or NULL. */
+/* For a guest not found on the key's node: returns the guest shown elsewhere in its cluster, or
+ * NULL. */
 ModelObject *claims_elsewhere(const Model *model, const ModelGuest *key);
-/* Another node of the cluster has told of this event already, in the same words. */
+/* Returns whether another node of the cluster has already reported this event with the same
+ * text. */
 gboolean claims_is_told(const Model *model, ModelEvent *event);

@@ -1,15 +1,15 @@
-/* model/cluster_words - what cluster.status tells of a cluster's parts, in words. Pure. */
+/* model/cluster_words - formats the parts of a cluster.status result as text. Pure. */
 #pragma once
 
 #include <jansson.h>
 #include <stdbool.h>
 
-/* "10.0.0.9: votes, 1 vote, ffsplit, Connected, TLS", from an agent and not cleaned; NULL when
- * there is none. Caller frees. */
+/* Returns e.g. "10.0.0.9: votes, 1 vote, ffsplit, Connected, TLS", or NULL if there is no
+ * device. The text comes from an agent and is not sanitized. The caller frees it. */
 char *qdevice_words(const json_t *device);
-/* It gives its vote. */
+/* Returns whether the quorum device is casting its vote. */
 bool qdevice_votes(const json_t *device);
 
-/* What a node is: "member", "asked" (it is the one that tells), "NOT SEEN 12m". now: seconds
- * since 1970. Caller frees. */
+/* Returns a node's membership: "member", "asked" (the node that answered), "NOT SEEN 12m". now:
+ * seconds since 1970. The caller frees the text. */
 char *member_words(const json_t *node, double now);

@@ -224,7 +224,7 @@ static const ModelField link_fields[] = {
 
 static const ModelField task_fields[] = {
     FIELD(ModelTask, "created", "Time", DOUBLE, CLOCK, 12, created),
-    WORD("what", "Task", 28, task_what), /* both are written by verbs.h */
+    WORD("what", "Task", 28, task_what), /* verbs.h formats both */
     WORD("how", "Result", 24, task_how),
     FIELD(ModelTask, "state", "State", STRING, TEXT, 9, state),
     FIELD(ModelTask, "title", "Title", STRING, TEXT, 28, title),
@@ -290,7 +290,7 @@ size_t model_object_size(ObjectKind kind)
 
 int model_field_find(ObjectKind kind, const char *name)
 {
-    /* Its former name, which people's columns and filters have. */
+    /* The field's former name, still used in users' columns and filters. */
     if (kind == OBJECT_NODE && strcmp(name, "link") == 0)
         name = "state";
     for (int i = 0; kinds[kind].fields[i].name; i++)
@@ -310,8 +310,8 @@ bool model_field_is_number(const ModelField *field)
            field->meaning != MEANS_STATE && field->meaning != MEANS_CLOCK;
 }
 
-/* Where a field stands in its struct; fields that the model sets (STORE_NONE
- * with an offset) are read by their meaning. */
+/* Accesses a field in its struct. Fields set by the model (STORE_NONE with an offset) are read
+ * according to their meaning. */
 #define MEMBER(object, field, type)                                                            \
     (*(const type *)(const void *)((const char *)(object) + (field)->offset))
 
@@ -349,7 +349,7 @@ const char *model_object_id(const ModelObject *object)
     static char id[24];
     if (object->kind != OBJECT_GUEST)
         return object->id ? object->id : "";
-    /* By hand: filters ask this for every guest at each key. */
+    /* Formatted by hand for speed: filters call this for every guest on each keystroke. */
     char *at = id + sizeof id - 1;
     guint32 number = object->number;
     do
@@ -392,7 +392,7 @@ bool model_field_known(const Model *model, const ModelField *field, const ModelO
     return *model_field_text(model, field, object) != '\0';
 }
 
-/* "node1 vmbr0 eno1" is "  eno1": the node stands elsewhere. */
+/* Formats "node1 vmbr0 eno1" as "  eno1"; the node has its own column. */
 static void format_place(const char *place, char *buffer, size_t size)
 {
     const char *last = strrchr(place, ' ');

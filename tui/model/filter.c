@@ -15,7 +15,7 @@ typedef struct {
     int field; /* -1: every text field */
     Operator op;
     bool unknown;        /* field:- */
-    char *text, *folded; /* as written, and as names are compared (wire_fold) */
+    char *text, *folded; /* as typed, and folded for comparison (wire_fold) */
     double number;       /* NAN when the value is not a number */
     GRegex *regex;
 } Term;
@@ -24,7 +24,7 @@ struct Filter {
     ObjectKind kind;
     GArray *terms;
     guint64 fields;
-    const ModelField *texts[MODEL_FIELDS_MAX + 1]; /* where a bare value is looked for */
+    const ModelField *texts[MODEL_FIELDS_MAX + 1]; /* the fields searched for a bare value */
 };
 
 static void term_clear(gpointer data)
@@ -53,7 +53,7 @@ guint64 filter_fields(const Filter *filter)
     return filter->fields;
 }
 
-/* One word up to a space; quotes keep spaces in. */
+/* Returns the next space-delimited token. Quotes protect spaces. */
 static char *next_token(const char **cursor)
 {
     const char *p = *cursor;
@@ -97,7 +97,7 @@ static int find_field(ObjectKind kind, const char *name, size_t length)
     return found;
 }
 
-/* "50", "50%", "2G", "1.5GiB"; of times "2d". NAN when it is none of these. */
+/* Parses "50", "50%", "2G", "1.5GiB", or "2d" for times. Returns NAN for anything else. */
 static double parse_number(const ModelField *field, const char *text)
 {
     static const struct {
@@ -148,7 +148,7 @@ static bool split_operator(const char *token, size_t *name, Operator *op, bool *
 static bool compile_regex(Term *term, const char *token, GError **error)
 {
     g_autoptr(GError) reason = NULL;
-    /* A limit, so that no expression can hold the screen up. */
+    /* Limit matching so that no expression can freeze the screen. */
     g_autofree char *pattern = g_strconcat("(*LIMIT_MATCH=5000)", term->text + 1, NULL);
     term->regex =
         g_regex_new(pattern, G_REGEX_CASELESS | G_REGEX_OPTIMIZE, (GRegexMatchFlags)0, &reason);
@@ -169,7 +169,7 @@ static bool parse_term(ObjectKind kind, const char *token, Term *term, GError **
     }
     if (split_operator(token, &name, &term->op, &not_equal, &value)) {
         term->field = find_field(kind, token, name);
-        /* An address such as fe80::1 has colons and is no field. */
+        /* An address such as fe80::1 has colons but does not name a field. */
         if (term->field < 0 && *(token + name) == ':' && strchr(value, ':')) {
             value = token;
             term->op = OP_HAS;
@@ -213,7 +213,7 @@ static bool parse_term(ObjectKind kind, const char *token, Term *term, GError **
     return true;
 }
 
-/* Collects the fields of text; their bits. */
+/* Collects the text fields and returns their mask. */
 static guint64 text_fields(ObjectKind kind, const ModelField **texts)
 {
     guint64 bits = 0;
@@ -228,8 +228,8 @@ static guint64 text_fields(ObjectKind kind, const ModelField **texts)
     return bits;
 }
 
-/* Worked-out fields depend on others; a change of any of the kind's numbers may
- * change them. */
+/* A computed field depends on others, so a change of any of the kind's numbers may change
+ * it. */
 static guint64 depends_on(ObjectKind kind, int field)
 {
     const ModelField *fields = model_fields(kind);
@@ -254,7 +254,7 @@ static bool parse_terms(Filter *filter, ObjectKind kind, const char *text, GErro
             term_clear(&term);
             return false;
         }
-        /* "state:" while it is being typed is no condition yet. */
+        /* Ignore an incomplete term such as "state:" while it is being typed. */
         if (!*term.text) {
             term_clear(&term);
             continue;
@@ -283,8 +283,8 @@ static inline char lower(char c)
     return c >= 'A' && c <= 'Z' ? (char)(c + ('a' - 'A')) : c;
 }
 
-/* Without regard to the case of ASCII; needle is in lower case. A table of ten
- * thousand is gone through at each key: strcasestr() takes four times as long. */
+/* Searches for a substring, ignoring ASCII case; needle is in lower case. This runs over ten
+ * thousand rows on each keystroke, and strcasestr() takes four times as long. */
 static bool contains(const char *text, const char *needle)
 {
     for (; *text; text++) {
@@ -299,7 +299,7 @@ static bool contains(const char *text, const char *needle)
     return false;
 }
 
-/* One whole word of a list kept with spaces between. */
+/* Returns whether a space-separated list contains the whole word. */
 static bool has_word(const char *words, const char *word)
 {
     size_t length = strlen(word);
@@ -316,7 +316,7 @@ static bool text_matches(const Term *term, const ModelField *field, const char *
 {
     if (term->regex)
         return g_regex_match(term->regex, text, (GRegexMatchFlags)0, NULL);
-    /* ASCII, which nearly all is, needs no folding but of its case. */
+    /* Nearly all text is ASCII, which needs only case folding. */
     g_autofree char *folded = g_str_is_ascii(text) ? NULL : wire_fold(text);
     text = folded ? folded : text;
     if (term->op == OP_IS)

@@ -42,7 +42,7 @@ static gboolean is_error(const json_t *object)
     return g_str_equal(wire_get_string(object, "severity", ""), "error");
 }
 
-/* Accepting a warning does not accept the error that it may grow into. */
+/* Accepting a warning does not accept the error that it may escalate to. */
 static json_t *acceptance_of(const json_t *finding, const json_t *accepted)
 {
     JSON_EACH (acceptance, accepted)
@@ -52,7 +52,7 @@ static json_t *acceptance_of(const json_t *finding, const json_t *accepted)
     return json_null();
 }
 
-/* groups: cluster, or node that is in none -> {"findings": {id: finding}, "accepted": [..]} */
+/* groups: cluster or standalone node -> {"findings": {id: finding}, "accepted": [..]} */
 static void add_answer(json_t *groups, const char *name, const json_t *answer)
 {
     if (!json_object_get(groups, name))
@@ -83,7 +83,7 @@ json_t *findings_join(const json_t *answers)
     g_autoptr(json_t) groups = json_object();
     g_autoptr(json_t) warnings = json_array();
     json_t *errors = json_array();
-    const char *home = NULL; /* a node that is silent is taken to be of the first cluster */
+    const char *home = NULL; /* a node that did not answer is assigned to the first cluster */
     JSON_EACH (answer, answers) {
         const char *name =
             wire_get_string(answer, "cluster", wire_get_string(answer, "node", NULL));

@@ -1,19 +1,20 @@
-/* model/findings - the doctor's findings of several nodes as one list. Pure.
+/* model/findings - merges the doctor's findings from several nodes into one list. Pure.
  *
- * backend/doctor/doctor.h describes a finding. Of those with one id in one cluster the worst
- * stays. One is dropped when its cause is in the list and not accepted.
- */
+ * backend/doctor/doctor.h describes a finding. Of the findings with the same id in one cluster,
+ * the most severe is kept. A finding is dropped if its cause is in the list and is not
+ * accepted. */
 #pragma once
 
 #include <glib.h>
 #include <jansson.h>
 
-/* What stands for the answer to doctor.check of a node that gave none; a new object. */
+/* Returns a new object that stands in for the doctor.check result of a node that did not
+ * answer. */
 json_t *findings_of_failure(const char *node, const GError *error);
 
-/* answers: an array of those to doctor.check, and of findings_of_failure(). A new array of
- * copies, errors first; each has `accepted`, its acceptance or null. */
+/* answers: an array of doctor.check and findings_of_failure() results. Returns a new array of
+ * copies, errors first. Each has `accepted`: its acceptance, or null. */
 json_t *findings_join(const json_t *answers);
 
-/* Whether an acceptance of that name, an id or a check, is about the finding. */
+/* Returns whether `name`, the id or check of an acceptance, refers to the finding. */
 gboolean finding_is_named(const json_t *finding, const char *name);

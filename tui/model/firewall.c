@@ -20,7 +20,7 @@ void firewall_add_hits(json_t *listed, const json_t *other)
     }
 }
 
-/* Takes the row over. */
+/* Takes ownership of row. */
 static void add_row(const json_t *listed, json_t *rows, json_t *row)
 {
     (void)json_object_set(row, "target", json_object_get(listed, "target"));

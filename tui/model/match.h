@@ -1,18 +1,17 @@
-/* model/match - does a text answer to what was typed? Pure.
+/* model/match - matches a text against typed search words. Pure.
  *
- * Each typed word must be found in the text, in any order and without regard to case: as a
- * word, as the beginning of one, or somewhere inside. Letters that are merely scattered over
- * the text are no match: who types ":theme" does not mean "remove the quorum device".
- */
+ * Each typed word must occur in the text, in any order and ignoring case: as a whole word, a
+ * word prefix, or a substring. Scattered letters do not match: a user who types ":theme" does
+ * not mean "remove the quorum device". */
 #pragma once
 
 typedef enum {
     MATCH_NONE,
     MATCH_INSIDE,
-    MATCH_BEGINS, /* every typed word begins a word */
-    MATCH_WORDS,  /* every typed word is one */
-    MATCH_WHOLE,  /* the text begins with all that was typed, and nothing else follows */
+    MATCH_BEGINS, /* every typed word is a word prefix */
+    MATCH_WORDS,  /* every typed word is a whole word */
+    MATCH_WHOLE,  /* the typed text equals the whole text */
 } Match;
 
-/* The worst of all typed words counts. Nothing typed: MATCH_BEGINS. */
+/* Returns the worst match of all typed words, or MATCH_BEGINS if nothing is typed. */
 Match match_words(const char *typed, const char *text);

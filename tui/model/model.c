@@ -1,4 +1,4 @@
-/* The objects, who hears of them, and what is asked about them. */
+/* The model's objects, listeners and queries. */
 #include "tui/model/claims.h"
 #include "tui/model/lost_guests.h"
 #include "tui/model/model_private.h"
@@ -194,7 +194,7 @@ void model_remove_all(Model *model, guint index, gboolean untouched)
     }
 }
 
-/* ---- what is asked ---- */
+/* ---- queries ---- */
 
 static void count_members(const ModelNode *node, ModelCounts *out)
 {

@@ -1,16 +1,14 @@
-/* model - the cluster as the console knows it: nodes, and the objects that each
- * node's watch brought.
+/* model - the console's view of the cluster: the nodes, and the objects from each node's watch.
  *
- * Knows nothing of screens, sessions or SSH. Whoever owns the connections calls
- * model_node_add() for each, tells how the connection fares, and hands every
- * watch.delta to model_apply(). Objects are known by (node, kind, id); what several
- * nodes of a cluster tell of, as a guest that moves, is one object (claims.h). While a
- * connection is down its objects stay as they were; node->heard says how old they
- * are. After a new watch's snapshot is complete, what it did not name is gone.
+ * Independent of screens, sessions and SSH. The owner of the connections calls model_node_add()
+ * for each, reports its connection state, and passes every watch.delta to model_apply().
+ * Objects are keyed by (node, kind, id). An object that several nodes of a cluster report, such
+ * as a migrating guest, appears once (claims.h). While a connection is down its objects keep
+ * their last state, and node->heard gives their age. When a new watch's snapshot is complete,
+ * the objects missing from it are removed.
  *
- * Listeners hear of every change; they must not change the model. A pointer to
- * an object is valid until its MODEL_GONE was told.
- */
+ * Listeners are notified of every change and must not modify the model. A pointer to an object
+ * is valid until its MODEL_GONE notification. */
 #pragma once
 
 #include "tui/model/fields.h"
@@ -33,37 +31,39 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(Model, model_free)
 void model_listen(Model *model, ModelListener listener, gpointer user);
 void model_unlisten(Model *model, ModelListener listener, gpointer user);
 
-/* Adds a node that is reached through target; its index. name: its own name, if it is known
- * already, or NULL. */
+/* Adds a node that is reached through target and returns its index. name: the node's own name
+ * if already known, or NULL. */
 guint model_node_add(Model *model, const char *target, const char *name);
-/* It, and all that it told of, is gone; its index is free. */
+/* Removes the node and all its objects, and frees its index. */
 void model_node_remove(Model *model, guint node);
-/* One more than the highest index: model_node() may be NULL for those below. */
+/* Returns the highest index plus one. model_node() may return NULL for lower indexes. */
 guint model_node_count(const Model *model);
 ModelNode *model_node(const Model *model, guint node); /* NULL when there is none */
 ModelNode *model_node_by_name(const Model *model, const char *name);
 
-/* Who can be asked about what the cluster knows of the node: itself when it is reached, else
- * another of its cluster that is; itself when there is none. */
+/* Returns the node to query for the cluster's data about this node: the node itself if
+ * reachable, otherwise a reachable node of its cluster, or the node itself if there is none. */
 guint model_node_spokesman(const Model *model, guint node);
 
-/* How the connection fares; trouble in words, or NULL. */
+/* Sets the connection state. trouble: a description of the problem, or NULL. */
 void model_node_connection(Model *model, guint node, ModelConnection state,
                            const char *trouble);
-/* It is connected, and sends what changes every second: its figures; but it has said nothing
- * for MODEL_SILENCE seconds. Nobody knows yet whether the connection is lost. */
+/* A node is silent if it is connected but has sent nothing for MODEL_SILENCE seconds, although
+ * its metrics normally arrive every second. It is not yet known whether the connection is
+ * lost. */
 #define MODEL_SILENCE 5
 bool model_node_is_silent(const ModelNode *node);
-/* Another node knows it by that name, which it has not said itself yet. */
+/* Sets the name that another node reports for this one, before it has reported its own. */
 void model_node_named(Model *model, guint node, const char *name);
-/* The others of its cluster lost it: it is shown as lost at once, whatever the connection still
- * believes, until it says something or model_node_connection() tells otherwise. since: when
- * that was, seconds since 1970 or 0, for a node that this console never heard. */
+/* Records that the other cluster members have lost the node. It is shown as lost immediately,
+ * whatever its connection state, until it sends something or model_node_connection() changes
+ * the state. since: the time of the loss in seconds since 1970, or 0; used for a node that this
+ * console has never heard from. */
 void model_node_lost(Model *model, guint node, const char *trouble, gint64 since);
-/* What its cluster knows of a guest of a node that is not reached, as another node (teller)
- * has it: an object with id, node, name, native, state and tags. See lost_guests.h. */
+/* Records a guest of an unreachable node as another node (teller) reports it: an object with
+ * id, node, name, native, state and tags. See lost_guests.h. */
 void model_recall(Model *model, guint teller, const json_t *guest);
-/* What hello said. */
+/* Records the node's reply to hello. */
 void model_node_hello(Model *model, guint node, const char *name, const char *agent,
                       WireRole role);
 /* A new watch was opened: its snapshot begins. */
@@ -71,23 +71,23 @@ void model_watch_begin(Model *model, guint node, gint64 watch);
 
 typedef enum {
     MODEL_APPLIED,
-    MODEL_FOREIGN, /* of another watch: ignore */
+    MODEL_FOREIGN, /* belongs to another watch: ignore */
     MODEL_GAP,     /* a delta is missing: open the watch again */
 } ModelApply;
 
-/* The params of a watch.delta. *ready is set to TRUE when the snapshot was
- * completed by it; may be NULL. */
+/* Applies the params of a watch.delta. Sets *ready to TRUE if the delta completed the snapshot;
+ * ready may be NULL. */
 ModelApply model_apply(Model *model, guint node, const json_t *params, gboolean *ready);
 
-/* Lets go of guests that left their node on the way to another which has not told of them in
- * time: to be called every second. now: monotonic. */
+/* Removes migrating guests that the destination node has not reported in time. Call every
+ * second. now: monotonic time. */
 void model_expire(Model *model, gint64 now);
 
-/* The objects of a kind in no order; owned by the model, changes with it. */
+/* Returns the objects of a kind, unordered. The model owns and modifies the array. */
 const GPtrArray *model_objects(const Model *model, ObjectKind kind);
-/* For a guest that moved within the node's cluster: where it is now. */
+/* Also finds a guest that has migrated within the node's cluster, at its current node. */
 ModelObject *model_find(const Model *model, guint node, ObjectKind kind, const char *id);
-/* The guest by its identifier, wherever it is. */
+/* Finds a guest by its identifier on any node. */
 ModelGuest *model_find_guest(const Model *model, const char *id);
 
 typedef struct {
@@ -95,12 +95,13 @@ typedef struct {
     guint guests, running, stopped, other;
     guint alarms, errors; /* alarms of severity error */
     guint tasks;          /* queued or running */
-    /* The cluster as a node that is up sees it, a quorate one if there is one;
-     * cluster_size 0: none of them is in a cluster. */
+    /* The cluster as seen by a node that is up, preferably a quorate one. cluster_size is 0 if
+     * no such node is in a cluster. */
     gint32 members, cluster_size;
     bool quorate;
 } ModelCounts;
 void model_counts(const Model *model, ModelCounts *out);
 
-/* Is this object's node lost, or its driver silent? Then since when. */
+/* Returns whether the object's node is lost or its driver is unresponsive, and if so since
+ * when. */
 bool model_is_stale(const Model *model, const ModelObject *object, gint64 *since);

@@ -1,6 +1,6 @@
-/* model/model_private - what the parts of the model share: the objects (model.c), the nodes and
- * their connections (nodes.c), what watches bring (watch.c), and what several nodes claim to
- * have (claims.h, lost_guests.h). */
+/* model/model_private - shared by the parts of the model: objects (model.c), nodes and their
+ * connections (nodes.c), watch updates (watch.c), and objects reported by several nodes
+ * (claims.h, lost_guests.h). */
 #pragma once
 
 #include "tui/model/model.h"
@@ -16,7 +16,7 @@ typedef struct {
 typedef struct {
     gint64 watch; /* 0: none */
     gint64 seq;
-    gboolean snapshot; /* it is still coming */
+    gboolean snapshot; /* the snapshot is still arriving */
 } NodeWatch;
 
 typedef struct LostGuest LostGuest;
@@ -24,29 +24,30 @@ typedef struct LostGuest LostGuest;
 struct Model {
     GPtrArray *nodes;                      /* by index; NULL where one was removed */
     GPtrArray *objects[OBJECT_KIND_COUNT]; /* shown */
-    GPtrArray *hidden[OBJECT_KIND_COUNT];  /* claims that another stands for: claims.h */
+    GPtrArray *hidden[OBJECT_KIND_COUNT];  /* claims hidden by another: claims.h */
     GHashTable *index[OBJECT_KIND_COUNT];  /* a set of ModelObject, hidden too, no nodes */
     GPtrArray *waiting;                    /* of LostGuest: their node is not known yet */
-    guint leaving;                         /* guests that stay though they are gone, until */
-    gint64 leave_by;                       /* this (monotonic): claims.h */
+    guint leaving;                         /* migrated guests that are still shown, until */
+    gint64 leave_by;                       /* this monotonic time: claims.h */
     NodeWatch watches[MODEL_NODES_MAX];
     GArray *ears;
 };
 
 void model_tell(const Model *model, ModelChange change, ModelObject *object, guint64 fields);
-/* The field as a bit of what is told. */
+/* Returns the field's bit in a change mask. */
 guint64 model_field_bit(ObjectKind kind, const char *name);
-/* A key to look up with, in the caller's storage. */
+/* Fills in a lookup key in the caller's storage. */
 gboolean model_make_key(ModelGuest *key, guint node, ObjectKind kind, const char *id);
-/* Puts in a new one of that key, shown, not told of yet. */
+/* Adds a new, shown object with this key. Does not notify listeners. */
 ModelObject *model_object_add(Model *model, const ModelGuest *key);
-/* Tells of its end, if it is shown, and frees it or the one that stood for it: claims.h. */
+/* Notifies listeners if the object is shown, and frees it or the claim that it was swapped
+ * with: see claims.h. */
 void model_object_remove(Model *model, ModelObject *object);
-/* All objects of a node; untouched: only those that its snapshot did not name, and no events,
- * of which a snapshot brings only the newest. */
+/* Removes all objects of a node. With `untouched`, removes only those missing from its
+ * snapshot, and no events, because a snapshot has only the newest. */
 void model_remove_all(Model *model, guint node, gboolean untouched);
-/* How the connection to a node fares, as it is shown. */
+/* Sets the connection state shown for a node. */
 void model_show_connection(Model *model, ModelNode *node, ModelConnection state,
                            const char *trouble);
-/* Adds (1) or takes away (-1) a guest that is shown in its node's counts. */
+/* Adds (1) or subtracts (-1) a shown guest in its node's counts. */
 void model_count_guest(Model *model, const ModelObject *object, int sign);

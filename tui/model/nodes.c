@@ -1,9 +1,9 @@
-/* The nodes, and how the connections to them fare. */
+/* The nodes and their connection states. */
 #include "tui/model/claims.h"
 #include "tui/model/lost_guests.h"
 #include "tui/model/model_private.h"
 
-/* The next index, else one whose node was removed. */
+/* Returns the next unused index or, when those run out, that of a removed node. */
 static guint free_index(const Model *model)
 {
     guint index = model->nodes->len;
@@ -131,7 +131,7 @@ void model_node_lost(Model *model, guint index, const char *trouble, gint64 sinc
     ModelNode *node = model_node(model, index);
     if (!node)
         return;
-    /* One that this console was not connected to when it was lost. */
+    /* This console was not connected to the node when it was lost. */
     if (node->connection != MODEL_CONNECTION_UP) {
         bool tries = node->connection == MODEL_CONNECTION_CONNECTING;
         node->heard = node->heard ? node->heard : since;
@@ -140,7 +140,7 @@ void model_node_lost(Model *model, guint index, const char *trouble, gint64 sinc
                               tries ? trouble : node->trouble);
         return;
     }
-    /* The watch goes on: the node may be well, and cut off from the others only. */
+    /* Keep the watch: the node may be healthy and only cut off from its peers. */
     node->lost = TRUE;
     model_show_connection(model, node, MODEL_CONNECTION_DOWN, trouble);
 }

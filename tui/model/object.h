@@ -1,15 +1,13 @@
-/* model/object - what the console knows of a cluster, as compact structs.
+/* model/object - the console's data about a cluster, as compact structs.
  *
- * One struct a kind of wire/object.h, with the fields that screens show. Ten
- * thousand guests are kept, so numbers are as small as what is shown of them
- * (three significant digits: a float), and strings are interned GRefStrings.
- * A figure that is not known is NAN, a whole number or time that is not known
- * is below 0, a string that is not known is NULL, a flag that is not known is
- * MODEL_UNKNOWN. Every struct begins with a ModelObject.
+ * There is one struct per kind in wire/object.h, with the fields that screens show. The model
+ * holds ten thousand guests, so numbers are only as precise as their display (three significant
+ * digits: a float), and strings are interned GRefStrings. Unknown values are NAN for a metric,
+ * negative for an integer or time, NULL for a string, and MODEL_UNKNOWN for a flag. Every
+ * struct begins with a ModelObject.
  *
- * The model alone creates and frees them; others keep pointers only until they
- * are told that the object is gone.
- */
+ * Only the model creates and frees them. Other code may keep a pointer until it is notified
+ * that the object is gone. */
 #pragma once
 
 #include "backend/wire/object.h"
@@ -22,12 +20,12 @@
 typedef struct {
     guint8 kind;         /* ObjectKind */
     guint8 touched : 1;  /* set while a delta that named it is being applied */
-    guint8 hidden : 1;   /* another claim about the same is shown: claims.h */
-    guint8 recalled : 1; /* its node, which is not reached, has not told of it itself */
-    guint8 leaving : 1;  /* its node has it no more, and no other has told of it: claims.h */
+    guint8 hidden : 1;   /* another claim about the same object is shown: claims.h */
+    guint8 recalled : 1; /* reported by a peer, not by its own unreachable node */
+    guint8 leaving : 1;  /* left its node, not yet reported by another: claims.h */
     guint16 node;        /* index of its node in the model */
-    guint32 number;      /* of a guest: its number; else 0 */
-    char *id;            /* of what is not a guest: its id */
+    guint32 number;      /* a guest's number; 0 for other kinds */
+    char *id;            /* the id, for kinds other than guests */
 } ModelObject;
 
 typedef struct {
@@ -41,38 +39,38 @@ typedef struct {
     float cpu, cpu_hour, cpu_peak, mem_max, mem_used, mem_rss;
     float disk_read, disk_write, disk_ops, net_in, net_out;
     char *name, *reason, *tags, *pool, *addresses, *task, *ha;
-    char *native; /* what libvirt or LXC know it by */
+    char *native; /* its identifier in libvirt or LXC */
 } ModelGuest;
 
-/* How a node is reached, as its connection says. */
+/* The state of the connection to a node. */
 typedef enum {
     MODEL_CONNECTION_CONNECTING,
     MODEL_CONNECTION_UP,
-    MODEL_CONNECTION_DOWN,   /* lost, will be tried again */
-    MODEL_CONNECTION_FAILED, /* will not be tried again by itself */
+    MODEL_CONNECTION_DOWN,   /* lost, will be retried */
+    MODEL_CONNECTION_FAILED, /* will not be retried automatically */
 } ModelConnection;
 
 typedef struct {
     ModelObject base;
     guint8 connection; /* ModelConnection */
     gint8 ready;       /* the snapshot is complete */
-    gint8 role;        /* WireRole of this person there */
+    gint8 role;        /* this user's WireRole on the node */
     gint8 kvm;
     gint8 quorate;
     gint32 cpus, updates;
-    gint32 members, cluster_size; /* of its cluster: seen by it, and in all */
+    gint32 members, cluster_size; /* cluster nodes that it sees, and their total */
     gint64 boot;
-    gint64 heard; /* seconds since 1970 when it last said something */
-    gint8 lost;   /* the others of its cluster lost it, and it has said nothing since */
+    gint64 heard; /* time of its last message, in seconds since 1970 */
+    gint8 lost;   /* its cluster peers lost it, and it has sent nothing since */
     double time_offset;
     float cpu, cpu_hour, cpu_peak, load, mem_total, mem_used, swap_total, swap_used;
     float psi_cpu, psi_mem, psi_io, net_in, net_out, disk_read, disk_write;
     float root_total, root_used;
     char *name;    /* the node's own name, or its target's until that is known */
     char *target;  /* how it is reached */
-    char *trouble; /* what the connection complains of, in words */
+    char *trouble; /* the connection's error message */
     char *kernel, *agent, *libvirt, *qemu, *lxc, *kvm_reason, *drivers;
-    char *cluster;                   /* NULL: it is in none */
+    char *cluster;                   /* NULL: not in a cluster */
     gint32 guests, running, stopped; /* counted by the model */
 } ModelNode;
 
@@ -114,7 +112,7 @@ typedef struct {
     gint64 since;
 } ModelAlarm;
 
-/* Room for any of them but a node. */
+/* Storage for any object except a node. */
 typedef union {
     ModelObject base;
     ModelGuest guest;

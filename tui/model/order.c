@@ -51,27 +51,27 @@ int order_compare_ids(const ModelObject *a, const ModelObject *b)
     return (int)a->node - (int)b->node;
 }
 
-/* What a row is compared by, worked out once a row and not once a comparison: nearly all
- * is decided by two numbers. */
+/* A row's sort key, computed once per row instead of once per comparison. Two integers decide
+ * nearly all comparisons. */
 typedef struct {
-    guint64 key; /* of the field: the number, or how the text begins; unknown is last */
-    guint64 tie; /* of a guest: its id */
-    guint place; /* among the objects */
-    guint rest;  /* where the rest of the text's key stands */
+    guint64 key; /* the field's number or text prefix; unknown sorts last */
+    guint64 tie; /* a guest's id */
+    guint place; /* index in `objects` */
+    guint rest;  /* offset of the rest of the text's key */
 } Row;
 
 typedef struct {
     const GPtrArray *objects;
     bool descending;
-    const char *keys; /* where the rests stand */
+    const char *keys; /* the buffer that Row.rest points into */
 } Rule;
 
 enum { BEGIN = sizeof(guint64), COUNT_MAX = 250 };
 
 static const guint64 unknown = G_MAXUINT64;
 
-/* Bytes that strcmp() puts in the order of order_compare_text(): letters are small, and a
- * number is '0', how many digits it has, and these. */
+/* Appends a key that strcmp() orders as order_compare_text() would: letters in lower case, and
+ * each number as '0', its digit count, and its digits. */
 static void append_text_key(GString *keys, const char *text)
 {
     while (*text) {
@@ -94,7 +94,8 @@ static void append_text_key(GString *keys, const char *text)
     }
 }
 
-/* The first bytes become a number of that order; what is longer stays in keys. */
+/* Packs the key's first bytes into an integer with the same order. The remainder stays in
+ * keys. */
 static void set_text_key(Row *row, const char *text, GString *keys)
 {
     size_t start = keys->len, length;
@@ -111,12 +112,12 @@ static void set_text_key(Row *row, const char *text, GString *keys)
     }
 }
 
-/* A double's bits in the order of its values. */
+/* Maps a double to an integer with the same order. */
 static guint64 number_key(double number)
 {
     const guint64 sign = G_GUINT64_CONSTANT(1) << 63;
     guint64 bits;
-    number += 0.0; /* there is one zero only */
+    number += 0.0; /* turns -0.0 into 0.0 */
     memcpy(&bits, &number, sizeof bits);
     return bits & sign ? ~bits : bits | sign;
 }
@@ -157,13 +158,13 @@ static int compare_rows_by_id(gconstpointer left, gconstpointer right, gpointer 
     return rule->descending ? -order : order;
 }
 
-/* The key of what is known is turned round to descend; ids still ascend among equals. */
+/* For descending order, known keys are inverted; ties still ascend by id. */
 static void set_key(Row *row, const Model *model, const ModelField *field,
                     const ModelObject *object, GString *keys, bool descending)
 {
     if (model_field_is_number(field) || field->meaning == MEANS_CLOCK) {
         double number = model_field_number(model, field, object);
-        /* An age grows as its time shrinks: the longest first is what people mean. */
+        /* The field is shown as an age, which grows as the timestamp shrinks, so negate it. */
         row->key = number_key(field->meaning == MEANS_SINCE ? -number : number);
         if (isnan(number)) {
             row->key = unknown;
@@ -188,7 +189,7 @@ void order_sort(const Model *model, ObjectKind kind, int index, bool descending,
     bool by_id = !field || field->meaning == MEANS_ID;
     g_autofree Row *rows = g_new(Row, objects->len);
     g_autoptr(GString) keys = g_string_new(NULL);
-    g_string_append_c(keys, '\0'); /* the rest of a text that has none */
+    g_string_append_c(keys, '\0'); /* the empty remainder, for short keys */
     for (guint i = 0; i < objects->len; i++) {
         const ModelObject *object = objects->pdata[i];
         rows[i] = (Row){.place = i, .tie = id_key(object)};

@@ -1,18 +1,17 @@
 /* model/order - the order of rows in tables. Pure.
  *
- * By any field, either way; what is equal there is ordered by id, so the order
- * is total and a row never moves without a reason. Names compare as people
- * count: web2 before web10. What is not known comes last both ways.
- */
+ * Sorts by any field, in either direction. Ties are broken by id, so the order is total and a
+ * row never moves without a reason. Names use natural order: web2 before web10. Unknown values
+ * come last in both directions. */
 #pragma once
 
 #include "tui/model/fields.h"
 
-/* The order of ModelObjects of one kind, as their places in the array: places[0] is where
- * the first one stands. The array is left alone: objects are gone through quickest as they
- * lie in memory, which is how the model has them. field -1: by id. */
+/* Sorts ModelObjects of one kind into an array of indexes: places[0] is the index of the first
+ * object. `objects` is not reordered, because iteration is fastest in memory order, which is
+ * the model's order. field -1 sorts by id. */
 void order_sort(const Model *model, ObjectKind kind, int field, bool descending,
                 const GPtrArray *objects, guint *places);
-/* Compares as people count, without regard to case. */
+/* Compares in natural order, ignoring case. */
 int order_compare_text(const char *a, const char *b);
 int order_compare_ids(const ModelObject *a, const ModelObject *b);

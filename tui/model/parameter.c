@@ -11,7 +11,7 @@
 
 enum { FILES_MAX = 200 };
 
-/* ---- the words of a command ---- */
+/* ---- command arguments ---- */
 
 static void add_option(GPtrArray *words, const WireParameter *row, const char *text,
                        bool assigns)
@@ -26,7 +26,7 @@ static void add_option(GPtrArray *words, const WireParameter *row, const char *t
         g_ptr_array_add(words, g_strdup_printf("--%s=%s", option, text));
 }
 
-/* Each value of an assigned list is a word of its own. */
+/* With assigns, each value of a list is a separate argument. */
 static void add_words(GPtrArray *words, const WireParameter *row, const char *text,
                       bool assigns)
 {
@@ -101,8 +101,8 @@ static const char *check_secrecy(const char *text)
                : NULL;
 }
 
-/* A key in the form of RFC 4716, which PuTTY saves, as a line of OpenSSH's. The key begins with
- * the length of its type, in four bytes, and the type. */
+/* Converts a key in RFC 4716 format, which PuTTY saves, to an OpenSSH line. The key data begins
+ * with the length of its type, in four bytes, and the type. */
 static gboolean unwrap_key(const GMatchInfo *match, GString *text, gpointer unused)
 {
     g_autofree char *body = g_match_info_fetch(match, 1);

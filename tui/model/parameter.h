@@ -1,23 +1,24 @@
-/* model/parameter - a method's parameters as people write them, in a form or in a command. */
+/* model/parameter - a method's parameters as users enter them, in a form or in a command. */
 #pragma once
 
 #include "backend/wire/method.h"
 
-/* In a command, this value of a secret parameter means that the command asks for the secret. */
+/* In a command, this value for a secret parameter makes the command prompt for the secret. */
 #define PARAMETER_ASK "-"
 
-/* The words of the command that gives these params, after its verb: the required ones, then the
- * options. With assigns, the options are NAME=VALUE. No secret is among the words. The caller
+/* Returns the command's arguments after its verb for these params: the required ones, then the
+ * options. With assigns, the options are NAME=VALUE. Secrets are never included. The caller
  * unrefs the array. */
 GPtrArray *parameter_words(const WireParameter *rows, const json_t *params, bool assigns);
-/* The same words behind `command`, quoted for a shell. The caller frees the text. */
+/* Returns `command` followed by the same arguments, quoted for a shell. The caller frees the
+ * text. */
 char *parameter_command_line(const char *command, const WireParameter *rows,
                              const json_t *params, bool assigns);
 
-/* Whether the name is one of a list with blanks between, which may be NULL. */
+/* Returns whether the name is in a space-separated list, which may be NULL. */
 bool parameter_is_among(const char *name, const char *list);
 
-/* Adds a choice for the parameter to an object of choices by parameter. */
+/* Adds a choice for the parameter to `offers`, an object keyed by parameter. */
 void parameter_offer(json_t *offers, const char *parameter, const char *word);
 
 /* For parameters that name a file (WIRE_NAMES_FILE): replaces each value that begins with "/",
@@ -25,14 +26,14 @@ void parameter_offer(json_t *offers, const char *parameter, const char *word);
  * error names the parameter. A private key is refused, since the lines go to the node and into
  * its audit log. */
 gboolean parameter_read_files(const WireParameter *rows, json_t *params, GError **error);
-/* The paths on this machine that begin as `typed` does, sorted; directories end with "/". With
- * nothing typed, they are the person's public SSH keys. A new array. */
+/* Returns a new sorted array of the local paths that begin with `typed`; directories end with
+ * "/". If nothing is typed, returns the user's public SSH keys. */
 json_t *parameter_find_files(const char *typed);
 
 /* Whether these params create a guest from an image or a template with neither keys nor a
  * password. */
 bool parameter_lacks_login(const WireParameter *rows, const json_t *params);
-/* The files with the person's own public keys, as "~/.ssh/id_ed25519.pub": a new array.
- * Somebody who came to this machine by SSH, or has no key pair on it, has them in
- * authorized_keys. */
+/* Returns a new array of the files with the user's public keys, such as
+ * "~/.ssh/id_ed25519.pub". Includes authorized_keys if the user logged in over SSH or has no
+ * key pair on this machine. */
 json_t *parameter_own_keys(void);

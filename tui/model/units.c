@@ -9,7 +9,7 @@ static void dash(char *buffer, size_t size)
     g_strlcpy(buffer, "-", size);
 }
 
-/* Three significant digits, no trailing zeros of decimals beyond need. */
+/* Formats at most three significant digits, without trailing decimal zeros. */
 static void three_digits(double value, const char *unit, char *buffer, size_t size)
 {
     int decimals = value >= 99.95 || fabs(value - round(value)) < 0.05 ? 0 : 1;
@@ -28,7 +28,7 @@ void units_bytes(double bytes, char *buffer, size_t size)
         bytes /= 1024;
         i++;
     }
-    /* Of memory sizes a tenth is wanted (11.8 GiB), of bytes none. */
+    /* Larger units get one decimal (11.8 GiB), plain bytes none. */
     if (i == 0)
         bytes = floor(bytes);
     three_digits(bytes, units[i], buffer, size);

@@ -4,8 +4,8 @@
 #include <math.h>
 #include <string.h>
 
-/* Strings of an object are short; longer ones are cut so that a peer cannot
- * make the model large by one field. */
+/* An object's strings are short. Longer ones are truncated, so that a peer cannot bloat the
+ * model with one field. */
 enum { TEXT_MAX = 2048 };
 
 #define MEMBER(object, field, type) (*(type *)(void *)((char *)(object) + (field)->offset))
@@ -88,7 +88,7 @@ static bool set_words(char **member, const json_t *value)
     return set_string(member, words->str);
 }
 
-/* Only drivers in trouble are worth words: "kvm stale: does not answer". */
+/* Lists only the drivers that have a problem: "kvm stale: does not answer". */
 static bool set_drivers(char **member, const json_t *value)
 {
     g_autoptr(GString) words = g_string_new(NULL);

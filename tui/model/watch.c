@@ -1,4 +1,4 @@
-/* What the watches of the nodes bring. */
+/* Applies the updates from the nodes' watches. */
 #include "backend/wire/message.h"
 #include "tui/model/claims.h"
 #include "tui/model/lost_guests.h"
@@ -44,7 +44,7 @@ static void apply_object(Model *model, guint index, const json_t *json)
     ObjectKind kind;
     const char *id = wire_get_string(json, "id", NULL);
     if (!object_kind_from_name(wire_get_string(json, "kind", ""), &kind)) {
-        /* A guest's own field is called kind, too: its objects say vm or ct. */
+        /* A guest has its own field called kind, so its objects say vm or ct there. */
         GuestKind guest_kind;
         if (!guest_kind_from_name(wire_get_string(json, "kind", ""), &guest_kind))
             return;
@@ -102,14 +102,14 @@ static void apply_gone(Model *model, guint index, const json_t *json)
         model_object_remove(model, object);
 }
 
-/* What the new snapshot did not name went while nobody watched. Events are kept:
- * a snapshot brings only the newest. */
+/* Removes objects missing from the new snapshot: they disappeared while no watch was open.
+ * Events are kept, because a snapshot has only the newest. */
 static void sweep(Model *model, guint index)
 {
     model_remove_all(model, index, TRUE);
 }
 
-/* The oldest events make room; their ids sort by time. */
+/* Drops the oldest events to stay within the limit; their ids sort by time. */
 static void limit_events(Model *model)
 {
     GPtrArray *events = model->objects[OBJECT_EVENT];
@@ -146,7 +146,7 @@ ModelApply model_apply(Model *model, guint index, const json_t *params, gboolean
 
     size_t i;
     const json_t *item;
-    /* In this order: what went and came back stands in both. */
+    /* Removals first: an object that was removed and re-added is in both lists. */
     json_array_foreach(json_object_get(params, "gone"), i, item) apply_gone(model, index, item);
     json_array_foreach(json_object_get(params, "objects"), i, item)
         apply_object(model, index, item);
