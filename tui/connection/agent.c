@@ -27,7 +27,7 @@ struct Agent {
     int pair[2]; /* libssh's end and ours; -1 before the first choice */
     GThread *thread;
     GMutex mutex;
-    GBytes *shown, *signer; /* under mutex: the chosen key, and who signs for it */
+    GBytes *shown, *signer; /* under mutex: the offered key, and the key that signs for it */
 };
 
 /* ---- messages ---- */
@@ -65,7 +65,7 @@ static GByteArray *receive_message(int descriptor)
     return NULL;
 }
 
-/* The string at *at, which moves behind it; NULL at the end. */
+/* Returns the string at *at and advances *at past it. Returns NULL at the end. */
 static GBytes *take_bytes(const GByteArray *message, gsize *at)
 {
     guint32 length;
@@ -83,7 +83,7 @@ static GBytes *take_bytes(const GByteArray *message, gsize *at)
 
 /* ---- the agent that libssh sees ---- */
 
-/* The answer to a request for keys: the chosen one. */
+/* Builds the reply to an identities request, listing only the chosen key. */
 static GByteArray *make_list(Agent *agent)
 {
     GByteArray *answer = g_byte_array_new();
@@ -98,7 +98,7 @@ static GByteArray *make_list(Agent *agent)
     return answer;
 }
 
-/* A request to sign names the key: a certificate is signed for by its plain key. */
+/* Rewrites the key in a sign request: a certificate's signature is made with its plain key. */
 static void name_signer(Agent *agent, GByteArray *request)
 {
     gsize at = 1, length;
@@ -151,7 +151,7 @@ void agent_choose(Agent *agent, ssh_session session, guint index, const char *ce
     (void)ssh_set_agent_socket(session, agent->pair[0]); /* the session closes it */
 }
 
-/* ---- the real one ---- */
+/* ---- the real agent ---- */
 
 static void key_free(gpointer data)
 {

@@ -1,9 +1,8 @@
-/* connection/agent - the keys that an SSH agent holds, one at a time.
+/* connection/agent - offers an SSH agent's keys one at a time.
  *
- * libssh shows a server all keys of the agent in the agent's order, and the server hangs up
- * after the sixth. So libssh talks to an agent of ours, which has one key, the one that is
- * chosen, and hands what is to be signed to the real one. Protocol: draft-miller-ssh-agent.
- */
+ * libssh offers a server all of the agent's keys in the agent's order, and the server
+ * disconnects after the sixth. So libssh talks to a proxy agent that lists only the chosen key
+ * and forwards signing requests to the real agent. Protocol: draft-miller-ssh-agent. */
 #pragma once
 
 #include <libssh/libssh.h>
@@ -12,9 +11,9 @@
 
 typedef struct Agent Agent;
 
-/* path: of the agent's socket. NULL: nobody answers there. */
+/* path: the agent's socket. Returns NULL if nothing listens there. */
 Agent *agent_new(const char *path);
-/* When nobody signs in any more. NULL is accepted. */
+/* Call when authentication is over. NULL is accepted. */
 void agent_free(Agent *agent);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(Agent, agent_free)
 
@@ -23,6 +22,6 @@ guint agent_count(const Agent *agent);
 const char *agent_key(const Agent *agent, guint index);
 const char *agent_comment(const Agent *agent, guint index);
 
-/* Lets a session sign in with that key, or with a certificate (base64) for it, by
- * ssh_userauth_agent(). */
+/* Makes ssh_userauth_agent() authenticate the session with this key, or with a certificate
+ * (base64) for it. */
 void agent_choose(Agent *agent, ssh_session session, guint index, const char *certificate);

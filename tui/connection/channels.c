@@ -1,4 +1,4 @@
-/* What a connection carries beside RPC: streams and shells, each a descriptor of its own. */
+/* A connection's channels other than RPC: streams and shells, each with its own descriptor. */
 #include "backend/wire/error.h"
 #include "backend/wire/text.h"
 #include "tui/connection/local.h"
@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 struct ConnectionShell {
-    Connection *connection; /* counted; for a resize over SSH */
+    Connection *connection; /* holds a reference; for resizing over SSH */
     guint session; /* which of the connection's SSH sessions it runs in; 0: a local shell */
     guint channel;
     int descriptor;

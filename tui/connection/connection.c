@@ -49,7 +49,7 @@ static void stop_timer(Connection *connection)
     g_clear_pointer(&connection->timer, g_source_unref);
 }
 
-/* reason: why the pending calls can't be answered; NULL: the owner closes. */
+/* reason: the error for pending calls; NULL if the owner is closing the connection. */
 static void disconnect(Connection *connection, const GError *reason)
 {
     stop_timer(connection);
@@ -94,11 +94,11 @@ static gboolean is_final(const GError *error)
     }
 }
 
-/* Doubles, with a quarter of jitter, so that many consoles don't come back at
- * the same moment. */
+/* Returns the retry delay: exponential backoff with 25% jitter, so that many consoles do not
+ * reconnect at the same moment. */
 static guint pause_before(guint attempt)
 {
-    /* None yet when a connection is lost that was up. */
+    /* attempt is 0 when an established connection is lost. */
     guint doubled = MAX(attempt, 1) - 1;
     guint pause = doubled < 7 ? PAUSE_FIRST << doubled : PAUSE_MAX;
     pause = MIN(pause, PAUSE_MAX);
@@ -109,7 +109,7 @@ static guint pause_before(guint attempt)
 static void fail(Connection *connection, GError *error)
 {
     connection->references++;
-    connection->state = CONNECTION_WAITING; /* replies must find it unconnected */
+    connection->state = CONNECTION_WAITING; /* reply callbacks must see it disconnected */
     disconnect(connection, error);
     g_clear_error(&connection->error);
     connection->error = error;
@@ -156,7 +156,7 @@ static void on_rpc_notified(const char *method, const json_t *params, gpointer u
 static void on_rpc_closed(const GError *error, gpointer user)
 {
     Connection *connection = user;
-    /* Over SSH the end of the channel tells more: wait for on_channel_ended. */
+    /* Over SSH the channel's end gives a better reason: wait for on_channel_ended. */
     if (connection->tunnel && wire_error_code(error) == WIRE_ERROR_UNREACHABLE) {
         connection->lost = TRUE;
         return;
@@ -199,7 +199,7 @@ static void on_tunnel_ready(gpointer user)
                                              : CONNECTION_BRIDGE;
     int descriptor = tunnel_open_command(connection->tunnel, command, &connection->rpc_channel);
     if (descriptor >= 0) {
-        if (password) /* a new socket pair has room for a line */
+        if (password) /* a line fits into a new socket pair's buffer */
             (void)send(descriptor, password, strlen(password), MSG_NOSIGNAL);
         open_rpc(connection, descriptor);
         return;
@@ -210,7 +210,7 @@ static void on_tunnel_ready(gpointer user)
     fail(connection, error);
 }
 
-/* What a person should read of a bridge that ended. */
+/* Returns a user-facing error for a bridge command that has exited. */
 static GError *bridge_error(Connection *connection, int exit_status, const char *reason)
 {
     const char *name = connection->target->name;
@@ -340,7 +340,7 @@ void connection_retry(Connection *connection)
     run_after(connection, 0);
 }
 
-/* ---- what the owner asks ---- */
+/* ---- accessors ---- */
 
 const Target *connection_target(const Connection *connection)
 {

@@ -1,24 +1,22 @@
-/* connection/connection - the connection to one node, kept up.
+/* connection/connection - a persistent connection to one node.
  *
- *   connecting -> asking -> connecting -> connected -> waiting -> connecting ...
- *                                     \-> refused
+ *    connecting -> asking -> connecting -> connected -> waiting -> connecting ...
+ *                                      \-> refused
  *
- * A Connection reaches an agent through the local Unix socket or through SSH, says
- * hello, and when the connection is lost tries again after 0.5 s, 1 s, 2 s ...
- * 30 s with jitter. What trying again can't mend (a refused key, a changed host
- * key, an agent of another version, a person who cancelled) is `refused`:
- * connection_retry() then begins anew.
+ * A Connection reaches an agent through the local Unix socket or SSH and sends hello. After a
+ * loss it retries after 0.5 s, 1 s, 2 s ... 30 s, with jitter. Failures that a retry cannot fix
+ * (a rejected key, a changed host key, an agent of another version, cancellation by the user)
+ * lead to `refused`; connection_retry() then starts over.
  *
- * Everything here runs in, and calls back in, the thread-default main context
- * of the thread that made the connection; SSH works in a thread of its own (tunnel.h)
- * and nothing here blocks. Events never come from inside a call of the owner's.
- * The owner may call connection_close() from inside any event but `warned`.
+ * All functions and callbacks run in the thread-default main context of the thread that created
+ * the connection. SSH runs in its own thread (tunnel.h), and nothing here blocks. Events are
+ * never delivered from inside a call by the owner. The owner may call connection_close() from
+ * any event except `warned`.
  *
- * Descriptors that connection_open_*() return are close-on-exec, non-blocking stream
- * sockets (or a pty for a local shell), owned by the caller: read, write, close.
- * They work at once; bytes written before the far side is open are kept. When
- * the far side can't be opened or ends, they read as end of file.
- */
+ * The descriptors returned by connection_open_*() are close-on-exec, non-blocking stream
+ * sockets (or a pty for a local shell), owned by the caller. They are usable immediately: bytes
+ * written before the remote end is open are buffered. If the remote end cannot be opened or
+ * closes, reads return end of file. */
 #pragma once
 
 #include "tui/connection/prompt.h"
@@ -30,14 +28,13 @@ typedef struct ConnectionShell ConnectionShell;
 
 typedef enum {
     CONNECTION_CONNECTING,
-    CONNECTION_ASKING,    /* connection_prompt() holds a question to the person */
+    CONNECTION_ASKING,    /* connection_prompt() has a prompt for the user */
     CONNECTION_CONNECTED, /* connection_rpc() can be called */
-    CONNECTION_WAITING,   /* lost or not reached; connection_retry_at() says when it tries again
-                           */
-    CONNECTION_REFUSED,   /* trying again would not help; connection_error() says why */
+    CONNECTION_WAITING,   /* lost or unreachable; see connection_retry_at() */
+    CONNECTION_REFUSED,   /* a retry would not help; see connection_error() */
 } ConnectionState;
 
-/* What stands before a command that sudo is to run: without a password, and with one as the
+/* Prefixes that run a command under sudo: without a password, and with the password as the
  * first line of standard input. */
 #define CONNECTION_SUDO          "sudo -n "
 #define CONNECTION_SUDO_PASSWORD "sudo -k -S -p '' "
@@ -46,26 +43,26 @@ typedef struct {
     const char *ssh_config; /* read instead of ~/.ssh/config and /etc/ssh/ssh_config, or NULL */
     Connection *via;     /* reach the host through this connection's SSH session, or NULL; must
                           * be an SSH connection and outlive this one */
-    gboolean once;       /* no second attempt: `refused` where it would be `waiting` */
-    gboolean unattended; /* nobody can be asked */
-    gboolean sudo;       /* over SSH, calls reach the agent as root, by sudo; streams do not */
-    const char *sudo_password; /* NULL when sudo asks for none */
+    gboolean once;       /* no retries: `refused` instead of `waiting` */
+    gboolean unattended; /* never prompt the user */
+    gboolean sudo;       /* over SSH, calls reach the agent as root via sudo; streams do not */
+    const char *sudo_password; /* NULL if sudo needs no password */
 } ConnectionOptions;
 
 typedef struct {
-    /* The state, the prompt or the error is another. Required. */
+    /* The state, the prompt or the error has changed. Required. */
     void (*changed)(Connection *connection, gpointer user);
-    /* The agent sent something on its own, as watch.delta. May be NULL. */
+    /* The agent sent a notification, such as watch.delta. May be NULL. */
     void (*notified)(Connection *connection, const char *method, const json_t *params,
                      gpointer user);
-    /* Something is not as it should be, and keeps nobody out. May be NULL. */
+    /* Reports a problem that does not prevent connecting. May be NULL. */
     void (*warned)(Connection *connection, const char *text, gpointer user);
 } ConnectionEvents;
 
-/* Copies target and options; begins to connect at once. */
+/* Copies target and options, and starts connecting immediately. */
 Connection *connection_new(const Target *target, const ConnectionOptions *options,
                            const ConnectionEvents *events, gpointer user);
-/* Ends it: pending calls are answered with WIRE_ERROR_CANCELLED. NULL is accepted. */
+/* Closes the connection. Pending calls fail with WIRE_ERROR_CANCELLED. NULL is accepted. */
 void connection_close(Connection *connection);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(Connection, connection_close)
 
@@ -74,46 +71,47 @@ const Target *connection_target(const Connection *connection);
 const char *connection_name(const Connection *connection);
 ConnectionState connection_state(const Connection *connection);
 const char *connection_state_name(ConnectionState state);
-/* Why it is waiting or refused; the last failure; NULL when there was none. */
+/* Returns the last failure, which is the reason for waiting or refused, or NULL if there was
+ * none. */
 const GError *connection_error(const Connection *connection);
-/* Attempts since it was last connected, from 1. */
+/* Returns the number of attempts since the last successful connection, from 1. */
 guint connection_attempt(const Connection *connection);
 /* g_get_monotonic_time() of the next attempt, in CONNECTION_WAITING; else 0. */
 gint64 connection_retry_at(const Connection *connection);
-/* Tries at once, from waiting or refused. */
+/* Retries immediately, from the waiting or refused state. */
 void connection_retry(Connection *connection);
-/* What is connected is taken for dead: why, in words. Tries again as after any loss. */
+/* Treats an established connection as dead, for the reason `why`. Reconnects as after any
+ * loss. */
 void connection_drop(Connection *connection, const char *why);
 
-/* The agent; NULL unless connected. Do not keep it across a change of state. */
+/* Returns the RPC client, or NULL unless connected. Do not keep it across a state change. */
 RpcClient *connection_rpc(Connection *connection);
-/* What hello said; kept after a loss, NULL before the first hello. */
+/* Returns the reply to hello. It is kept after a loss, and NULL before the first hello. */
 const RpcPeer *connection_peer(const Connection *connection);
 
-/* The question to the person, NULL unless asking; valid until the next event. */
+/* Returns the prompt for the user, or NULL unless asking. Valid until the next event. */
 const Prompt *connection_prompt(const Connection *connection);
-/* Answers it, one string a field, NULL after the last; NULL instead of the
- * array cancels, which refuses the connection. */
+/* Answers the prompt with one string per field, NULL-terminated. A NULL array cancels, which
+ * puts the connection into the refused state. */
 void connection_answer(Connection *connection, const char *const *answers);
 
-/* Joins the stream that guest.console and such answered. -1 and an error when
+/* Joins a stream returned by guest.console or a similar method. Returns -1 and sets error if
  * not connected. */
 int connection_open_stream(Connection *connection, const char *stream, GError **error);
 
-/* A login shell of the person's on the node, with a terminal. */
+/* Opens the user's login shell on the node, with a terminal. */
 ConnectionShell *connection_open_shell(Connection *connection, const char *term, int rows,
                                        int columns, GError **error);
 /* Owned by the shell; to read and write. */
 int connection_shell_descriptor(const ConnectionShell *shell);
 void connection_shell_resize(ConnectionShell *shell, int rows, int columns);
-/* Hangs it up. Must be called before its connection is closed or after: both work. */
+/* Hangs up the shell. Must be called, either before or after its connection is closed. */
 void connection_shell_close(ConnectionShell *shell);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(ConnectionShell, connection_shell_close)
 
-/* For main(): whether ssh started this process to have a question asked by the gantry that
- * waits for it; with the status to exit with. */
+/* For main(): returns whether ssh started this process as its askpass program, to forward a
+ * prompt to the waiting gantry. If so, *status is the exit status. */
 gboolean connection_is_question(int argc, char *const *argv, int *status);
 
-/* At the end of the program: waits until the threads of closed connections are gone,
- * at most so many milliseconds. */
+/* Call at exit. Waits at most `milliseconds` for the threads of closed connections to end. */
 void connection_finish(guint milliseconds);

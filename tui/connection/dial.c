@@ -1,8 +1,9 @@
-/* A stream to the SSH server: TCP to each address of the name, or what ssh_config says instead.
+/* Opens a stream to the SSH server: TCP to each of the host's addresses, or the proxy given in
+ * ssh_config.
  *
- * Through ProxyJump hosts goes OpenSSH's own client (`ssh -W`), so that they mean what they
- * mean to ssh. It is told to share one connection to each of them, however many nodes stand
- * behind: who is asked for a password or a code there is asked once. */
+ * ProxyJump hosts are traversed with OpenSSH's own client (`ssh -W`), so that they behave as in
+ * ssh. It is configured to share one connection per jump host, however many nodes are behind
+ * it, so the user is asked for that host's password or code only once. */
 #include "tui/connection/helper.h"
 #include "tui/connection/tunnel_private.h"
 
@@ -20,7 +21,7 @@
 
 enum { JUMPS_MAX = 8, TURN_CHECK = 100 /* ms */ };
 
-/* Until the seconds are over or the tunnel is closed. */
+/* Sleeps for `seconds`, or until the tunnel is closed. */
 static void sit_out(const Tunnel *tunnel, int seconds)
 {
     struct pollfd wake = {.fd = tunnel->wake, .events = POLLIN};
@@ -29,7 +30,7 @@ static void sit_out(const Tunnel *tunnel, int seconds)
 
 /* ---- TCP ---- */
 
-/* BindAddress and BindInterface. 0, or errno of why not. */
+/* Applies BindAddress and BindInterface. Returns 0 or an errno value. */
 static int bind_own(const Tunnel *tunnel, int fd, int family)
 {
     const char *interface = ssh_config_get(tunnel->config, "bindinterface");
@@ -48,7 +49,7 @@ static int bind_own(const Tunnel *tunnel, int fd, int family)
     return result;
 }
 
-/* 0, or errno of why not. */
+/* Returns 0 or an errno value. */
 static int connect_one(Tunnel *tunnel, const struct addrinfo *address, int *descriptor)
 {
     int fd = socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -83,7 +84,7 @@ static int connect_one(Tunnel *tunnel, const struct addrinfo *address, int *desc
     return 0;
 }
 
-/* Where the host is to be found; its name stays the one that its key is known under. */
+/* Returns the address to dial. The host key is still looked up under the host's name. */
 static const char *place_of(const Tunnel *tunnel)
 {
     return tunnel->target->address ? tunnel->target->address : tunnel->host;
@@ -146,7 +147,8 @@ static GMutex turns_mutex;
 static GCond turns_changed;
 static GHashTable *turns;
 
-/* Waits until no other tunnel connects to them. FALSE: this one is closed. */
+/* Waits until no other tunnel is connecting to these jump hosts. Returns FALSE if this tunnel
+ * was closed. */
 static gboolean take_turn(Tunnel *tunnel, const char *jumps)
 {
     g_mutex_lock(&turns_mutex);
@@ -170,8 +172,8 @@ static void end_turn(const char *jumps)
     g_mutex_unlock(&turns_mutex);
 }
 
-/* The person's configuration, under what makes ssh share its connections to jump hosts. ssh
- * hands it on to the ssh that it starts for a jump host's own jump host. */
+/* Writes a configuration that enables connection sharing for jump hosts and then includes the
+ * user's. ssh passes it on to the ssh that it starts for a jump host's own jump host. */
 static char *make_jump_config(const Tunnel *tunnel)
 {
     const char *directory = helper_directory();
@@ -189,7 +191,8 @@ static char *make_jump_config(const Tunnel *tunnel)
     return NULL;
 }
 
-/* ssh, to the last of some jump hosts ("user@host:port,..."), by those before it. */
+/* Returns the ssh command that connects to the last of the jump hosts ("user@host:port,...")
+ * through the preceding ones. */
 static GPtrArray *jump_command(const char *config, const char *jumps)
 {
     static const char *const common[] = {"-T",
@@ -217,7 +220,7 @@ static GPtrArray *jump_command(const char *config, const char *jumps)
     return words;
 }
 
-/* Runs jump_command() with two words more before the host's. */
+/* Inserts one or two arguments before the host in a jump_command() and returns its argv. */
 static const char *const *with_words(GPtrArray *command, const char *first, const char *second)
 {
     guint at = 1;
@@ -228,8 +231,8 @@ static const char *const *with_words(GPtrArray *command, const char *first, cons
     return (const char *const *)command->pdata;
 }
 
-/* Connects to jump hosts, unless that is done; the first of them first. One tunnel at a time,
- * so that only one asks. */
+/* Connects to the jump hosts in order, unless already connected. Only one tunnel does so at a
+ * time, so that only one prompts. */
 static gboolean open_jumps(Tunnel *tunnel, const char *config, const char *jumps, int depth,
                            GError **error)
 {
@@ -277,7 +280,7 @@ static int dial_jumps(Tunnel *tunnel, const char *jumps, GError **error)
                        &tunnel->proxy, error);
 }
 
-/* The person's own ProxyCommand runs in a shell, as ssh_config(5) says. */
+/* The user's ProxyCommand runs in a shell, as ssh_config(5) specifies. */
 static int dial_command(Tunnel *tunnel, const char *text, GError **error)
 {
     g_autofree char *command = g_strconcat("exec ", text, NULL);

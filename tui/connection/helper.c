@@ -29,12 +29,12 @@ typedef struct {
     Tunnel *tunnel;
     const char *what;
     GPid pid;
-    int process;  /* tells when it ended */
+    int process;  /* pidfd: signals its exit */
     int stream;   /* to its stdin and stdout, or -1 */
-    int words;    /* a file in memory: its stderr */
-    int listener; /* for its questions */
+    int words;    /* memory file that captures its stderr */
+    int listener; /* socket for its prompts */
     char *path;   /* of the listener */
-    char *asked;  /* the last question */
+    char *asked;  /* the last prompt */
     gboolean cancelled;
 } Helper;
 
@@ -58,8 +58,8 @@ const char *helper_directory(void)
     return directory;
 }
 
-/* What is still there: a configuration, and the sockets of connections to jump hosts, which
- * are told to end. */
+/* Removes the remaining files: the configuration, and the control sockets of jump host
+ * connections, which are told to exit. */
 void helper_finish(void)
 {
     g_autoptr(GDir) entries = directory ? g_dir_open(directory, 0, NULL) : NULL;
@@ -80,7 +80,7 @@ void helper_finish(void)
     g_clear_pointer(&directory, g_free);
 }
 
-/* ---- asking: the program that ssh runs ---- */
+/* ---- prompts: the askpass program ---- */
 
 static gboolean set_address(struct sockaddr_un *address, const char *path)
 {
@@ -89,7 +89,7 @@ static gboolean set_address(struct sockaddr_un *address, const char *path)
            sizeof address->sun_path;
 }
 
-/* Hands the question over, and its answer to ssh. */
+/* Forwards the prompt to the waiting gantry, and its answer to ssh. */
 gboolean connection_is_question(int argc, char *const *argv, int *status)
 {
     const char *path = g_getenv(SOCKET_VARIABLE);
@@ -110,10 +110,10 @@ gboolean connection_is_question(int argc, char *const *argv, int *status)
     return TRUE;
 }
 
-/* ---- asking: the person ---- */
+/* ---- prompts: asking the user ---- */
 
-/* ssh's question: the last line is what is to be answered, unless it is too long beside a
- * field. */
+/* Converts ssh's prompt. Its last line becomes the field's label, unless it is too long for
+ * that. */
 static Prompt *make_prompt(const Helper *helper, char *text)
 {
     gboolean again = g_strcmp0(helper->asked, text) == 0;
@@ -185,7 +185,7 @@ static gboolean start(Helper *helper, const char *const *arguments, int stream, 
     g_autoptr(GError) failure = NULL;
     g_autofree char *self = g_strdup_printf("/proc/%d/exe", getpid());
     helper->listener = listen_for_questions(helper);
-    /* It can't grow: who says more is not heard, and does no harm. */
+    /* Sealed against growth, so that excess output is harmlessly dropped. */
     helper->words = memfd_create("words", MFD_CLOEXEC | MFD_ALLOW_SEALING);
     if (ftruncate(helper->words, HELPER_WORDS_MAX) == 0)
         (void)fcntl(helper->words, F_ADD_SEALS, F_SEAL_GROW);
@@ -210,7 +210,8 @@ static gboolean start(Helper *helper, const char *const *arguments, int stream, 
 
 typedef enum { HELPER_SPEAKS, HELPER_ENDED, HELPER_LATE, HELPER_STOPPED } HelperEvent;
 
-/* Asks what it asks until it speaks or ends, is late, or the tunnel is closed. */
+/* Serves the program's prompts until it writes to stdout, exits or times out, or the tunnel is
+ * closed. */
 static HelperEvent attend(Helper *helper, int limit)
 {
     for (;;) {
@@ -235,7 +236,7 @@ static HelperEvent attend(Helper *helper, int limit)
     }
 }
 
-/* What it said, and how it ended. */
+/* Sets the error from the program's stderr or exit status. */
 static void tell_failure(const Helper *helper, int status, GError **error)
 {
     static const char *const refusals[] = {"Permission denied", "Host key verification failed",
@@ -269,7 +270,7 @@ static void clear(Helper *helper)
     g_free(helper->asked);
 }
 
-/* Sees it to its end; its status. */
+/* Waits for the process to exit and returns its status. */
 static int reap(GPid pid)
 {
     int status = 0;

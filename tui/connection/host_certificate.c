@@ -54,7 +54,7 @@ static Reader take_string(Reader *reader)
     return take(reader, take_number(reader, 4));
 }
 
-/* One with a NUL in it ends the reading: it would pass for its first part. */
+/* A string with an embedded NUL fails the reader, since it could be mistaken for its prefix. */
 static char *take_text(Reader *reader)
 {
     Reader part = take_string(reader);
@@ -70,9 +70,9 @@ static void put_string(GByteArray *out, const void *data, gsize length)
     g_byte_array_append(out, data, (guint)length);
 }
 
-/* ---- reading one ---- */
+/* ---- parsing a certificate ---- */
 
-/* The type of the key that a certificate of that type is for; NULL: it is no such type. */
+/* Returns the key type for a certificate type, or NULL if `type` is not a certificate type. */
 static char *certified_type(const char *type)
 {
     return g_regex_match_simple("^(ssh-(ed25519|rsa)|ecdsa-sha2-nistp\\d+)\\Q" SUFFIX "\\E$",
@@ -140,7 +140,7 @@ static HostCertificate *decode(Reader reader)
     certificate->authority = g_base64_encode(authority.at, authority.left);
     certificate->authority_type = take_text(&authority);
     certificate->algorithm = take_text(&signature);
-    /* ssh-keygen reads no certificate whose signature is wrong. */
+    /* ssh-keygen rejects a certificate with an invalid signature. */
     const char *const check[] = {"ssh-keygen", "-l", "-f", KEYGEN_INPUT, NULL};
     g_autofree char *print =
         named && reader.at && !reader.left ? keygen_run(check, certificate->text) : NULL;
@@ -173,8 +173,8 @@ char *host_certificate_find_fault(const HostCertificate *certificate, const char
                                   const char *algorithms, gint64 now)
 {
     g_auto(GStrv) allowed = g_strsplit(algorithms, ",", -1);
-    /* What every version of OpenSSH accepts: older ones take no principal for all hosts, and
-     * newer ones take principals for patterns. */
+    /* Require an exact match, which every version of OpenSSH accepts. Older ones also treat an
+     * empty list as all hosts, and newer ones treat principals as patterns. */
     gboolean listed = g_strv_contains((const char *const *)certificate->principals, host);
     if (!certificate->for_host)
         return g_strdup("it is not a host certificate");
@@ -204,7 +204,8 @@ static gboolean send_packet(int socket, GByteArray *payload)
     return io_send_all(socket, packet->data, packet->len);
 }
 
-/* The next packet with that message; *payload is what follows the message's number. */
+/* Returns the next packet of this message type. *payload is the data after the message
+ * number. */
 static guint8 *receive_packet(int socket, guint message, Reader *payload)
 {
     for (int i = 0; i < SKIPPED_MAX; i++) {
@@ -217,7 +218,7 @@ static guint8 *receive_packet(int socket, guint message, Reader *payload)
         if (!io_read_all(socket, packet, length))
             return NULL;
         *payload = (Reader){packet, length};
-        (void)take_number(payload, 1); /* of the padding */
+        (void)take_number(payload, 1); /* padding length */
         guint64 found = take_number(payload, 1);
         if (found == message)
             return g_steal_pointer(&packet);
@@ -239,7 +240,7 @@ static gboolean exchange_greetings(int socket)
     return FALSE;
 }
 
-/* The server's own offer comes back to it, but for the key exchange and the host keys. */
+/* Echoes the server's own offer, except for the key exchange and host key algorithms. */
 static gboolean send_offer(int socket, Reader theirs, const char *exchange,
                            const char *algorithms)
 {
@@ -256,7 +257,8 @@ static gboolean send_offer(int socket, Reader theirs, const char *exchange,
     return send_packet(socket, g_byte_array_append(offer, tail, sizeof tail));
 }
 
-/* Nothing is ever encrypted, so any valid public value does: each is its group's generator. */
+/* Nothing is ever encrypted, so any valid public value will do: each is its group's
+ * generator. */
 static const struct {
     const char *name, *value; /* in base64 */
 } exchanges[] = {

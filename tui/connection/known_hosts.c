@@ -43,7 +43,7 @@ static void take_line(GPtrArray *keys, const char *line, const char *file, const
     KnownKey *known = g_new0(KnownKey, 1);
     known->marker = first ? g_strdup(words[0]) : NULL;
     known->type = g_strdup(words[first + 1]);
-    /* To revoke a certificate here is to revoke its key. */
+    /* Revoking a certificate here revokes its key. */
     if (g_strcmp0(known->marker, KNOWN_MARK_REVOKED) == 0)
         known->key = host_certificate_plain_key(known->type, words[first + 2]);
     if (!known->key)
@@ -52,7 +52,7 @@ static void take_line(GPtrArray *keys, const char *line, const char *file, const
     g_ptr_array_add(keys, known);
 }
 
-/* Without ssh-keygen. */
+/* The fallback for when ssh-keygen is missing. */
 static void read_plainly(GPtrArray *keys, const char *file, const char *host)
 {
     g_autofree char *text = NULL;
@@ -92,7 +92,7 @@ char *keygen_run(const char *const *argv, const char *text)
     return ran && status == 0 ? g_steal_pointer(&output) : NULL;
 }
 
-/* What ssh-keygen -F has printed. */
+/* Parses the output of ssh-keygen -F. */
 static void take_found(GPtrArray *keys, const char *output, const char *file)
 {
     g_auto(GStrv) lines = g_strsplit(output, "\n", -1);
@@ -143,7 +143,7 @@ const KnownKey *known_hosts_search(const GPtrArray *keys, const char *marker, co
     return NULL;
 }
 
-/* NULL: the line is no key and no certificate. */
+/* Returns NULL if the line is neither a key nor a certificate. */
 static char *plain_key_of(const char *line)
 {
     g_auto(GStrv) words = split_words(line);
@@ -199,7 +199,7 @@ gboolean known_hosts_add(const char *file, const char *host, gboolean hashed, co
     g_autofree char *line = g_strdup_printf("%s %s %s\n", name, type, key);
     (void)g_mkdir_with_parents(directory, 0700);
     int descriptor = open(file, O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC, 0644);
-    /* The last line of a file that somebody edited may have no end. */
+    /* An edited file may lack its final newline. */
     char last = '\n';
     gboolean good = descriptor >= 0;
     off_t end = good ? lseek(descriptor, 0, SEEK_END) : 0;

@@ -76,7 +76,7 @@ static gboolean wait_for(int descriptor, short events, int milliseconds)
     return ready > 0;
 }
 
-/* Reads up to and with the newline and not a byte more: the stream follows. */
+/* Reads through the newline and no further, because the stream's data follows. */
 static gboolean hello_accepted(int descriptor)
 {
     g_autoptr(GString) line = g_string_new(NULL);

@@ -6,7 +6,7 @@
 #include "tui/connection/connection.h"
 #include "tui/connection/tunnel.h"
 
-#define CONNECTION_BRIDGE "gantryd bridge" /* the command on the other side */
+#define CONNECTION_BRIDGE "gantryd bridge" /* the remote command */
 
 struct Connection {
     gint references;
@@ -29,9 +29,10 @@ struct Connection {
     guint session;  /* counts tunnels, from 1 */
     guint rpc_channel;
     RpcClient *rpc;
-    gboolean lost; /* the RPC channel read as ended; its reason is still to come */
+    gboolean lost; /* the RPC channel hit EOF; the reason has not arrived yet */
     RpcPeer peer;
 };
 
-/* Frees it with the last reference: the owner's, and one for each shell. */
+/* Drops a reference and frees the connection with the last one. The owner and each shell hold
+ * one. */
 void connection_release(Connection *connection);

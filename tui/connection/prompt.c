@@ -5,9 +5,9 @@
 struct PromptBox {
     GMutex mutex;
     GCond answered;
-    Prompt *prompt; /* the open question */
+    Prompt *prompt; /* the pending prompt */
     char **answers;
-    gboolean done; /* the open question was answered or cancelled */
+    gboolean done; /* the pending prompt was answered or cancelled */
     gboolean shut;
 };
 

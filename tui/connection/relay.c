@@ -23,11 +23,11 @@ typedef struct {
 typedef struct {
     RelayServer *relay;
     int descriptor;
-    gboolean taken;       /* a task has it */
+    gboolean taken;       /* in use by a task */
     GByteArray *in, *out; /* from the node, and to it */
-    size_t sent;          /* of out */
-    size_t fed;           /* of the frame of input at the beginning of in */
-    guint quiet;          /* seconds */
+    size_t sent;          /* bytes of `out` already sent */
+    size_t fed;           /* bytes of the first frame of `in` already delivered */
+    guint quiet;          /* seconds since the last send */
     RelayWork *work;      /* may be NULL */
     gboolean drained;     /* its output has ended */
     Watch node_watch, work_watch;
@@ -38,10 +38,10 @@ struct RelayServer {
     RelayEvents events;
     gpointer user;
     char *id, *about;
-    char *path; /* or */
+    char *path; /* either this or host is set */
     RelayHost *host;
     GPtrArray *streams;
-    RpcClient *asked; /* while the call for an offer is open */
+    RpcClient *asked; /* set while the call for an offer is pending */
     gint64 call;
     guint timer, start;
     gboolean writable, let_in, settled;
@@ -128,7 +128,8 @@ static gboolean would_block(ssize_t result)
     return result < 0 && (errno == EAGAIN || errno == EINTR);
 }
 
-/* FALSE: the operation has not taken all of it yet. Input that nobody takes is dropped. */
+/* Returns FALSE if the operation has not accepted all the data yet. Input without a reader is
+ * dropped. */
 static gboolean feed_work(Stream *stream, const guint8 *data, size_t length)
 {
     if (stream->work && length == 0)
@@ -146,7 +147,8 @@ static gboolean feed_work(Stream *stream, const guint8 *data, size_t length)
     return TRUE;
 }
 
-/* *held: a frame waits for the operation to take it. FALSE: the node talks nonsense. */
+/* Sets *held if a frame is waiting for the operation to accept it. Returns FALSE on a protocol
+ * error. */
 static gboolean take_frames(Stream *stream, gboolean *held)
 {
     RelayType type;
@@ -176,7 +178,7 @@ static gboolean receive(Stream *stream)
     return got > 0 || would_block(got);
 }
 
-/* Into an empty out. */
+/* Reads the operation's output into `out`, which must be empty. */
 static void take_output(Stream *stream)
 {
     RelayWork *work = stream->work;
@@ -224,7 +226,7 @@ static gboolean flush(Stream *stream)
 
 static gboolean on_ready(int descriptor, GIOCondition condition, gpointer user);
 
-/* A descriptor that is not wanted is not watched, or its hang-up would wake us for ever. */
+/* An unneeded descriptor is not watched, or its hangup would wake the loop forever. */
 static void set_watch(Stream *stream, Watch *watch, int descriptor, GIOCondition condition)
 {
     if (watch->source && watch->condition == condition)
@@ -235,7 +237,7 @@ static void set_watch(Stream *stream, Watch *watch, int descriptor, GIOCondition
         watch->source = g_unix_fd_add(descriptor, condition, on_ready, stream);
 }
 
-/* A little of everything that can be done. FALSE: the stream is over. */
+/* Makes one step of progress in each direction. Returns FALSE when the stream has ended. */
 static gboolean advance(Stream *stream)
 {
     gboolean held;
@@ -303,7 +305,7 @@ static void on_offered(const json_t *result, const GError *error, gpointer user)
     settle(relay, failure ? failure : error);
 }
 
-/* One stream always waits for the next task. */
+/* Keeps one idle stream ready for the next task. */
 static void offer(RelayServer *relay)
 {
     for (guint i = 0; i < relay->streams->len; i++)
@@ -364,7 +366,7 @@ static gboolean on_start(gpointer user)
     return G_SOURCE_REMOVE;
 }
 
-/* ---- the whole ---- */
+/* ---- the relay server ---- */
 
 static void on_host_settled(const GError *error, gpointer user)
 {
@@ -385,7 +387,7 @@ static void on_host_warned(const char *text, gpointer user)
     relay->events.warned(text, relay->user);
 }
 
-/* A file that has changed is another source. */
+/* A modified file counts as a different source. */
 static char *make_id(const RelayServer *relay, const RelaySource *source)
 {
     struct stat status = {0};

@@ -1,14 +1,14 @@
-/* The operations on files of this machine, each in a thread, since a disk may hang:
+/* The operations on local files. Each runs in a thread, since a disk may hang:
  *
- *   size NAME               its bytes
- *   stamp NAME              a line that is another once it has been written to
- *   read NAME FIRST COUNT   so many blocks, or up to its end
- *   map NAME                where each range of data begins and ends, a line each
- *   list FOLDER             its folders, VMware's locks, and the files that may be read
- *   write OFFSET LENGTH     only for an export: its input goes into the named file
+ *    size NAME               the size in bytes
+ *    stamp NAME              a line that changes when the file is written to
+ *    read NAME FIRST COUNT   COUNT blocks, or up to the end of the file
+ *    map NAME                the start and end of each data range, a line each
+ *    list FOLDER             its subfolders, VMware's locks, and the files that may be read
+ *    write OFFSET LENGTH     only for an export: writes its input into the named file
  *
- * A node gets the file that the person has named. Of the rest of its folder it gets only what
- * wire/vm_files.h allows. */
+ * A node may access the file that the user named. In the rest of that folder it may access only
+ * what wire/vm_files.h allows. */
 #include "tui/connection/relay_private.h"
 
 #include "backend/wire/error.h"
@@ -29,7 +29,7 @@ enum { RANGES_MAX = 10000 };
 typedef struct {
     RelayWork *work;
     int output;
-    char *path; /* that the person has named */
+    char *path; /* the file that the user named */
     GStrv words;
 } Task;
 
@@ -40,7 +40,8 @@ static gboolean fail_errno(const char *name, GError **error)
         "%s can't be read: %s", name, g_strerror(errno));
 }
 
-/* The real path of what is below the named file's folder, and not hidden; to be g_freed. */
+/* Returns the real path of `name`, which must be below the named file's folder and not hidden.
+ * The caller frees it with g_free(). */
 static char *resolve(const Task *task, const char *name, gboolean is_file, GError **error)
 {
     g_autofree char *folder = g_path_get_dirname(task->path);
@@ -95,7 +96,7 @@ static gboolean send_blocks(const Task *task, int file, GError **error)
     return TRUE;
 }
 
-/* Holes of less than a block are not worth telling. */
+/* Holes smaller than a block are not reported. */
 static void write_map(int file, off_t size, GString *answer)
 {
     off_t end = 0;

@@ -1,6 +1,5 @@
-/* The operations on a host. Each is one SSH channel whose command is a script of ours, always
- * the same text. The node's words reach it as lines of its input, so no shell ever parses them.
- */
+/* The operations on a host. Each is one SSH channel that runs one of our fixed scripts. The
+ * node's arguments reach the script as lines of input, so no shell ever parses them. */
 #include "tui/connection/relay_private.h"
 
 #include "backend/wire/error.h"
@@ -14,7 +13,7 @@ enum { EXIT_NOT_FOUND = 5 };
 
 static const struct {
     const char *name, *interpreter, *script;
-    const char *start; /* the way back from a shutdown */
+    const char *start; /* the command that restarts a guest after a shutdown */
 } systems[] = {
     {"system", "sh -c",
      "printf '\\036'; if [ -d /etc/pve ] && ! grep -qs '^gantry-pvefs ' /proc/mounts; "
@@ -31,18 +30,18 @@ struct RelayHost {
     RelayEvents events;
     void (*changed)(gpointer user);
     gpointer user;
-    Tunnel *tunnel;    /* NULL: it was lost, and the next operation makes another */
+    Tunnel *tunnel;    /* NULL after a loss; the next operation reconnects */
     GHashTable *works; /* by their channels */
-    /* A copy takes hours, and nobody may be there when its connection is cut. So a secret is
-     * kept, and given once to each later tunnel that asks the same question. */
+    /* A copy takes hours, and the user may be absent when the connection drops. So a secret is
+     * cached, and replayed once to each later tunnel that shows the same prompt. */
     GHashTable *secrets; /* answers by question_of() */
-    GHashTable *asked;   /* the questions of this tunnel */
+    GHashTable *asked;   /* prompts already shown by this tunnel */
     GHashTable *allowed; /* guests that may be shut down */
     GPtrArray *shut_down;
     const char *start;
 };
 
-/* NULL: it asks for no secret. */
+/* Returns the prompt's cache key, or NULL if it does not ask for a secret. */
 static char *question_of(const Prompt *prompt)
 {
     g_autoptr(GString) text = g_string_new(prompt->title);
@@ -166,7 +165,7 @@ void relay_host_allow_shutdown(RelayHost *host, const char *guest)
     g_hash_table_add(host->allowed, g_strdup(guest));
 }
 
-/* The one operation that changes anything there. */
+/* Shutdown is the only operation that changes anything on the host. */
 static gboolean note_shutdown(RelayHost *host, const char *guest, GError **error)
 {
     if (!guest || !g_hash_table_contains(host->allowed, guest))
@@ -198,7 +197,7 @@ RelayWork *relay_host_begin(RelayHost *host, char *const *words, GError **error)
     int descriptor = tunnel_open_command(host->tunnel, command, &channel);
     if (descriptor < 0)
         return wire_fail_null(error, WIRE_ERROR_FAILED, "the client has no more descriptors");
-    /* They fit into the socket's buffer. */
+    /* The lines fit into the socket's buffer. */
     g_autofree char *joined = g_strjoinv("\n", (char **)(gintptr)(words + 1));
     g_autofree char *lines = g_strconcat(joined, "\n\n", NULL);
     (void)io_send_all(descriptor, lines, strlen(lines));

@@ -1,14 +1,13 @@
-/* connection/relay_private - what relay.c, which has the streams, shares with those that do the
- * operations: relay_files.c and relay_host.c.
- */
+/* connection/relay_private - shared by relay.c, which handles the streams, and by relay_files.c
+ * and relay_host.c, which perform the operations. */
 #pragma once
 
 #include "tui/connection/relay.h"
 
-#define RELAY_MARK '\036' /* a host's output begins after it: its shell may greet first */
+#define RELAY_MARK '\036' /* precedes a host's output, to skip its shell's greeting */
 
-/* An operation. It is over when its descriptor reads as ended and `ended` is set. Counted,
- * since a thread may have it. */
+/* An operation. It is finished when its descriptor is at EOF and `ended` is set.
+ * Reference-counted, since a thread may hold it. */
 typedef struct {
     int descriptor;  /* a non-blocking socket: its input and its output */
     gboolean greets; /* RELAY_MARK is still to come */
@@ -16,11 +15,11 @@ typedef struct {
     GError *error;
 } RelayWork;
 
-/* *far is the other end of its descriptor. NULL: there are no more descriptors. */
+/* *far is the other end of the operation's descriptor. Returns NULL if out of descriptors. */
 RelayWork *relay_work_new(int *far);
 RelayWork *relay_work_of(int descriptor);
 void relay_work_release(gpointer work);
-/* Takes the error over, which may be NULL. */
+/* Takes ownership of error, which may be NULL. */
 void relay_work_end(RelayWork *work, GError *error);
 
 /* ---- relay_files.c: words are those after "file" ---- */
@@ -32,7 +31,7 @@ RelayWork *relay_files_begin(const char *path, gboolean writable, char *const *w
 
 typedef struct RelayHost RelayHost;
 
-/* events->settled tells of the first login. changed: an operation has ended. */
+/* events->settled reports the first login. `changed` is called when an operation has ended. */
 RelayHost *relay_host_new(const RelaySource *source, const RelayEvents *events,
                           void (*changed)(gpointer user), gpointer user);
 void relay_host_free(RelayHost *host);

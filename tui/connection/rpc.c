@@ -33,7 +33,7 @@ struct RpcClient {
     GHashTable *calls;  /* id -> Call, which it owns */
     GQueue early;       /* lines to send once hello is answered */
     gsize greeted;      /* bytes that came before the agent's first message */
-    char greeting[160]; /* the first of them */
+    char greeting[160]; /* the first of those bytes */
 };
 
 static void peer_free(RpcPeer *peer)
@@ -60,7 +60,7 @@ static void call_free(gpointer data)
     g_free(call);
 }
 
-/* The client lives on until the outermost event has returned. */
+/* References keep the client alive until the outermost event has returned. */
 static void release(RpcClient *client)
 {
     if (--client->references > 0)
@@ -81,7 +81,7 @@ static void answer(Call *call, const json_t *result, const GError *error)
     call_free(call);
 }
 
-/* Answers every pending call, also those made by the replies, with an error. */
+/* Fails every pending call with the error, including calls made by the reply callbacks. */
 static void answer_all(RpcClient *client, const GError *error)
 {
     GHashTableIter iter;
@@ -217,7 +217,7 @@ static void on_hello(const json_t *result, const GError *error, gpointer user)
 {
     RpcClient *client = user;
     if (!client->channel)
-        return; /* closed or freed: this answer is only the echo of that */
+        return; /* this reply only results from closing or freeing the client */
     if (error) {
         close_with(client, error);
         return;
@@ -271,7 +271,7 @@ static Call *call_new(RpcClient *client, const char *method, guint deadline, Rpc
     return call;
 }
 
-/* On a closed client: the answer comes at once from the main loop. */
+/* On a closed client, fails the call in the next main loop iteration. */
 static void fail_soon(Call *call)
 {
     if (call->deadline) {

@@ -1,17 +1,15 @@
-/* connection/rpc - asking an agent over a descriptor.
+/* connection/rpc - an RPC client for an agent, over a descriptor.
  *
- * The descriptor is a Unix socket or one end of a pair that an SSH channel is
- * bridged to; the client does not know which. It says hello first and refuses
- * an agent of another major version. Calls made before hello is answered are
- * sent after it. What a remote shell says before the agent's first line ("good morning" in
- * .bashrc) is skipped, up to RPC_GREETING_MAX.
+ * The descriptor is a Unix socket or one end of a pair that is bridged to an SSH channel; the
+ * client does not know which. It sends hello first and rejects an agent of another major
+ * version. Calls made before hello is answered are sent afterwards. Output of a remote shell
+ * before the agent's first line ("good morning" in .bashrc) is skipped, up to RPC_GREETING_MAX.
  *
- * Every call is answered exactly once, in the main context of the thread that
- * made the client: with a result, with the agent's error, with
- * WIRE_ERROR_TIMEOUT at its deadline, with WIRE_ERROR_UNREACHABLE when the
- * connection is lost, or with WIRE_ERROR_CANCELLED inside rpc_client_free().
- * Only rpc_cancel() takes that back: after it no answer comes.
- */
+ * Every call is answered exactly once, in the main context of the thread that created the
+ * client: with a result, with the agent's error, with WIRE_ERROR_TIMEOUT at its deadline, with
+ * WIRE_ERROR_UNREACHABLE when the connection is lost, or with WIRE_ERROR_CANCELLED inside
+ * rpc_client_free(). The only exception is a call cancelled with rpc_cancel(), which gets no
+ * answer. */
 #pragma once
 
 #include <glib.h>
@@ -21,15 +19,15 @@
 
 typedef struct RpcClient RpcClient;
 
-/* What the agent said of itself and of the caller. */
+/* What the agent reported about itself and the caller. */
 typedef struct {
     int major, minor;
     char *agent; /* version of gantryd */
     char *node;
     char *user;
     char *role;
-    char *pool_role; /* a higher one that holds on some pool; or NULL */
-    json_t *peers;   /* the nodes of its cluster as in its object; NULL: it is in none */
+    char *pool_role; /* a higher role held on some pool, or NULL */
+    json_t *peers;   /* its cluster's nodes, as in its node object; NULL: standalone */
 } RpcPeer;
 
 /* result is borrowed; NULL exactly when error is set. */
@@ -50,15 +48,16 @@ RpcClient *rpc_client_new(int descriptor, const char *name, const char *relay,
 void rpc_client_free(RpcClient *client);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(RpcClient, rpc_client_free)
 
-/* For an owner who knows that the connection is gone: pending calls are answered
- * with WIRE_ERROR_UNREACHABLE now, later ones from the main loop; no closed event. */
+/* For an owner that knows the connection is gone. Pending calls fail with
+ * WIRE_ERROR_UNREACHABLE immediately, later ones from the main loop. No closed event is
+ * sent. */
 void rpc_client_lose(RpcClient *client, const GError *reason);
 
-/* Where the agent's message begins in a line, behind what a shell has said without a newline;
- * NULL when the whole line is a greeting. */
+/* Returns the start of the agent's message in a line, after any shell output that lacked a
+ * newline. Returns NULL if the whole line is a greeting. */
 const char *rpc_skip_greeting(const char *line);
-/* What came before the agent's first message, where that never came: the beginning; else NULL.
- */
+/* Returns the start of the output received if the agent's first message never came, otherwise
+ * NULL. */
 const char *rpc_client_greeting(const RpcClient *client);
 
 /* NULL until hello was answered. */
@@ -68,5 +67,5 @@ const RpcPeer *rpc_client_peer(const RpcClient *client);
  * call's number, for rpc_cancel(). */
 gint64 rpc_call(RpcClient *client, const char *method, json_t *params, guint deadline,
                 RpcReply reply, gpointer user);
-/* Forgets a call: its answer will be dropped. */
+/* Cancels a call: its answer will be dropped. */
 void rpc_cancel(RpcClient *client, gint64 call);

@@ -14,7 +14,8 @@ struct SshConfig {
 
 static gboolean check_tokens(const SshConfig *config, const Target *target, GError **error);
 
-/* As ssh does: the home of the password database, not of $HOME. user: "" is who runs this. */
+/* Like ssh, takes the home directory from the password database, not from $HOME. user: "" is
+ * the current user. */
 static char *home_directory(const char *user)
 {
     struct passwd entry, *found = NULL;
@@ -42,7 +43,7 @@ static void take_lines(SshConfig *config, const char *text)
     }
 }
 
-/* ssh_config(5), for a host that no file speaks of. */
+/* Applies the defaults of ssh_config(5) for a host without configuration. */
 static void take_defaults(SshConfig *config, const Target *target)
 {
     g_autofree char *text = g_strdup_printf(
@@ -69,7 +70,7 @@ SshConfig *ssh_config_read(const char *file, const Target *target, GError **erro
     const struct {
         const char *option, *value;
     } options[] = {{"-F", file},
-                   /* What %C is made of depends on ssh's version, so ssh says it. */
+                   /* %C depends on ssh's version, so let ssh expand it. */
                    {"-o", "ControlPath=%C"},
                    {"-l", target->user},
                    {"-p", target->port ? port : NULL},
@@ -140,7 +141,8 @@ int ssh_config_number(const SshConfig *config, const char *keyword, int otherwis
 
 /* ---- tokens ---- */
 
-/* The keywords whose tokens `ssh -G` leaves, and which ones each takes; $ is for ${NAME}. */
+/* The keywords that `ssh -G` leaves unexpanded, and the tokens each accepts; $ means
+ * ${NAME}. */
 static const struct {
     const char *keyword, *tokens;
 } expanded[] = {
@@ -159,7 +161,7 @@ static const char *tokens_of(const char *keyword)
     return "";
 }
 
-/* Of the last one, without its user and port. */
+/* Returns the last jump host, without its user and port. */
 static char *jump_host(const SshConfig *config)
 {
     const char *jumps = ssh_config_get(config, "proxyjump");
@@ -168,7 +170,7 @@ static char *jump_host(const SshConfig *config)
     return g_strdup(last ? last->host : NULL);
 }
 
-/* NULL stands for nothing. */
+/* A NULL result expands to the empty string. */
 static char *token_value(const SshConfig *config, char token, const SshHostQuery *query)
 {
     const char *alias = ssh_config_get(config, "hostkeyalias"), *machine = g_get_host_name();
@@ -204,7 +206,7 @@ static char *token_value(const SshConfig *config, char token, const SshHostQuery
     }
 }
 
-/* In one pass: what is put in is not looked at again. query may be NULL. */
+/* Expands in a single pass: substituted text is not rescanned. query may be NULL. */
 static char *expand(const SshConfig *config, const char *keyword, const char *text,
                     const SshHostQuery *query, GError **error)
 {
@@ -269,7 +271,7 @@ char **ssh_config_known_hosts_command(const SshConfig *config, const SshHostQuer
     return argv;
 }
 
-/* A leading ~/ or ~USER/ too. */
+/* Also expands a leading ~/ or ~USER/. */
 static char *expand_path(const SshConfig *config, const char *keyword, const char *text)
 {
     size_t tilde = *text == '~' ? strcspn(text, "/") : 0;
@@ -279,7 +281,7 @@ static char *expand_path(const SshConfig *config, const char *keyword, const cha
     return g_strconcat(home, rest, NULL);
 }
 
-/* `ssh -G` writes the files of one line without quotes: a new one begins at " /" or " ~". */
+/* `ssh -G` prints a line's files without quotes, so split at " /" and " ~". */
 static void add_files(const SshConfig *config, const char *keyword, const char *line,
                       GPtrArray *paths)
 {

@@ -17,8 +17,8 @@ static gboolean refuse(GError **error, const char *text, const char *why)
                            shown, why);
 }
 
-/* Letters that a host alias or user may have: whatever is visible, but no
- * quotes and shell signs, since ssh_config may put it into a ProxyCommand. */
+/* A host alias or user may contain any visible character except quotes and shell
+ * metacharacters, since ssh_config may substitute it into a ProxyCommand. */
 static gboolean is_plain(const char *word)
 {
     size_t length = strlen(word);
@@ -105,7 +105,7 @@ char *target_text(const Target *target)
         return g_strconcat("unix:", target->path, NULL);
     bool v6 = strchr(target->host, ':') != NULL;
     g_autofree char *port = target->port ? g_strdup_printf(":%d", target->port) : NULL;
-    /* Spelled out where it could be taken for something else. */
+    /* Add ssh:// where the text would be ambiguous. */
     bool plain = !v6 && strcmp(target->host, "local") != 0 && strcmp(target->host, "unix") != 0;
     return g_strconcat(plain ? "" : "ssh://", target->user ? target->user : "",
                        target->user ? "@" : "", v6 ? "[" : "", target->host, v6 ? "]" : "",

@@ -1,14 +1,13 @@
-/* connection/target - what a person types to name a node.
+/* connection/target - the syntax with which a user names a node.
  *
- *   local                          the agent of this machine, /run/gantry.sock
- *   unix:/path/to/socket           the same at another place
- *   node, user@host, host:port,
- *   user@host:port, [v6]:port      SSH; the host may be an alias of ~/.ssh/config
- *   ssh://[user@]host[:port]       the same, spelled out
+ *    local                          the agent of this machine, /run/gantry.sock
+ *    unix:/path/to/socket           the same at another path
+ *    node, user@host, host:port,
+ *    user@host:port, [v6]:port      SSH; the host may be an alias of ~/.ssh/config
+ *    ssh://[user@]host[:port]       the same, spelled out
  *
- * Text from outside: a host or user that could be taken for an option, or that
- * holds white space or control characters, is refused.
- */
+ * The text is untrusted: a host or user that could be mistaken for an option, or that contains
+ * white space or control characters, is rejected. */
 #pragma once
 
 #include <glib.h>
@@ -16,19 +15,19 @@
 #define TARGET_LOCAL_SOCKET "/run/gantry.sock"
 
 typedef struct {
-    char *name;    /* as it was typed, for people */
+    char *name;    /* as typed, for display */
     char *path;    /* the Unix socket; NULL for SSH */
     char *host;    /* NULL for a socket */
     char *user;    /* NULL: what ssh_config or the system says */
     int port;      /* 0: what ssh_config says, or 22 */
-    char *address; /* where that host is to be found, with the same key; NULL: where its name
-                      leads */
-    char *relay;   /* with a socket: the member that its agent is to pass the session on to */
+    char *address; /* dialled instead of host, with the same host key; NULL: resolve host */
+    char *relay;   /* with a socket: the cluster member to forward the session to */
 } Target;
 
 /* WIRE_ERROR_PARAMS when the text is not a target. */
 Target *target_parse(const char *text, GError **error);
-/* How it is typed, without the name it was given; to be g_freed. */
+/* Returns the target in its input syntax, ignoring its display name. The caller frees it with
+ * g_free(). */
 char *target_text(const Target *target);
 Target *target_copy(const Target *target);
 void target_free(Target *target);

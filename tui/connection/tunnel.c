@@ -12,13 +12,13 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { CONNECTIONS_MAX = 5 /* to show a server all keys */ };
+enum { CONNECTIONS_MAX = 5 /* per login, to offer a server all keys */ };
 
-/* How many threads live, for tunnel_finish(). */
+/* The number of running threads, for tunnel_finish(). */
 static GMutex living_mutex;
 static GCond living_changed;
 static guint living;
-static GSList *finished; /* GThread that are through, to be joined */
+static GSList *finished; /* finished GThreads, to be joined */
 
 Tunnel *tunnel_ref(Tunnel *tunnel)
 {
@@ -176,7 +176,8 @@ static gboolean read_config(Tunnel *tunnel, GError **error)
     return tunnel_recall_host_keys(tunnel, error);
 }
 
-/* A session with the options of ssh_config. libssh keeps those algorithms that it knows. */
+/* Creates a session with the options of ssh_config. libssh keeps only the algorithms that it
+ * supports. */
 static void prepare_session(Tunnel *tunnel)
 {
     static const struct {
@@ -279,8 +280,8 @@ static gboolean fetch_certificate(Tunnel *tunnel, GError **error)
     return goes_on;
 }
 
-/* Connects, and signs in. A server that takes only so many keys on one connection is shown the
- * others on another. */
+/* Connects and authenticates. If the server limits the keys per connection, reconnects to offer
+ * the rest. */
 static gboolean open_session(Tunnel *tunnel, GError **error)
 {
     for (int left = CONNECTIONS_MAX;; left--) {
@@ -335,8 +336,8 @@ gboolean tunnel_set_cancel(Tunnel *tunnel, int descriptor)
 
 /* ---- the owner's side ---- */
 
-/* What OpenSSL keeps for a thread goes only at its very end: a process that leaves
- * before that would clean up under its feet. */
+/* OpenSSL frees its per-thread state only at the very end of a thread. A process that exits
+ * before then would run OpenSSL's cleanup while the thread still uses it. */
 static void join_finished(void)
 {
     g_mutex_lock(&living_mutex);
@@ -370,7 +371,7 @@ Tunnel *tunnel_new(const Target *target, const char *ssh_config, int descriptor,
     living++;
     g_mutex_unlock(&living_mutex);
     join_finished();
-    (void)g_thread_new("ssh", run, tunnel); /* until it is joined */
+    (void)g_thread_new("ssh", run, tunnel); /* the reference is kept until the join */
     return tunnel;
 }
 

@@ -1,23 +1,21 @@
-/* connection/tunnel - one SSH session in a thread of its own.
+/* connection/tunnel - one SSH session in its own thread.
  *
- * The thread reads what ssh_config means for the host, dials (TCP, a ProxyCommand, ProxyJump
- * hosts, another tunnel, or a descriptor it was given), checks the host's key, authenticates,
- * and then moves bytes between SSH channels and socket pairs until it is closed or the session
- * is lost. The rest of the program sees descriptors. The thread sleeps in poll(); every step
- * ends at once when the tunnel is closed, except a name look-up and `ssh -G`, which the thread
- * sits out alone.
+ * The thread reads the host's ssh_config, dials (TCP, a ProxyCommand, ProxyJump hosts, another
+ * tunnel, or a given descriptor), checks the host key, authenticates, and then copies bytes
+ * between SSH channels and socket pairs until the tunnel is closed or the session is lost. The
+ * rest of the program sees only descriptors. The thread sleeps in poll(). Closing the tunnel
+ * interrupts every step except name resolution and `ssh -G`, which the thread finishes in the
+ * background.
  *
- * OpenSSH's own programs say what is configured and known and go through jump hosts
- * (ssh_config.h, known_hosts.h, dial.c); libssh has the last hop.
+ * OpenSSH's own programs provide the configuration and the known hosts, and traverse jump hosts
+ * (ssh_config.h, known_hosts.h, dial.c); libssh handles the last hop.
  *
- * A peer that says nothing to TUNNEL_KEEPALIVE_MISSED keepalives in a row,
- * TUNNEL_KEEPALIVE seconds apart, is taken for dead.
+ * A peer that misses TUNNEL_KEEPALIVE_MISSED consecutive keepalives, TUNNEL_KEEPALIVE seconds
+ * apart, is considered dead.
  *
- * Channels: bytes are moved with the flow control of both sides; a reader that
- * stops reading stops the channel's window, costs bounded memory and delays no
- * other channel. Ownership: the tunnel is counted between owner and thread;
- * after tunnel_close() no event comes.
- */
+ * Channels obey the flow control of both sides: a stalled reader stalls its channel's window,
+ * uses bounded memory and delays no other channel. The owner and the thread each hold a
+ * reference to the tunnel. No event is delivered after tunnel_close(). */
 #pragma once
 
 #include "tui/connection/prompt.h"
@@ -32,20 +30,21 @@
 
 typedef struct Tunnel Tunnel;
 
-/* In the owner's main context. */
+/* Delivered in the owner's main context. */
 typedef struct {
-    void (*asked)(gpointer user); /* tunnel_prompt() is another: a question, or NULL again */
+    void (*asked)(gpointer user); /* tunnel_prompt() has changed, possibly to NULL */
     void (*ready)(gpointer user);
     void (*warned)(const char *text, gpointer user); /* may be NULL */
-    /* A channel is over. exit_status is -1 when the far side told none; reason is
-     * its stderr or why it could not be opened, never NULL. */
+    /* A channel has closed. exit_status is -1 if the remote side sent none. reason is its
+     * stderr or why it could not be opened, never NULL. */
     void (*channel_ended)(guint channel, int exit_status, const char *reason, gpointer user);
-    /* Not reached, refused or lost; the tunnel is dead, and still to be closed. */
+    /* The host was unreachable, refused the login, or was lost. The tunnel is dead but must
+     * still be closed. */
     void (*ended)(const GError *error, gpointer user);
 } TunnelEvents;
 
-/* descriptor: a stream to the SSH server, taken over, or -1 to dial. via: the tunnel
- * through which to dial, or NULL. unattended: nobody can be asked. */
+/* descriptor: a stream to the SSH server, of which the tunnel takes ownership, or -1 to dial.
+ * via: the tunnel to dial through, or NULL. unattended: never prompt the user. */
 Tunnel *tunnel_new(const Target *target, const char *ssh_config, int descriptor, Tunnel *via,
                    gboolean unattended, const TunnelEvents *events, gpointer user);
 void tunnel_close(Tunnel *tunnel);
@@ -61,5 +60,6 @@ int tunnel_open_shell(Tunnel *tunnel, const char *term, int rows, int columns, g
 int tunnel_open_host(Tunnel *tunnel, const char *host, int port, guint *channel);
 void tunnel_resize(Tunnel *tunnel, guint channel, int rows, int columns);
 
-/* Waits until no tunnel's thread is left, at most so long, and ends what helped them. */
+/* Waits at most `milliseconds` for all tunnel threads to end, then stops their helper
+ * programs. */
 void tunnel_finish(guint milliseconds);

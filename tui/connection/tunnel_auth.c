@@ -1,6 +1,6 @@
-/* Signing in, in the order of OpenSSH: certificates, the agent's keys that ssh_config names,
- * its other keys, keys in files; then what the server asks. A key is offered before its
- * passphrase is asked for. */
+/* Authentication, in OpenSSH's order: certificates, the agent's keys that ssh_config names, its
+ * other keys, key files, then the server's prompts. A key is offered before its passphrase is
+ * requested. */
 #include "tui/connection/agent.h"
 #include "tui/connection/tunnel_private.h"
 
@@ -12,18 +12,18 @@
 enum { ROUNDS_MAX = 16 };
 
 typedef enum {
-    AUTH_NO,      /* not this way */
-    AUTH_YES,     /* in */
-    AUTH_PARTIAL, /* good, and more is wanted */
-    AUTH_STOP,    /* cancelled or the session broke: no further way is tried */
+    AUTH_NO,      /* this method failed */
+    AUTH_YES,     /* authenticated */
+    AUTH_PARTIAL, /* accepted, but another method is required */
+    AUTH_STOP,    /* cancelled or the session broke: try nothing else */
 } AuthResult;
 
 typedef struct {
-    char *name;     /* of the file, or the agent's comment */
-    char *text;     /* its public half, base64 */
+    char *name;     /* the file name, or the agent's comment */
+    char *text;     /* the public key, base64 */
     ssh_key public; /* the same, or NULL when it is not known */
-    char *file;     /* has the private half; NULL: only the agent has it */
-    int held;       /* its number in the agent, or -1 */
+    char *file;     /* the private key file; NULL: only in the agent */
+    int held;       /* its index in the agent, or -1 */
 } Identity;
 
 typedef struct {
@@ -33,8 +33,8 @@ typedef struct {
     GPtrArray *identities; /* of Identity, in the order in which they are tried */
     GString *tried;
     gboolean cancelled;
-    gboolean left; /* the server closed the connection before it was shown all keys */
-    /* For the passphrase that libssh asks for by a callback. */
+    gboolean left; /* the server disconnected before all keys were offered */
+    /* State for libssh's passphrase callback. */
     const char *file;
     guint asked;
 } Auth;
@@ -66,7 +66,7 @@ static char *title(const Auth *auth, const char *what)
                            auth->tunnel->login);
 }
 
-/* ---- which keys there are ---- */
+/* ---- finding the keys ---- */
 
 static void identity_free(gpointer data)
 {
@@ -78,8 +78,8 @@ static void identity_free(gpointer data)
     g_free(identity);
 }
 
-/* The public half of a key's file, be it the private half, the public one or a certificate:
- * OpenSSH reads it without a passphrase. NULL when it can't. */
+/* Returns the public key from a private key, public key or certificate file, which OpenSSH
+ * reads without a passphrase. Returns NULL on failure. */
 static char *read_public(const char *file)
 {
     const char *const arguments[] = {"ssh-keygen", "-e", "-m", "RFC4716", "-f", file, NULL};
@@ -92,7 +92,7 @@ static char *read_public(const char *file)
     g_auto(GStrv) lines = g_strsplit(output, "\n", -1);
     gboolean header = FALSE;
     for (char **line = lines; *line; line++) {
-        /* "Comment: ..." may go on in the next line, after a backslash. */
+        /* "Comment: ..." may continue on the next line, after a backslash. */
         gboolean goes_on = header && g_str_has_suffix(*line, "\\");
         if (!header && strchr(*line, ':'))
             header = g_str_has_suffix(*line, "\\");
@@ -104,7 +104,7 @@ static char *read_public(const char *file)
     return g_string_free(text, text->len == 0);
 }
 
-/* The key's type stands first in it. */
+/* The key blob begins with the key's type. */
 static ssh_key import_public(const char *text)
 {
     ssh_key key = NULL;
@@ -155,7 +155,7 @@ static void find_identities(Auth *auth)
     g_auto(GStrv) names = ssh_config_paths(config, "identityfile");
     auth->agent = find_agent(config);
     auth->identities = g_ptr_array_new_with_free_func(identity_free);
-    /* The names first. Of a key in the agent the public half is enough. */
+    /* Configured files come first. For a key in the agent, the public key is enough. */
     for (char **name = names; *name; name++) {
         g_autofree char *beside = g_strconcat(*name, ".pub", NULL);
         const char *file = access(*name, R_OK) == 0 ? *name : NULL;
@@ -193,7 +193,7 @@ static int on_passphrase(const char *prompt, char *buffer, size_t size, int echo
     Prompt *question = prompt_new(PROMPT_PASSPHRASE, heading, text);
     prompt_add(question, "Passphrase", FALSE);
     char **answers = tunnel_ask(auth->tunnel, question);
-    /* An empty passphrase leaves this key aside, as in ssh. */
+    /* An empty passphrase skips this key, as in ssh. */
     gboolean given = answers && answers[0][0] && strlen(answers[0]) < size;
     auth->asked += given ? 1 : 0;
     auth->cancelled = !answers && !auth->tunnel->unattended;
@@ -219,7 +219,7 @@ static ssh_key load_private(Auth *auth, const char *file)
     return NULL;
 }
 
-/* Signs in with the file's private half, once the server would take the public one. */
+/* Authenticates with the private key file, if the server accepts its public key. */
 static AuthResult try_file(Auth *auth, const Identity *identity, ssh_key certificate)
 {
     ssh_session session = auth->tunnel->session;
@@ -237,7 +237,7 @@ static AuthResult try_file(Auth *auth, const Identity *identity, ssh_key certifi
     return result;
 }
 
-/* text: what the server is shown. It is shown nothing twice, over all connections. */
+/* text: the key or certificate offered. Nothing is offered twice, even across connections. */
 static AuthResult try_identity(Auth *auth, const Identity *identity, const char *name,
                                const char *text, ssh_key certificate)
 {
@@ -260,7 +260,7 @@ static AuthResult try_identity(Auth *auth, const Identity *identity, const char 
     return result;
 }
 
-/* Behind so many strings of a blob, each with its length before it; `length` at its end. */
+/* Returns the offset after `count` length-prefixed strings of a blob, at most `length`. */
 static gsize skip_strings(const guchar *blob, gsize length, int count)
 {
     gsize at = 0;
@@ -282,7 +282,7 @@ static gboolean is_certificate_for(const char *certificate, const char *key)
            memcmp(blob + at, key_blob + key_at, key_length - key_at) == 0;
 }
 
-/* With the key that it is for. */
+/* Tries a certificate together with its matching key. */
 static AuthResult try_certificate(Auth *auth, const char *file)
 {
     ssh_key certificate = NULL;
@@ -319,7 +319,8 @@ static AuthResult try_keys(Auth *auth)
         result = try_identity(auth, identity, identity->name,
                               identity->text ? identity->text : identity->name, NULL);
     }
-    /* Thrown out after so many keys: the others may be shown on another connection. */
+    /* If the server disconnected after too many keys, the rest can be offered on a new
+     * connection. */
     for (guint i = 0; i < auth->identities->len && !ssh_is_connected(auth->tunnel->session);
          i++) {
         const Identity *identity = auth->identities->pdata[i];
@@ -329,7 +330,7 @@ static AuthResult try_keys(Auth *auth)
     return result;
 }
 
-/* ---- questions ---- */
+/* ---- prompts ---- */
 
 /* One round of the server's questions. AUTH_YES: answered. */
 static AuthResult answer_questions(Auth *auth, gboolean again)
@@ -408,7 +409,7 @@ static AuthResult try_password(Auth *auth)
     return AUTH_NO;
 }
 
-/* ---- all ways ---- */
+/* ---- all methods ---- */
 
 static AuthResult try_gssapi(Auth *auth)
 {
@@ -428,7 +429,7 @@ static const struct {
     {"password", "passwordauthentication", SSH_AUTH_METHOD_PASSWORD, try_password},
 };
 
-/* The ways that the server takes, in the order that the person prefers. */
+/* Tries the methods that the server accepts, in the user's order of preference. */
 static AuthResult try_round(Auth *auth, int accepted)
 {
     const SshConfig *config = auth->tunnel->config;
@@ -449,7 +450,7 @@ static AuthResult try_methods(Auth *auth)
 {
     ssh_session session = auth->tunnel->session;
     AuthResult result = verdict(auth, ssh_userauth_none(session, NULL));
-    /* Each partial success changes what the server takes next. */
+    /* Each partial success changes which methods the server accepts next. */
     for (int round = 0; round < ROUNDS_MAX && (result == AUTH_NO || result == AUTH_PARTIAL);
          round++) {
         result = try_round(auth, ssh_userauth_list(session, NULL));

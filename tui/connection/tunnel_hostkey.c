@@ -1,6 +1,5 @@
-/* Whether the host is the one it was: known_hosts.h says what is known, a certificate of a
- * known authority vouches for a key, and what is not known the person is asked, in ssh's words.
- */
+/* Host key verification. known_hosts.h provides the known keys, and a certificate from a known
+ * authority vouches for a key. For an unknown key the user is prompted, as in ssh. */
 #include "tui/connection/known_hosts.h"
 #include "tui/connection/tunnel_private.h"
 
@@ -79,7 +78,7 @@ static gboolean refuse_revoked(Tunnel *tunnel, const Shown *shown, const char *p
         tunnel->target->name, tunnel->known_name, place, shown->type, shown->print);
 }
 
-/* The word yes or the fingerprint, as ssh wants it. */
+/* Accepts the word yes or the fingerprint, as ssh does. */
 static gboolean ask_unknown(Tunnel *tunnel, const Shown *shown, GError **error)
 {
     const char *name = tunnel->target->name;
@@ -104,7 +103,7 @@ static gboolean ask_unknown(Tunnel *tunnel, const Shown *shown, GError **error)
                      name, shown->print);
 }
 
-/* Kept in the first of the person's files. That it can't be written there keeps nobody out. */
+/* Saves the key in the user's first known_hosts file. Failure to write it is only a warning. */
 static void remember(Tunnel *tunnel, const Shown *shown)
 {
     g_auto(GStrv) files = ssh_config_paths(tunnel->config, "userknownhostsfile");
@@ -133,9 +132,10 @@ static gboolean accept_unknown(Tunnel *tunnel, const Shown *shown, GError **erro
     return TRUE;
 }
 
-/* ---- what is known ---- */
+/* ---- known keys ---- */
 
-/* Adds what KnownHostsCommand says. shown: NULL before the server has shown a key. */
+/* Adds the entries from KnownHostsCommand. shown is NULL before the server has presented a
+ * key. */
 static gboolean ask_command(Tunnel *tunnel, const Shown *shown, GError **error)
 {
     const SshHostQuery query =
@@ -156,7 +156,7 @@ static gboolean ask_command(Tunnel *tunnel, const Shown *shown, GError **error)
     return TRUE;
 }
 
-/* What all files say of a name. */
+/* Returns the entries for a name from all known_hosts files. */
 static GPtrArray *recall(const Tunnel *tunnel, const char *name)
 {
     static const char *const keywords[] = {"userknownhostsfile", "globalknownhostsfile"};
@@ -169,21 +169,21 @@ static GPtrArray *recall(const Tunnel *tunnel, const char *name)
     return known;
 }
 
-/* Its name in certificates, and in known_hosts for port 22. */
+/* Returns the host's name as used in certificates, and in known_hosts for port 22. */
 static char *bare_name(const Tunnel *tunnel)
 {
     const char *alias = ssh_config_get(tunnel->config, "hostkeyalias");
     return g_ascii_strdown(alias ? alias : tunnel->host, -1);
 }
 
-/* Whether a line has that marker, for the host's port or for port 22. */
+/* Finds an entry with this marker, for the host's port or for port 22. */
 static const KnownKey *find_marked(const Tunnel *tunnel, const char *marker, const char *key)
 {
     const KnownKey *line = known_hosts_search(tunnel->known, marker, NULL, key);
     return line ? line : known_hosts_search(tunnel->known_bare, marker, NULL, key);
 }
 
-/* Those of HostKeyAlgorithms that are for certificates; NULL when none is. */
+/* Returns the certificate algorithms in HostKeyAlgorithms, or NULL if there are none. */
 static char *certificate_algorithms(const Tunnel *tunnel)
 {
     const char *algorithms = ssh_config_get(tunnel->config, "hostkeyalgorithms");
@@ -195,8 +195,8 @@ static char *certificate_algorithms(const Tunnel *tunnel)
     return g_string_free(list, list->len == 0);
 }
 
-/* Fetching a certificate costs a connection that never signs in, which sshd holds against a
- * client. So it is done only where the certificate could change the verdict, and once. */
+/* Fetching a certificate costs a connection that never authenticates, which sshd penalizes. So
+ * fetch it only once, and only if it could change the verdict. */
 static void consider_certificate(Tunnel *tunnel, gboolean key_is_good)
 {
     gboolean trusts = find_marked(tunnel, KNOWN_MARK_AUTHORITY, NULL) != NULL;
@@ -244,7 +244,8 @@ static int rank_type(const Tunnel *tunnel, const char *type)
     return known_hosts_search(tunnel->known, NULL, type, NULL) ? 1 : 2;
 }
 
-/* libssh asks for the plain key of a certificate, which is good only with it. */
+/* libssh negotiates the plain key in place of a certificate. That key is valid only together
+ * with the certificate. */
 static char *plain_algorithm(const char *algorithm)
 {
     const char *suffix = strstr(algorithm, "-cert-");
@@ -274,7 +275,7 @@ void tunnel_prefer_host_keys(Tunnel *tunnel)
 
 /* ---- the verdict ---- */
 
-/* By RevokedHostKeys. */
+/* Checks the RevokedHostKeys files. */
 static gboolean is_revoked(const Tunnel *tunnel, const Shown *shown,
                            const HostCertificate *certificate)
 {
@@ -292,8 +293,8 @@ static gboolean is_revoked(const Tunnel *tunnel, const Shown *shown,
     return FALSE;
 }
 
-/* Whether HostKeyAlgorithms allows the key, by itself or with its certificate. libssh offers
- * its own list where it knows nothing of ours, as where that has only certificates. */
+/* Returns whether HostKeyAlgorithms allows the key, alone or with its certificate. libssh falls
+ * back to its own list if it supports nothing in ours, e.g. if ours has only certificates. */
 static gboolean is_allowed(const Tunnel *tunnel, const Shown *shown)
 {
     const char *algorithms = ssh_config_get(tunnel->config, "hostkeyalgorithms");
@@ -309,8 +310,8 @@ static gboolean is_allowed(const Tunnel *tunnel, const Shown *shown)
     return !algorithms;
 }
 
-/* As in ssh, a certificate that is no good leaves the plain key to be judged. *fault: why one
- * of a trusted authority is no good. */
+/* As in ssh, an invalid certificate falls back to checking the plain key. *fault: why a
+ * certificate from a trusted authority is invalid. */
 static KnownVerdict judge(const Tunnel *tunnel, const Shown *shown, const char **place,
                           char **fault)
 {
@@ -340,7 +341,7 @@ static KnownVerdict judge(const Tunnel *tunnel, const Shown *shown, const char *
         *place = other->place;
         return KNOWN_CHANGED;
     }
-    /* What is good at port 22 is good at others. */
+    /* A key known for port 22 is accepted on other ports. */
     return known_hosts_search(tunnel->known_bare, NULL, NULL, shown->key) ? KNOWN_GOOD
                                                                           : KNOWN_NOT;
 }

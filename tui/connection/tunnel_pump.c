@@ -1,15 +1,14 @@
-/* The thread's work once the session is up: bytes between channels and pairs.
+/* The thread's main loop once the session is up: copies bytes between channels and socket
+ * pairs.
  *
- * One poll() over the session's socket, the eventfd by which the owner wakes
- * us, and the pairs. libssh is in non-blocking mode; ssh_event_dopoll(0) lets
- * it read and write its socket. But any other call may take packets from the
- * socket too, for whatever channel, and of many of them no callback tells: that
- * a channel was opened, a request granted, keys exchanged. So the packets are
- * counted, and it is safe to sleep only when none came since the channels were
- * begun to be gone through.
+ * One poll() covers the session's socket, the eventfd with which the owner wakes us, and the
+ * pairs. libssh is in non-blocking mode; ssh_event_dopoll(0) lets it read and write its socket.
+ * But any other libssh call may also consume packets, for any channel, and many packets trigger
+ * no callback: channel opened, request granted, keys exchanged. So packets are counted, and
+ * sleeping is safe only if none has arrived since the current pass over the channels began.
  *
- * A channel moves at most SHARE bytes at a time, so that a flood in one delays
- * no other. */
+ * A channel copies at most SHARE bytes per pass, so that a flood in one does not delay the
+ * others. */
 #include "tui/connection/tunnel_private.h"
 
 #include "backend/wire/error.h"
@@ -28,20 +27,20 @@ typedef enum { CHANNEL_OPENING, CHANNEL_TERMINAL, CHANNEL_ASKING, CHANNEL_OPEN }
 
 typedef struct {
     Tunnel *tunnel;
-    TunnelRequest *request; /* what was asked for; holds our end of the pair */
+    TunnelRequest *request; /* the original request; holds our end of the pair */
     ssh_channel channel;
     struct ssh_channel_callbacks_struct callbacks;
     ChannelState state;
     gboolean over;
     int exit_status;
     GString *complaint; /* stderr, or why it could not be opened */
-    gboolean fd_ended;  /* the program closed its end, or shut its writing */
-    gboolean fd_hung;   /* it closed it altogether: nobody reads any more */
+    gboolean fd_ended;  /* the program closed its end, or shut down writing */
+    gboolean fd_hung;   /* it closed its end completely: there is no reader */
     gboolean eof_sent;
-    gboolean eof_passed; /* the far side's end of file was handed to the pair */
+    gboolean eof_passed; /* the remote EOF was passed on to the pair */
     char to_ssh[CHUNK], to_fd[CHUNK];
     size_t to_ssh_length, to_ssh_sent, to_fd_length, to_fd_sent;
-    gboolean fd_full; /* the pair takes no more for now */
+    gboolean fd_full; /* the pair's buffer is full */
 } TunnelChannel;
 
 static void on_exit_status(ssh_session session, ssh_channel channel, int status, void *user)
@@ -52,7 +51,7 @@ static void on_exit_status(ssh_session session, ssh_channel channel, int status,
 static void close_channel(gpointer data)
 {
     TunnelChannel *self = data;
-    /* Of a lost session only the loss is told. */
+    /* If the session is lost, report only that, not each channel. */
     if (!self->tunnel->lost && ssh_is_connected(self->tunnel->session))
         tunnel_post_channel(self->tunnel, self->request->channel, self->exit_status,
                             self->complaint->str);
@@ -125,7 +124,7 @@ static void advance_opening(TunnelChannel *self)
     }
 }
 
-/* ---- moving ---- */
+/* ---- copying data ---- */
 
 /* From the pair to the channel. */
 static void move_out(TunnelChannel *self)
@@ -151,7 +150,7 @@ static void move_out(TunnelChannel *self)
         int put = ssh_channel_write(self->channel, self->to_ssh + self->to_ssh_sent,
                                     (uint32_t)(self->to_ssh_length - self->to_ssh_sent));
         if (put == SSH_ERROR) {
-            /* The far side takes no more; what it said last is still to be read. */
+            /* The remote side accepts no more input, but its last output must still be read. */
             self->fd_ended = self->eof_sent = TRUE;
             self->to_ssh_sent = self->to_ssh_length = 0;
             self->over = self->fd_hung;
@@ -224,8 +223,8 @@ static void advance(TunnelChannel *self)
         return;
     if (ssh_channel_is_eof(self->channel) && !self->eof_passed) {
         self->eof_passed = TRUE;
-        /* A forwarded stream may go on in the other direction; of a program
-         * we wait for the close, which brings its exit status. */
+        /* A forwarded stream may continue in the other direction. For a program, wait for the
+         * close, which carries its exit status. */
         if (self->request->kind == REQUEST_HOST)
             (void)shutdown(self->request->descriptor, SHUT_WR);
     }
@@ -235,7 +234,7 @@ static void advance(TunnelChannel *self)
         move_out(self);
 }
 
-/* libssh sends EOF and CLOSE in one go only while the socket takes them. */
+/* libssh sends EOF and CLOSE in one call only if the socket accepts both. */
 static gboolean is_closed(TunnelChannel *self)
 {
     return self->state == CHANNEL_OPENING || ssh_channel_close(self->channel) != SSH_AGAIN;
@@ -282,7 +281,7 @@ static void take_requests(Tunnel *tunnel)
     }
 }
 
-/* FALSE when the peer has not answered too many times. Sends the next one. */
+/* Sends the next keepalive. Returns FALSE if the peer has missed too many. */
 static gboolean keep_alive(Tunnel *tunnel, guint64 *seen, guint *missed)
 {
     *missed = tunnel->packets.in_packets == *seen ? *missed + 1 : 0;
@@ -311,7 +310,7 @@ static short wanted_events(TunnelChannel *self)
     return events;
 }
 
-/* Waits until something can be done; tells of the session's socket. */
+/* Waits for work. Returns whether the session's socket is ready. */
 static gboolean wait_for_work(Tunnel *tunnel, struct pollfd *set, int timeout)
 {
     short pending = ssh_get_poll_flags(tunnel->session) & SSH_WRITE_PENDING ? POLLOUT : 0;
@@ -319,8 +318,8 @@ static gboolean wait_for_work(Tunnel *tunnel, struct pollfd *set, int timeout)
     set[1] = (struct pollfd){.fd = tunnel->wake, .events = POLLIN};
     for (guint i = 0; i < tunnel->channels->len; i++) {
         TunnelChannel *self = g_ptr_array_index(tunnel->channels, i);
-        /* After the end only a hang-up is of interest; before it, a pair that we
-         * don't want to read must not wake us by one. */
+        /* After EOF only a hangup matters. Before it, a hangup on a pair that we do not want to
+         * read must not wake us. */
         short events = wanted_events(self);
         gboolean watch = events || (self->fd_ended && !self->fd_hung);
         set[2 + i] =

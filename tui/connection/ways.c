@@ -11,7 +11,7 @@ static void way_clear(gpointer data)
 
 static void add(GArray *ways, const char *host, const Target *told, gboolean through)
 {
-    /* "local" and unix: are this machine's: no name of another node. */
+    /* Force ssh://, because "local" and unix: refer to this machine, never to another node. */
     g_autofree char *text =
         g_strdup_printf(strchr(host, ':') ? "ssh://%s%s[%s]" : "ssh://%s%s%s",
                         told->user ? told->user : "", told->user ? "@" : "", host);

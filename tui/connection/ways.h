@@ -1,14 +1,13 @@
-/* connection/ways - how a node of a cluster may be reached whose name and addresses another
- * node told, in the order in which they are to be tried:
+/* connection/ways - the routes to a cluster node whose name and addresses another node
+ * reported, in the order in which to try them:
  *
- *   1. by its name, as an alias of the person's ssh_config or a host that is known;
- *   2. by each of its addresses, straight;
- *   3. by each of its addresses through the SSH session of the node that told of it.
+ *    1. by its name, as an alias in the user's ssh_config or a known host;
+ *    2. by each of its addresses, directly;
+ *    3. by each of its addresses, through the SSH session of the reporting node.
  *
- * The user is the one who was given for that node. Whoever answers checks that it is the node
- * it was taken for: a name may lead elsewhere. Text of a node is not trusted: what is no
- * target is left out, and there is a limit on their number.
- */
+ * The login user is the one given for the reporting node. The node that answers must be checked
+ * to be the expected one, since a name may resolve elsewhere. Text from a node is untrusted:
+ * invalid targets are dropped, and the number of routes is limited. */
 #pragma once
 
 #include "tui/connection/target.h"
@@ -19,9 +18,9 @@
 
 typedef struct {
     Target *target;
-    gboolean through; /* by a session of the node that told of it */
+    gboolean through; /* through the reporting node's session */
 } Way;
 
-/* peer: one of the array `peers` of a node's object; told: how that node is reached. An array
- * of Way, which may be empty; free it with g_array_unref(). */
+/* peer: an element of `peers` in a node's object. told: the reporting node's target. Returns an
+ * array of Way, possibly empty; free it with g_array_unref(). */
 GArray *ways_new(const json_t *peer, const Target *told);
