@@ -72,8 +72,8 @@ typedef struct {
     char *cluster;
     guint own; /* this node's id */
     gboolean quorate;
-    guint losses;                  /* number of quorum losses, however brief */
-    guint expected, total, quorum; /* votes */
+    guint losses;                            /* number of quorum losses, however brief */
+    guint expected, total, quorum;           /* votes */
     gboolean two_node, wait_for_all, device; /* a quorum device is registered */
     gboolean qdevice_votes;                  /* the device casts its vote */
     guint ring_node;                         /* the ring's identifier, both parts */

@@ -14,11 +14,11 @@ typedef enum {
     HA_FAULT_OLD_PROOF = 1 << 5,   /* a guest is taken by a proof older than its claim */
     HA_FAULT_NO_CLAIM = 1 << 6,    /* a guest is started without a claim in the store */
     HA_FAULT_ANY_SESSION = 1 << 7, /* a start claimed under an earlier lease is allowed */
-    HA_FAULT_ONE_END = 1 << 8, /* a migrating guest is taken when one of its nodes is out */
+    HA_FAULT_ONE_END = 1 << 8,     /* a migrating guest is taken when one of its nodes is out */
     HA_FAULT_SAME_SESSIONS = 1 << 9, /* leases are counted from 0 after each start */
-    HA_FAULT_EARLY_GIFT = 1 << 10, /* at shutdown, guests are reassigned before they stop */
-    HA_FAULT_NO_RETURN = 1 << 11,  /* a node's planned reboot is ignored */
-    HA_FAULT_STRETCH = 1 << 12,    /* a lease lasts the wanted time, not the granted one */
+    HA_FAULT_EARLY_GIFT = 1 << 10,   /* at shutdown, guests are reassigned before they stop */
+    HA_FAULT_NO_RETURN = 1 << 11,    /* a node's planned reboot is ignored */
+    HA_FAULT_STRETCH = 1 << 12,      /* a lease lasts the wanted time, not the granted one */
     HA_FAULT_SHORT_MEMORY = 1 << 13, /* a new keeper forgets that it renewed longer leases */
     HA_FAULT_EARLY_DISARM = 1 << 14, /* a process that was killed counts as gone */
     HA_FAULT_NO_FLUSH = 1 << 15,   /* the watchdog is disarmed while writes are in the cache */

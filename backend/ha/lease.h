@@ -81,13 +81,13 @@ typedef struct {
     gint64 longer, longer_until;
     gint64 quiet; /* no node is reported as out before this time */
     LeasePhase phase;
-    guint session;    /* counts new leases, starting from a number derived from run */
-    gint64 begin;     /* start of the lease: send time of the request a majority granted */
-    gint64 asked;     /* time of the last request */
-    gint64 ending;    /* when LeaseActs.end was last set */
-    guint32 sought;   /* bitmask of the nodes that the agent watches */
-    gboolean is_sole; /* the pair's only voter, until the peer has renewed its lease */
-    gint64 hold; /* latest end of a self-renewed lease; 0: no self-renewal */
+    guint session;      /* counts new leases, starting from a number derived from run */
+    gint64 begin;       /* start of the lease: send time of the request a majority granted */
+    gint64 asked;       /* time of the last request */
+    gint64 ending;      /* when LeaseActs.end was last set */
+    guint32 sought;     /* bitmask of the nodes that the agent watches */
+    gboolean is_sole;   /* the pair's only voter, until the peer has renewed its lease */
+    gint64 hold;        /* latest end of a self-renewed lease; 0: no self-renewal */
     gboolean is_backed; /* a majority of the current list has renewed the current lease */
     gint64 unanswered;  /* time of the first request since the last reply; 0: none */
     struct {
@@ -134,8 +134,8 @@ typedef struct {
 
 /* Input for the decisions in alone.h. */
 typedef struct {
-    gboolean is_settled; /* no lease, or one renewed by a majority of the current list */
-    gboolean is_paired;  /* both nodes of a pair are settled */
+    gboolean is_settled;    /* no lease, or one renewed by a majority of the current list */
+    gboolean is_paired;     /* both nodes of a pair are settled */
     gboolean is_unanswered; /* the pair's other node has been silent for LEASE_SILENCE */
     gboolean is_sole;
     gint64 hold;

@@ -63,10 +63,8 @@ typedef struct {
     guint own;
     gboolean manages; /* this node reassigns the guests of lost nodes */
     gboolean leased;
-    gboolean
-        frozen; /* for network maintenance: only a node that shuts down reassigns guests */
-    gboolean
-        unable; /* cannot get a lease (no watchdog), and the last one has fully ended */
+    gboolean frozen; /* for network maintenance: only a node that shuts down reassigns guests */
+    gboolean unable; /* cannot get a lease (no watchdog), and the last one has fully ended */
     PlacementCluster cluster;
     HaNode nodes[LEASE_NODES_MAX]; /* indexed like `cluster` */
     guint guest_count;

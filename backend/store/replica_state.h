@@ -108,7 +108,7 @@ struct Replica {
     guint64 matched;     /* the log is known to be the leader's up to here */
     gboolean installing; /* a snapshot is being received: */
     guint64 install_index, install_offset;
-    gboolean sending; /* leader only: a snapshot is being sent: */
+    gboolean sending;                /* leader only: a snapshot is being sent: */
     guint64 sent_index, sent_offset; /* start of the next piece; 0: one is being read */
     guint sending_ticks;
 

@@ -19,9 +19,9 @@
 
 #define GROUP    G_STRINGIFY(NET_VNET_GROUP)
 #define PUT(...) g_string_append_printf(__VA_ARGS__)
-#define FLOOD                                                                                  \
-    "00:00:00:00:00:00"    /* destination of a tunnel's broadcast and unknown unicast */
-#define ROUTER_UP "uplink" /* a router's end of its link to the node */
+#define FLOOD    "00:00:00:00:00:00" /* destination of a tunnel's broadcast and unknown unicast \
+                                      */
+#define ROUTER_UP "uplink"           /* a router's end of its link to the node */
 
 typedef struct {
     const char *name;

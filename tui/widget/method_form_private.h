@@ -13,12 +13,12 @@ typedef struct {
     Input input;
     Choices choices;
     guint page;
-    bool fixed;  /* the value is given, and the form does not ask for it */
-    bool stated; /* a preset switch: sent even if "no", which may not be the node's default */
-    bool absent; /* not part of this form */
-    bool rare;   /* folded under "More" */
-    bool edited; /* the field has received a key */
-    char *label; /* "" excludes the field from all forms */
+    bool fixed;   /* the value is given, and the form does not ask for it */
+    bool stated;  /* a preset switch: sent even if "no", which may not be the node's default */
+    bool absent;  /* not part of this form */
+    bool rare;    /* folded under "More" */
+    bool edited;  /* the field has received a key */
+    char *label;  /* "" excludes the field from all forms */
     char *before; /* the initial text */
     char *waits;  /* describes the value in effect until the next start; NULL: none pending */
     char *remark; /* the validation message, or NULL */
