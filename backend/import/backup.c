@@ -329,6 +329,7 @@ static gboolean add_drive(const GuestBackup *backup, const char *drive, GBytes *
     g_autofree char *file = g_strconcat(drive, GUEST_BACKUP_IMAGE, NULL);
     g_autoptr(BackupIndex) index =
         backup_index_new_fixed(g_bytes_get_size(content), CHUNK_SIZE);
+    backup_writer_begin_index(backup->writer, file);
     for (guint i = 0; i < index->count; i++) {
         const size_t length = backup_index_length(index, i);
         guint8 *buffer = packer_take(backup->packer, NULL); /* packer_wait() tells why not */

@@ -187,6 +187,7 @@ static gboolean save_disk(Live *live, guint place, const char *archive, GError *
                          .from = 98.0 * (double)live->done / (double)live->all,
                          .to = 98.0 * (double)(live->done + disk->size) / (double)live->all};
     g_autoptr(GError) failure = NULL;
+    backup_writer_begin_index(live->backup->writer, archive);
     g_autoptr(BackupIndex) index =
         disk_save(&server, live->backup->packer, live->before->pdata[place],
                   disk->changes ? live->frozen.before : NULL, &stats, &failure);
@@ -314,6 +315,7 @@ static gboolean save_image(GuestBackup *backup, KvmConnection *connection,
                          .job = backup->job,
                          .from = 0,
                          .to = disk->seed ? 0 : 98};
+    backup_writer_begin_index(backup->writer, archive);
     g_autoptr(BackupIndex) index =
         disk_save(&server, backup->packer, before, NULL, &stats, error);
     (void)image_server_stop(&images, NULL);
