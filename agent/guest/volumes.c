@@ -26,7 +26,7 @@ WIRE_STRUCT(Entry, entry_of, ENTRY)
 const char *guest_volumes_home(const json_t *catalog, const StorageAddress *address)
 {
     g_auto(StorageHandle) volume = {0};
-    return storage_handle_at(catalog, address, &volume, NULL) && !volume.adhoc
+    return storage_handle_find(catalog, address, &volume, NULL) && !volume.adhoc
                ? volume.place.name
                : NULL;
 }
@@ -34,7 +34,8 @@ const char *guest_volumes_home(const json_t *catalog, const StorageAddress *addr
 guint64 guest_volumes_limit(const json_t *catalog, const char *path)
 {
     g_auto(StorageHandle) volume = {0};
-    return storage_handle_at_tree(catalog, path, &volume, NULL) ? volume.size : 0;
+    const StorageAddress address = {STORAGE_AT_FILE, (char *)(gintptr)path, NULL, STORAGE_TREE};
+    return storage_handle_find(catalog, &address, &volume, NULL) ? volume.size : 0;
 }
 
 guint64 guest_volumes_size(const json_t *catalog, const char *name)
@@ -60,7 +61,7 @@ guint64 guest_volumes_size(const json_t *catalog, const char *name)
 char *guest_volumes_name(const json_t *catalog, const StorageAddress *address, json_t *note)
 {
     g_auto(StorageHandle) volume = {0};
-    if (!storage_handle_at(catalog, address, &volume, NULL))
+    if (!storage_handle_find(catalog, address, &volume, NULL))
         storage_handle_adhoc(address, &volume);
     if (note && !volume.adhoc &&
         storage_driver_permits(volume.driver, address->format, STORAGE_CAN_DELETE, FALSE, NULL))
