@@ -14,6 +14,7 @@
 #include "agent/storage/catalog.h"
 #include "backend/guest/driver.h"
 #include "backend/guest/pending.h"
+#include "backend/guest/restore.h"
 #include "backend/ha/keeper_client.h"
 #include "backend/wire/error.h"
 #include "backend/wire/message.h"
@@ -146,10 +147,15 @@ gboolean guest_task_run(const GuestDriver *const *drivers, const TaskRequest *re
     /* One that ran, or whose memory is there, runs after a rollback. */
     gboolean starts = task.act == GUEST_ACT_START || task.act == GUEST_ACT_ROLLBACK;
     const GuestHooked guest = guest_task_hooked(request, task.driver, &task.settings);
+    g_autoptr(GuestSpec) before =
+        task.act == GUEST_ACT_ROLLBACK
+            ? task.driver->spec(&task.settings, request->native, TRUE, NULL)
+            : NULL;
     if ((!starts || keeper_lets_start(request->native, &failure)) &&
         guest_hookscript_act(&guest, task.act, request->params, job, result, &failure)) {
         if (task.act == GUEST_ACT_REBOOT)
             warn_of_pending(&task, request, job);
+        guest_warn_reconnected(task.driver, &task.settings, request->native, before, job);
         return TRUE;
     }
     /* The driver knows it by its native identifier only, which tells people little. */
