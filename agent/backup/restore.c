@@ -253,11 +253,11 @@ static void ended(Agent *agent, const TaskInfo *info)
         .pool = saved.pool && pools_check(agent->store, saved.pool, NULL) ? saved.pool : NULL};
     if ((set.tags.count || set.notes || set.description || set.pool) &&
         guest_table_find(agent->guests, info->object))
-        request_call(agent, info->owner, "guest.set", guest_set_params_json(&set),
-                     on_document_set, NULL);
+        request_call_for(agent, info->caller, "guest.set", guest_set_params_json(&set),
+                         on_document_set, NULL);
     if (info->state == TASK_DONE && wire_get_boolean(document, "template", FALSE))
-        request_call(agent, info->owner, "guest.template",
-                     json_pack("{s:s}", "guest", info->object), on_document_set, NULL);
+        request_call_for(agent, info->caller, "guest.template",
+                         json_pack("{s:s}", "guest", info->object), on_document_set, NULL);
 }
 
 /* ---- in the task's process ---- */
