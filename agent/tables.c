@@ -79,6 +79,7 @@
     TABLE(import)                                                                              \
     TABLE(import_survey)                                                                       \
     TABLE(move)                                                                                \
+    TABLE(drain)                                                                               \
     TABLE(net)                                                                                 \
     TABLE(notify)                                                                              \
     TABLE(replica)                                                                             \

@@ -23,7 +23,7 @@
 
 #include "agent/task/kind.h"
 
-/* The variant of the task's kind: see tasks.c. */
+/* The variant of the task's kind: see drain_tasks.c. */
 typedef enum {
     DRAIN_AWAY,
     DRAIN_BACK,

@@ -31,6 +31,7 @@ move = declare_dependency(link_with: move_lib, dependencies: move_deps)
 agent_sources += files(
   'clone_to.c',
   'connection.c',
+  'drain_tasks.c',
   'methods.c',
   'tasks.c',
 )

@@ -1,11 +1,10 @@
-/* move/tasks - the tasks that move guests: guest.migrate and guest.plan (outgoing.h),
- * node.drain and node.undrain (drain.h), migration.receive (incoming.h). */
+/* move/tasks - the tasks that move guests: guest.migrate and guest.plan (outgoing.h), and
+ * migration.receive (incoming.h). */
 #include "agent/agent.h"
 #include "agent/cluster/settings.h"
 #include "agent/guest/left.h"
 #include "agent/guest/subject.h"
 #include "agent/ha/manager.h"
-#include "agent/move/drain.h"
 #include "agent/move/incoming.h"
 #include "agent/move/outgoing.h"
 #include "agent/move/route.h"
@@ -14,7 +13,6 @@
 #include "agent/task/kind.h"
 #include "backend/wire/error.h"
 #include "backend/wire/params/guest.h"
-#include "backend/wire/params/node.h"
 
 enum { PACE_TASKS = 200, PACE_BYTES = 1 << 20 /* less says nothing of the network */ };
 
@@ -66,31 +64,6 @@ static gboolean check_migration(TaskStart *start, GError **error)
     return TRUE;
 }
 
-/* What the person did not say is as set for the cluster. */
-static gboolean check_drain(TaskStart *start, GError **error)
-{
-    g_autoptr(json_t) all = cluster_settings_all(start->agent->store);
-    const NodeDrainParams params = node_drain_params(start->params);
-    const NodeDrainParams filled = {
-        .parallel = WIRE_OR(params, parallel, wire_get_integer(all, "drain_parallel", 1)),
-        .order = WIRE_OR(params, order, wire_get_string(all, "drain_order", NULL))};
-    json_object_update_new(start->params, node_drain_params_json(&filled));
-    return TRUE;
-}
-
-/* One at a time, and beside the node's own tasks. */
-static gboolean check_arrangement(TaskStart *start, GError **error)
-{
-    task_start_set_object(start, node_drain_params(start->params).plan ? "" : HA_PLAN_OBJECT,
-                          "the cluster", "");
-    return TRUE;
-}
-
-static void end_mending(Agent *agent, const TaskInfo *info)
-{
-    ha_manager_note_mending(agent->ha, info);
-}
-
 /* A guest that has moved away is known there; one that did not arrive is not here. */
 static void end_outgoing(Agent *agent, const TaskInfo *info)
 {
@@ -128,48 +101,5 @@ const TaskKind move_task_kinds[] = {
      .recover = incoming_recover,
      .changed = guest_take_changed,
      .ended = end_incoming},
-    {.method = "node.drain",
-     .variant = &(const DrainWay){DRAIN_AWAY},
-     .lane = TASK_LANE_FREE,
-     .check = check_drain,
-     .migrates = TRUE,
-     .run = drain_run,
-     .recover = drain_recover},
-    {.method = "guest.recover",
-     .variant = &(const DrainWay){DRAIN_FROM_LOST},
-     .lane = TASK_LANE_FREE,
-     .check = guest_recover_check,
-     .migrates = TRUE,
-     .run = drain_run,
-     .recover = drain_recover},
-    {.method = "node.undrain",
-     .variant = &(const DrainWay){DRAIN_BACK},
-     .lane = TASK_LANE_FREE,
-     .check = check_drain,
-     .migrates = TRUE,
-     .run = drain_run,
-     .recover = drain_recover},
-    {.method = "cluster.balance",
-     .variant = &(const DrainWay){DRAIN_BALANCE},
-     .lane = TASK_LANE_FREE,
-     .check = check_arrangement,
-     .migrates = TRUE,
-     .run = drain_run,
-     .recover = drain_recover},
-    {.method = "rule.mend",
-     .variant = &(const DrainWay){DRAIN_MEND},
-     .lane = TASK_LANE_FREE,
-     .check = check_arrangement,
-     .migrates = TRUE,
-     .run = drain_run,
-     .recover = drain_recover,
-     .ended = end_mending},
-    {.method = "rule.move",
-     .variant = &(const DrainWay){DRAIN_GROUP},
-     .lane = TASK_LANE_FREE,
-     .check = check_arrangement,
-     .migrates = TRUE,
-     .run = drain_run,
-     .recover = drain_recover},
     {.method = NULL},
 };

@@ -1,4 +1,4 @@
-#include "backup_server.h"
+#include "tests/unit/backup_server.h"
 
 #include "backend/backup/backup.h"
 #include "backend/backup/blob.h"

@@ -1,7 +1,7 @@
 /* The store of backups: the format's known values, and what is written is read again, also
  * by tests/lib/datastore.py, which shares no code with it. All that needs a store runs against
  * a datastore and against a server (backup_server.h). */
-#include "backup_server.h"
+#include "tests/unit/backup_server.h"
 
 #include "backend/backup/archive_private.h"
 #include "backend/backup/backup.h"

@@ -3,7 +3,6 @@
 #include "tui/app/answers.h"
 #include "tui/app/cluster_forms.h"
 #include "tui/app/network_form.h"
-#include "tui/view/firewall.h"
 
 #include "backend/wire/error.h"
 #include "backend/wire/method.h"

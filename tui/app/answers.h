@@ -16,5 +16,9 @@ void answers_show_pruned(struct Console *console, const json_t *result);
 guint answers_list_pruned(const json_t *preview, GString *text);
 /* Of backup.restore_settings. */
 void answers_show_report(struct Console *console, const json_t *result);
+/* Of changes to the firewall, and of firewall.check. The first has a change to nodes confirmed
+ * over a new connection. The firewall's view implements both. */
+void firewall_show_changed(struct Console *console, const json_t *result);
+void firewall_show_verdict(struct Console *console, const json_t *result);
 /* Of ha.preview for one node. */
 void answers_show_loss(struct Console *console, const json_t *result);

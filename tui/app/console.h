@@ -9,21 +9,10 @@
 
 #include "conf/console.h"
 #include "tui/app/action.h"
+#include "tui/cluster/cluster.h"
 #include "tui/screen/skin.h"
 
 #include <glib.h>
-
-typedef struct {
-    const char *target; /* as in connection/target.h */
-    const char *via;    /* another target of the same cluster to go through, or NULL */
-} ClusterMember;
-
-typedef struct {
-    const char *name; /* for people */
-    const ClusterMember *targets;
-    guint target_count;
-    gboolean alone; /* only these: the other members of their cluster are not reached */
-} ClusterSetup;
 
 typedef struct {
     const ClusterSetup *clusters; /* at least one, with at least one target each */

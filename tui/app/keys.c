@@ -1,7 +1,6 @@
 #include "tui/app/frame.h"
 #include "tui/screen/stop.h"
 #include "tui/view/list_page.h"
-#include "tui/view/text.h"
 
 #include <string.h>
 

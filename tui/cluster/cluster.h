@@ -8,9 +8,20 @@
  */
 #pragma once
 
-#include "tui/app/console.h"
 #include "tui/connection/connection.h"
 #include "tui/model/model.h"
+
+typedef struct {
+    const char *target; /* as in connection/target.h */
+    const char *via;    /* another target of the same cluster to go through, or NULL */
+} ClusterMember;
+
+typedef struct {
+    const char *name; /* for people */
+    const ClusterMember *targets;
+    guint target_count;
+    gboolean alone; /* only these: the other members of their cluster are not reached */
+} ClusterSetup;
 
 typedef struct Cluster Cluster;
 typedef struct Ask Ask;

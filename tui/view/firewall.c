@@ -1,8 +1,9 @@
-#include "tui/view/firewall.h"
-
-#include "backend/wire/message.h"
-#include "tui/app/console_private.h"
+/* The firewall's pages: who has rules, the rules with their hits, the names that they use,
+ * options, and drops. */
 #include "tui/model/firewall.h"
+#include "backend/wire/message.h"
+#include "tui/app/answers.h"
+#include "tui/app/console_private.h"
 #include "tui/view/list_page.h"
 
 #define HITS "{\"hits\":true}"

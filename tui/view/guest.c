@@ -2,11 +2,9 @@
 #include "tui/app/console_private.h"
 
 #include "tui/view/describe_guest.h"
-#include "tui/view/firewall.h"
 #include "tui/view/guest_pages.h"
 #include "tui/view/object_summary.h"
 #include "tui/view/tabbed.h"
-#include "tui/view/text.h"
 #include "tui/widget/panel.h"
 
 enum { DEADLINE = 20000 /* ms */ };

@@ -2,7 +2,6 @@
 #include "tui/view/object_summary.h"
 #include "tui/view/storage.h"
 #include "tui/view/tabbed.h"
-#include "tui/view/text.h"
 
 extern const ViewClass view_node_links, view_node_devices, view_node_services, view_node_disks,
     view_node_updates;

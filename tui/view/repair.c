@@ -1,7 +1,6 @@
 /* What somebody does at a machine that is in trouble. The setup page leads here, and each row
  * leads to the page or action that the rest of the console has for it. */
 #include "tui/view/list_page.h"
-#include "tui/view/text.h"
 
 #include "backend/wire/message.h"
 #include "tui/app/console_private.h"

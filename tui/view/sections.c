@@ -1,7 +1,5 @@
 #include "tui/view/sections.h"
 
-#include "tui/view/firewall.h"
-
 #include <string.h>
 
 extern const ViewClass view_volumes, view_images, view_backup_list, view_uncovered, view_users,

@@ -4,7 +4,6 @@
 #include "backend/wire/message.h"
 #include "tui/app/console_private.h"
 #include "tui/view/list_page.h"
-#include "tui/view/text.h"
 #include "tui/widget/method_form.h"
 #include "tui/widget/panel.h"
 

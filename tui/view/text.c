@@ -1,5 +1,4 @@
-#include "tui/view/text.h"
-
+/* Pages of read-only text: a guest's definition and a node's hardware. */
 #include "backend/wire/message.h"
 #include "tui/app/console_private.h"
 #include "tui/view/describe_node.h"

@@ -96,3 +96,8 @@ bool subject_has_task(const ModelObject *task, gpointer subject);
 /* Subjects of several objects, to be unreffed; those that are still there. */
 GArray *subjects_from(const GPtrArray *objects);
 GPtrArray *subjects_find(const GArray *subjects, const Model *model);
+/* Pages of text, of a guest or a node. */
+extern const ViewClass view_definition, view_machine, view_node_log;
+/* The firewall's pages. The id of a page's subject is the target of the rules. */
+extern const ViewClass view_firewall, view_firewall_rules, view_firewall_names,
+    view_firewall_options, view_firewall_drops, view_guest_firewall;
